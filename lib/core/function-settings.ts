@@ -1,0 +1,61 @@
+import { settingFailure } from './failure.ts';
+import { durations } from './resources.ts';
+import type { SettingNames } from './setting-names.ts';
+import { type Duration, formatDuration, minutes, seconds } from './time.ts';
+
+/** Where and for how long the code of a job, a queue or a consumer runs. */
+export interface FunctionSettings {
+  /**
+   * The longest that one attempt may run: from 3 seconds to 30 minutes on Lambda, and up to 11 hours in a container.
+   * It is also the timeout of the Lambda function, where the abort signal fires 2 seconds earlier.
+   *
+   * @default minutes(1)
+   */
+  readonly timeout?: Duration;
+  /** The memory of the Lambda function in MB, from 128 to 10,240. @default 512 */
+  readonly memorySize?: number;
+  /** With `'container'`, there is no Lambda function. Your own process runs the code with `startWorker`. @default 'lambda' */
+  readonly runOn?: 'lambda' | 'container';
+}
+
+export const functionSettingNames: SettingNames<FunctionSettings> = {
+  timeout: true,
+  memorySize: true,
+  runOn: true,
+};
+
+/**
+ * Fills in the defaults and checks the values.
+ *
+ * @param owner - the subject of an error's message, such as `job "export"`
+ * @throws Failure `setting-invalid`
+ */
+export function resolveFunctionSettings(
+  owner: string,
+  { timeout = minutes(1), memorySize = 512, runOn = 'lambda' }: FunctionSettings,
+): Required<FunctionSettings> {
+  if (runOn !== 'lambda' && runOn !== 'container')
+    throw settingFailure(
+      `runOn of ${owner} must be 'lambda' or 'container', got ${JSON.stringify(runOn)}`,
+    );
+  if (!Number.isInteger(memorySize) || memorySize < 128 || memorySize > 10_240)
+    throw settingFailure(
+      `memorySize of ${owner} must be an integer from 128 to 10240, in MB, got ${memorySize}`,
+    );
+  checkTimeout(owner, timeout, runOn);
+  return { timeout, memorySize, runOn };
+}
+
+function checkTimeout(owner: string, timeout: Duration, runOn: FunctionSettings['runOn']): void {
+  const value = typeof timeout === 'number' ? formatDuration(timeout) : JSON.stringify(timeout);
+  if (typeof timeout !== 'number' || !(timeout >= seconds(3)))
+    throw settingFailure(`timeout of ${owner} must be at least seconds(3), got ${value}`);
+  if (timeout > durations.maxAttemptTimeout)
+    throw settingFailure(
+      `timeout of ${owner} must be at most 11 hours, got ${value}. Cut longer work into steps`,
+    );
+  if (runOn === 'lambda' && timeout > durations.maxFunctionTimeout)
+    throw settingFailure(
+      `timeout of ${owner} is ${value}, but Lambda allows 30 minutes. Shorten it, or set runOn: 'container'`,
+    );
+}
