@@ -172,14 +172,12 @@ export type {
   Store,
   Write,
 } from './ports/store.ts';
-export {
-  defineTable,
-  type KeyAttribute,
-  type KeyOf,
-  type KeyTypes,
-  type PrimaryKey,
-  type TableDefinition,
-  type TableReference,
+export type {
+  KeyAttribute,
+  KeyTypes,
+  PrimaryKey,
+  TableDefinition,
+  TableReference,
 } from './ports/table.ts';
 export type { Visibility, VisibilityChange } from './ports/visibility.ts';
 export {
@@ -199,6 +197,7 @@ export {
   type StreamSettings,
   streamHandler,
 } from './streams/stream-handler.ts';
+export { defineTable, type KeyOf, type Table } from './tables/define-table.ts';
 export { type LogEntry, toLogEntry } from './telemetry/log-lines.ts';
 export {
   type ScheduleEvent,

@@ -11,13 +11,13 @@ import type { Fields, Row, Write } from '../ports/store.ts';
 import {
   buildRecordKey,
   isBuiltInTable,
-  type KeyOf,
   type PrimaryKey,
   type ResolvedTable,
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
 import { tryCommit } from '../queue/commit.ts';
+import type { KeyOf } from '../tables/define-table.ts';
 import { type EventFrom, type EventSelection, getJobName } from './event-source.ts';
 import {
   type BaseDefinition,

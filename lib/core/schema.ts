@@ -13,6 +13,9 @@ export interface Schema<In, Out> {
   };
 }
 
+export const isSchema = (value: unknown): boolean =>
+  typeof Object(value)['~standard']?.validate === 'function';
+
 /** The valid value, or the reasons why it is invalid. */
 export type SchemaResult<Out> =
   | { readonly value: Out; readonly issues?: undefined }

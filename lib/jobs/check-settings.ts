@@ -3,7 +3,7 @@
 import { permanent } from '../core/failure.ts';
 import { checkKeyText, isName } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
-import type { Schema } from '../core/schema.ts';
+import { isSchema, type Schema } from '../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
 import { jobRetryNames } from '../queue/options.ts';
@@ -17,6 +17,7 @@ const jobSettingNames: SettingNames<JobSettings<string, null, unknown, unknown>>
   group: true,
   limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
   nextJobs: true,
+  uses: true,
   sharedQueue: true,
   schedules: true,
   notifications: true,
@@ -36,8 +37,8 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 };
 
 /** Checks the names and types of the settings, for callers without TypeScript. */
-export function checkSettings<In, Out, Notifications>(
-  settings: JobSettings<string, In, Out, unknown, Notifications>,
+export function checkSettings<In, Out, Notifications, Used>(
+  settings: JobSettings<string, In, Out, unknown, Notifications, Used>,
 ): void {
   const { name, input, run } = settings;
   checkName(name);
@@ -78,8 +79,6 @@ export function checkLimits(name: string, limits: ResolvedLimits): void {
       `limits.attemptTimeout of job "${name}" must be above 0 and at most 11 hours, got ${timeout} ms. Cut longer work into steps`,
     );
 }
-
-const isSchema = (value: unknown) => typeof Object(value)['~standard']?.validate === 'function';
 
 export function checkCodeVersion(name: string, codeVersion = 1): number {
   if (Number.isSafeInteger(codeVersion) && codeVersion >= 1) return codeVersion;

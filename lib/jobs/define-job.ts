@@ -10,6 +10,7 @@ import type { Duration } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
 import type { Write } from '../ports/store.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
+import { checkUses, type Usable } from '../tables/uses.ts';
 import {
   checkCodeVersion,
   checkLimits,
@@ -46,8 +47,15 @@ import type { NotificationSchemas, Steps } from './steps/api.ts';
  *   },
  * });
  */
-export function defineJob<const Name extends string, In, Out, Data, Notifications = unknown>(
-  settings: JobSettings<Name, In, Out, Data, Notifications>,
+export function defineJob<
+  const Name extends string,
+  In,
+  Out,
+  Data,
+  Notifications = unknown,
+  const Used extends Usable = never,
+>(
+  settings: JobSettings<Name, In, Out, Data, Notifications, Used>,
 ): Job<Name, In, Data, Notifications> {
   const { name, input, run } = settings;
   const limits = { ...defaultLimits, ...settings.limits };
@@ -57,6 +65,8 @@ export function defineJob<const Name extends string, In, Out, Data, Notification
   const notifications = checkNotifications(name, settings.notifications);
   const ownTimeout = settings.limits?.attemptTimeout;
   const job = {
+    kind: 'job',
+    uses: checkUses(`job "${name}"`, settings.uses),
     name,
     limits,
     ownTimeout,
@@ -76,7 +86,14 @@ export function defineJob<const Name extends string, In, Out, Data, Notification
 }
 
 /** Options of {@link defineJob}. */
-export interface JobSettings<Name extends string, In, Out, Data, Notifications = unknown> {
+export interface JobSettings<
+  Name extends string,
+  In,
+  Out,
+  Data,
+  Notifications = unknown,
+  Used = Usable,
+> {
   /** 1 to 64 letters, digits and dashes. The types of the job's events start with it, as in `export.succeeded`. */
   readonly name: Name;
   /** The schema of the input. The submitted JSON is checked against it at submission, and again in the worker. */
@@ -102,6 +119,13 @@ export interface JobSettings<Name extends string, In, Out, Data, Notifications =
    * @default none
    */
   readonly nextJobs?: readonly string[];
+  /**
+   * The tables that `run` may read and write, and the other jobs that it may start or reach through `job.jobs`. The
+   * compiler, the local runtime and the worker's permissions all follow this list. A job may always start itself.
+   *
+   * @default none
+   */
+  readonly uses?: readonly Used[];
   /** Jobs with the same value share a queue and its function. @default a queue of its own */
   readonly sharedQueue?: string;
   /**
@@ -140,7 +164,9 @@ export interface JobSettings<Name extends string, In, Out, Data, Notifications =
    * The job's code, which runs once per attempt. An error that it throws counts as a failure, unless the abort signal
    * has fired or the error shows an outage, as `unavailable(…)` does. `retry.maxUnavailable` limits such a wait.
    */
-  run(job: Attempt<Out, NoInfer<Notifications>>): Promise<JobAnswer<Data>>;
+  run(
+    job: Attempt<Out, NoInfer<Used> | Job<NoInfer<Name>>, NoInfer<Notifications>>,
+  ): Promise<JobAnswer<Data>>;
 }
 
 /**
@@ -189,6 +215,7 @@ export interface Job<
   Data = unknown,
   Notifications = unknown,
 > {
+  readonly kind: 'job';
   readonly name: Name;
   readonly limits: Required<JobLimits>;
   readonly [brand]: 'job';
@@ -226,7 +253,7 @@ export interface JobIdentity {
 }
 
 /** The argument of a job's `run`. Its methods change nothing once the attempt has ended or lost the job. */
-export interface Attempt<In, Notifications = unknown>
+export interface Attempt<In, _Used = never, Notifications = unknown>
   extends JobIdentity,
     HandlerContext,
     Steps<Notifications>,
@@ -278,6 +305,7 @@ export type JobDefinition = Job & {
   readonly group: Group | undefined;
   readonly limit: Limit | undefined;
   readonly nextJobs: readonly string[];
+  readonly uses: readonly Usable[];
   readonly sharedQueue: string | undefined;
   readonly retention: Duration | undefined;
   readonly schedules: Readonly<Record<string, ScheduleSettings<unknown>>>;

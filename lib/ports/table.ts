@@ -1,10 +1,9 @@
 import { formatNumber, isNumeric } from '../core/dynamodb-number.ts';
-import { permanent, settingFailure } from '../core/failure.ts';
+import { permanent } from '../core/failure.ts';
 import { countBytes, isBytes } from '../core/json.ts';
 import { tables } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
 
-/** One of your DynamoDB tables. See {@link defineTable}. */
+/** What a store must know of one of the user's tables. */
 export interface TableDefinition {
   /** The logical name, which writes and the `tables` of a CDK construct use. */
   readonly name: string;
@@ -34,56 +33,8 @@ export type TableReference = string | TableDefinition;
 /** A row's key attributes under their names in DynamoDB, such as `{ orderId: 7 }` or `{ PK: 'a', SK: 'b' }`. */
 export type PrimaryKey = Readonly<Record<string, KeyTypes[keyof KeyTypes]>>;
 
-/** The {@link PrimaryKey} of one table, as in `KeyOf<typeof orders>`. */
-export type KeyOf<Table extends TableReference> = Table extends TableDefinition
-  ? {
-      readonly [A in Extract<Table[keyof Table], KeyAttribute> as A['name']]: KeyTypes[A['type']];
-    }
-  : { readonly pk: string; readonly sk: string };
-
-/**
- * Describes a table whose keys are not the strings `pk` and `sk`. Use the result instead of the table's name in your
- * config, in projections and for an inbox.
- *
- * @throws Failure `setting-unknown` or `setting-invalid`
- * @example
- * import { defineTable } from 'lanekeeper';
- *
- * export const orders = defineTable({ name: 'orders', partitionKey: { name: 'orderId', type: 'string' } });
- */
-export function defineTable<const Table extends TableDefinition>(table: Table): Table {
-  const { name, partitionKey, sortKey, timeToLiveAttribute = 'ttl' } = table;
-  if (!isName(name) || isBuiltInTable(name))
-    throw settingFailure(
-      `a table needs a name other than ${Object.values(tables).join(', ')}, got ${JSON.stringify(name)}`,
-    );
-  checkSettingNames<TableDefinition>(`table "${name}"`, table, {
-    name: true,
-    partitionKey: true,
-    sortKey: true,
-    timeToLiveAttribute: true,
-  });
-  checkAttribute(`partitionKey of table "${name}"`, partitionKey);
-  if (sortKey !== undefined) checkAttribute(`sortKey of table "${name}"`, sortKey);
-  const names = [...listKeyAttributes(table).map((key) => key.name), timeToLiveAttribute];
-  if (!isName(timeToLiveAttribute) || new Set(names).size < names.length)
-    throw settingFailure(
-      `the keys and the timeToLiveAttribute of table "${name}" must each have a name of their own, got ${JSON.stringify(names)}`,
-    );
-  return table;
-}
-
-const isName = (name: unknown): boolean => typeof name === 'string' && name !== '';
-
 export function isBuiltInTable(name: string): boolean {
   return Object.values<string>(tables).includes(name);
-}
-
-function checkAttribute(setting: string, attribute: KeyAttribute): void {
-  if (isName(attribute?.name) && isKeyType(attribute.type)) return;
-  throw settingFailure(
-    `${setting} must have a name and the type 'string', 'number' or 'binary', got ${JSON.stringify(attribute)}`,
-  );
 }
 
 export type KeySchema = Pick<TableDefinition, 'partitionKey' | 'sortKey'>;
@@ -180,7 +131,7 @@ function countKeyBytes(value: PrimaryKey[string]): number {
   return isBytes(value) ? value.length : countBytes(String(value));
 }
 
-const isKeyType = (type: string): boolean => ['string', 'number', 'binary'].includes(type);
+export const isKeyType = (type: string): boolean => ['string', 'number', 'binary'].includes(type);
 
 /** Returns a key's values as DynamoDB's JSON has them, sorted by name. So equal keys give equal lists. */
 export function listKeyValues(key: PrimaryKey): readonly string[] {

@@ -1,12 +1,17 @@
 import { DynamoDBClient, TransactWriteItemsCommand } from '@aws-sdk/client-dynamodb';
 import { expect, it } from 'vitest';
+import { z } from 'zod';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { onAws, transactItem } from '../../lib/aws/index.ts';
 import { defineTable, inboxWrite, type TableReference } from '../../lib/index.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { uniqueName } from './support/queues.ts';
 
-const orders = defineTable({ name: 'orders', partitionKey: { name: 'orderId', type: 'string' } });
+const orders = defineTable({
+  name: 'orders',
+  item: z.looseObject({ orderId: z.string() }),
+  partitionKey: 'orderId',
+});
 
 /** Creates the tables as `lanekeeper dev` does. */
 async function createBackend(tables: readonly TableReference[], prefix = uniqueName()) {

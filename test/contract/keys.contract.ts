@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import {
   type Condition,
   defineTable,
@@ -10,7 +11,7 @@ import {
   rebuildProjections,
   type Store,
   snapshotProjection,
-  type TableDefinition,
+  type Table,
   type TableReference,
   type Write,
 } from '../../lib/index.ts';
@@ -29,21 +30,26 @@ import {
 } from '../support/copy-job.ts';
 
 interface KeyCase {
-  readonly table: TableDefinition;
+  readonly table: Table;
   /** Each test uses its own numbers, so all share one table. */
   buildKey(n: number): PrimaryKey;
 }
 
 const cases: readonly KeyCase[] = [
   {
-    table: defineTable({ name: 'orders', partitionKey: { name: 'orderId', type: 'string' } }),
+    table: defineTable({
+      name: 'orders',
+      item: z.looseObject({ orderId: z.string() }),
+      partitionKey: 'orderId',
+    }),
     buildKey: (n) => ({ orderId: `order-${n}` }),
   },
   {
     table: defineTable({
       name: 'shop',
-      partitionKey: { name: 'PK', type: 'string' },
-      sortKey: { name: 'SK', type: 'string' },
+      item: z.looseObject({ PK: z.string(), SK: z.string() }),
+      partitionKey: 'PK',
+      sortKey: 'SK',
     }),
     buildKey: (n) => ({ SK: `order-${n}`, PK: 'customer' }),
   },
@@ -51,6 +57,7 @@ const cases: readonly KeyCase[] = [
     // Both names are reserved words of DynamoDB, and the sort keys would be equal as JavaScript numbers.
     table: defineTable({
       name: 'numbers',
+      item: z.looseObject({ year: z.number(), count: z.bigint() }),
       partitionKey: { name: 'year', type: 'number' },
       sortKey: { name: 'count', type: 'number' },
     }),
@@ -60,6 +67,7 @@ const cases: readonly KeyCase[] = [
     // A cursor has a sequence too, which the sort key must not replace.
     table: defineTable({
       name: 'bytes',
+      item: z.looseObject({ hash: z.instanceof(Uint8Array), sequence: z.number() }),
       partitionKey: { name: 'hash', type: 'binary' },
       sortKey: { name: 'sequence', type: 'number' },
     }),

@@ -1,12 +1,12 @@
 import { aws_dynamodb as dynamodb, Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { defineTable, type TableReference } from '../../lib/index.ts';
+import type { TableReference } from '../../lib/index.ts';
 import { checkTable, OrderedWorker } from '../../lib/infra/index.ts';
 import { createApp, createStack, entry, importTable } from './stacks.ts';
 
 const partitionKey = { name: 'PK', type: 'binary' } as const;
-const shop = defineTable({ name: 'shop', partitionKey, sortKey: { name: 'SK', type: 'number' } });
-const expiring = defineTable({ ...shop, timeToLiveAttribute: 'expiresAt' });
+const shop = { name: 'shop', partitionKey, sortKey: { name: 'SK', type: 'number' } } as const;
+const expiring = { ...shop, timeToLiveAttribute: 'expiresAt' };
 
 describe.each(['Table', 'TableV2'] as const)('checkTable with a %s', (kind) => {
   function validate(definition: TableReference, timeToLiveAttribute?: string): string {

@@ -9,8 +9,11 @@ import {
   type Write,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 
-export type Run = (job: Attempt<unknown, typeof notifications>) => Promise<JobAnswer<unknown>>;
+export type Run = (
+  job: Attempt<unknown, Usable, typeof notifications>,
+) => Promise<JobAnswer<unknown>>;
 
 const notifications = { 'invoice.paid ✓': z.unknown() };
 export const name = 'invoice.paid ✓';

@@ -16,11 +16,16 @@ import { keysContract } from '../contract/keys.contract.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
 
-const orders = defineTable({ name: 'orders', partitionKey: { name: 'orderId', type: 'number' } });
+const orders = defineTable({
+  name: 'orders',
+  item: z.looseObject({ orderId: z.number() }),
+  partitionKey: { name: 'orderId', type: 'number' },
+});
 const shop = defineTable({
   name: 'shop',
-  partitionKey: { name: 'PK', type: 'string' },
-  sortKey: { name: 'SK', type: 'string' },
+  item: z.looseObject({ PK: z.string(), SK: z.string() }),
+  partitionKey: 'PK',
+  sortKey: 'SK',
   timeToLiveAttribute: 'expiresAt',
 });
 
@@ -84,7 +89,11 @@ describe('a table with its own keys', () => {
   });
 
   it("has inbox entries that the console can tell from the user's rows", () => {
-    const table = defineTable({ name: 'files', partitionKey: { name: 'hash', type: 'binary' } });
+    const table = defineTable({
+      name: 'files',
+      item: z.object({ hash: z.instanceof(Uint8Array) }),
+      partitionKey: { name: 'hash', type: 'binary' },
+    });
 
     expect(isRecordKey(inboxWrite('c', { id: 'e' }, { table }).key)).toBe(true);
     expect(isRecordKey({ hash: Uint8Array.of(1) })).toBe(false);
@@ -162,10 +171,13 @@ describe('a table with its own keys', () => {
 
 it.each([
   [{ name: 'jobs' }, 'other than jobs, messages, got "jobs"'],
-  [{ partitionKey: 'id' }, 'partitionKey of table "shop" must have a name and the type'],
+  [{ item: undefined }, 'item of table "shop" must be a Standard Schema'],
+  [{ partitionKey: 7 }, 'partitionKey of table "shop" must be the name of a string attribute'],
   [{ sortKey: { name: 'SK', type: 'S' } }, 'got {"name":"SK","type":"S"}'],
   [{ sortKey: shop.partitionKey }, 'got ["PK","PK","expiresAt"]'],
   [{ rangeKey: shop.sortKey }, 'the unknown setting "rangeKey"'],
 ])('defineTable refuses %o', (settings, message) => {
-  expect(() => defineTable({ ...shop, ...settings } as never)).toThrow(message);
+  const { kind: _, access: __, ...valid } = shop;
+
+  expect(() => defineTable({ ...valid, ...settings } as never)).toThrow(message);
 });

@@ -1,4 +1,5 @@
 import { expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
 import {
   defineTable,
   deltaProjection,
@@ -8,15 +9,20 @@ import {
 } from '../../lib/index.ts';
 import { copyJob } from '../support/copy-job.ts';
 
-const orders = defineTable({ name: 'orders', partitionKey: { name: 'orderId', type: 'number' } });
+const orders = defineTable({
+  name: 'orders',
+  item: z.looseObject({ orderId: z.number() }),
+  partitionKey: { name: 'orderId', type: 'number' },
+});
 const shop = defineTable({
   name: 'shop',
-  partitionKey: { name: 'PK', type: 'string' },
-  sortKey: { name: 'SK', type: 'string' },
+  item: z.looseObject({ PK: z.string(), SK: z.string() }),
+  partitionKey: 'PK',
+  sortKey: 'SK',
 });
 
 it('derives the type of a key from its table', () => {
-  expectTypeOf<KeyOf<typeof orders>>().toEqualTypeOf<{ readonly orderId: number | bigint }>();
+  expectTypeOf<KeyOf<typeof orders>>().toEqualTypeOf<{ readonly orderId: number }>();
   expectTypeOf<KeyOf<typeof shop>>().toEqualTypeOf<{ readonly PK: string; readonly SK: string }>();
 });
 

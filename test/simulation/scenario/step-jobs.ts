@@ -8,13 +8,14 @@ import {
   permanent,
   seconds,
 } from '../../../lib/index.ts';
+import type { Usable } from '../../../lib/tables/uses.ts';
 
 /** No job waits for a comment. */
 export const notifications = { approval: v.string(), comment: v.string() };
 
 export const approvalTimeout = minutes(10);
 
-type Task = Attempt<unknown, typeof notifications>;
+type Task = Attempt<unknown, Usable, typeof notifications>;
 
 const plainText = { contentType: 'text/plain' };
 

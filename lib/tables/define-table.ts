@@ -1,0 +1,146 @@
+import type { RowScalar } from '../core/dynamodb-json.ts';
+import { settingFailure } from '../core/failure.ts';
+import { tables } from '../core/resources.ts';
+import { isSchema, type Schema } from '../core/schema.ts';
+import { checkSettingNames } from '../core/setting-names.ts';
+import type { Jsonable } from '../core/values.ts';
+import {
+  isBuiltInTable,
+  isKeyType,
+  type KeyAttribute,
+  listKeyAttributes,
+  type ResolvedTable,
+} from '../ports/table.ts';
+
+/**
+ * Describes one of your DynamoDB tables. List the result in the `uses` of the jobs, queues and consumers that need it.
+ *
+ * @throws Failure `setting-unknown` or `setting-invalid`
+ * @example
+ * import { defineTable } from 'lanekeeper';
+ * import * as z from 'zod';
+ *
+ * export const sellers = defineTable({
+ *   name: 'sellers',
+ *   item: z.object({ sellerId: z.string(), balance: z.number() }),
+ *   partitionKey: 'sellerId',
+ * });
+ */
+export function defineTable<
+  const Name extends string,
+  Stored,
+  Item,
+  PK extends keyof Stored & string,
+  SK extends keyof Stored & string = never,
+>(settings: TableSettings<Name, Stored, Item, PK, SK>): Table<Name, Stored, Item, PK, SK> {
+  const { name, item, partitionKey, sortKey, timeToLiveAttribute = 'ttl' } = settings;
+  if (!isText(name) || isBuiltInTable(name))
+    throw settingFailure(
+      `a table needs a name other than ${Object.values(tables).join(', ')}, got ${JSON.stringify(name)}`,
+    );
+  checkSettingNames<object>(`table "${name}"`, settings, settingNames);
+  if (!isSchema(item))
+    throw settingFailure(
+      `item of table "${name}" must be a Standard Schema of its rows, got ${typeof item}`,
+    );
+  const keys = {
+    partitionKey: resolveKey(`partitionKey of table "${name}"`, partitionKey),
+    ...(sortKey !== undefined && { sortKey: resolveKey(`sortKey of table "${name}"`, sortKey) }),
+  };
+  const names = [...listKeyAttributes(keys).map((key) => key.name), timeToLiveAttribute];
+  if (!isText(timeToLiveAttribute) || new Set(names).size < names.length)
+    throw settingFailure(
+      `the keys and the timeToLiveAttribute of table "${name}" must each have a name of their own, got ${JSON.stringify(names)}`,
+    );
+  const table = { kind: 'table', name, item, ...keys, timeToLiveAttribute };
+  const readOnly = { ...table, access: 'read' };
+  addReadOnly(readOnly, readOnly);
+  return addReadOnly({ ...table, access: 'write' }, readOnly) as Table<Name, Stored, Item, PK, SK>;
+}
+
+/** Options of {@link defineTable}. `Stored` is a row as DynamoDB holds it, and `Item` is what the schema makes of it. */
+export interface TableSettings<Name, Stored, Item, PK, SK> {
+  /** The name by which the `tables` of `Lanekeeper` know it. It need not be the name in DynamoDB. */
+  readonly name: Name;
+  /** The schema of a row, with its keys. Its input is the type of what you write, and reads return its output. */
+  readonly item: Schema<Stored, Item> &
+    ([Stored] extends [Jsonable<Stored, RowScalar>]
+      ? unknown
+      : 'DynamoDB must be able to store it');
+  /** The name of a string attribute, or `{ name, type }` with the type `'number'` or `'binary'`. */
+  readonly partitionKey: KeySetting<PK, Stored>;
+  /** Like `partitionKey`. @default none */
+  readonly sortKey?: KeySetting<SK, Stored>;
+  /** The attribute in which inbox entries and the tombstones of a projection store their expiry. @default 'ttl' */
+  readonly timeToLiveAttribute?: string;
+}
+
+type KeySetting<Field, Stored> =
+  | (Field & (Stored[Field & keyof Stored] extends string ? unknown : never))
+  | { readonly name: Field; readonly type: 'number' | 'binary' };
+
+/** The result of {@link defineTable}. */
+export interface Table<
+  Name extends string = string,
+  Stored = unknown,
+  Item = unknown,
+  PK = string,
+  SK = string,
+  Access = 'read' | 'write',
+> extends ResolvedTable {
+  readonly kind: 'table';
+  readonly name: Name;
+  readonly item: Schema<Stored, Item>;
+  /** What `uses` grants: `'read'` for `readOnly`, and otherwise `'write'`, which includes reading. */
+  readonly access: Access;
+  /** List this in `uses` to get no permission to write. */
+  readonly readOnly: Table<Name, Stored, Item, PK, SK, 'read'>;
+  /** Only for the compiler. It doesn't exist at run time. */
+  readonly '~types'?: {
+    readonly stored: Stored;
+    readonly item: Item;
+    readonly pk: PK;
+    readonly sk: SK;
+  };
+}
+
+type TypeOf<T, Part extends 'stored' | 'item' | 'pk' | 'sk'> = T extends Table
+  ? NonNullable<T['~types']>[Part]
+  : never;
+
+/** A row of a table as it is written. */
+export type StoredOf<T> = TypeOf<T, 'stored'>;
+
+/** A row of a table as reads return it. */
+export type ItemOf<T> = TypeOf<T, 'item'>;
+
+/** The key attributes of a table, or only its partition key or its sort key. */
+export type KeyOf<T, Part extends 'pk' | 'sk' = 'pk' | 'sk'> = T extends Table
+  ? { readonly [Field in TypeOf<T, Part> & keyof StoredOf<T>]: StoredOf<T>[Field] }
+  : { readonly [Field in Part]: string };
+
+export const isTable = (value: unknown): value is Table => Object(value).kind === 'table';
+
+const settingNames = {
+  name: true,
+  item: true,
+  partitionKey: true,
+  sortKey: true,
+  timeToLiveAttribute: true,
+};
+
+const isText = (name: unknown): name is string => typeof name === 'string' && name !== '';
+
+function resolveKey(setting: string, key: unknown): KeyAttribute {
+  if (isText(key)) return { name: key, type: 'string' };
+  const { name, type } = Object(key);
+  if (isText(name) && isKeyType(type)) return { name, type };
+  throw settingFailure(
+    `${setting} must be the name of a string attribute, or { name, type } with the type 'number' or 'binary', got ${JSON.stringify(key)}`,
+  );
+}
+
+/** The property is not enumerable, because that of the read-only table refers to itself. */
+function addReadOnly(table: object, readOnly: object): object {
+  return Object.freeze(Object.defineProperty(table, 'readOnly', { value: readOnly }));
+}

@@ -1,0 +1,66 @@
+/*
+ * `uses` lists the tables and jobs that a function may touch. The compiler, the checks in this file and the IAM policy of
+ * the function all follow that one list, so code that passes a test is not refused on AWS.
+ */
+import { type Failure, permanent, settingFailure } from '../core/failure.ts';
+import type { Job } from '../jobs/define-job.ts';
+import { isTable, type Table } from './define-table.ts';
+
+/** What `uses` can list. */
+export type Usable = Job | Table;
+
+/**
+ * `T` if `Used` has it. Otherwise it is a sentence, which the compiler shows in its error.
+ *
+ * The test for `any` lets the compiler confirm the annotations `in Used`.
+ */
+export type InUses<T, Used> = 0 extends 1 & T
+  ? // biome-ignore lint/suspicious/noExplicitAny: see above.
+    any
+  : T extends { readonly kind: infer Kind; readonly name: infer Name extends string }
+    ? Name extends Extract<Used, { readonly kind: Kind; readonly name: string }>['name']
+      ? T
+      : `add ${Name} to uses`
+    : never;
+
+/** Code with its `uses`. */
+export interface User {
+  /** The subject of an error's message, such as `job "payout"`. */
+  readonly owner: string;
+  /** A job is in its own list, since it may always start itself. */
+  readonly uses: readonly Usable[];
+}
+
+/**
+ * @param owner - the subject of the error's message, such as `job "payout"`
+ * @throws Failure `setting-invalid` unless `uses` is a list of tables and jobs
+ */
+export function checkUses(owner: string, uses: readonly unknown[] = []): readonly Usable[] {
+  if (!Array.isArray(uses))
+    throw settingFailure(`uses of ${owner} must be a list of tables and jobs, got ${typeof uses}`);
+  const index = uses.findIndex((used) => !isTable(used) && used?.kind !== 'job');
+  if (index < 0) return Object.freeze([...uses]);
+  const advice =
+    uses[index] === undefined
+      ? 'is undefined, probably because two files import each other. Describe one of their jobs with declareJob in a third file, and use that'
+      : `must be the result of defineTable, defineJob or declareJob, got ${typeof uses[index] === 'string' ? `the name "${uses[index]}"` : typeof uses[index]}`;
+  throw settingFailure(`uses[${index}] of ${owner} ${advice}`);
+}
+
+/**
+ * Refuses what IAM would refuse on AWS. Tables and jobs are compared by name, as their permissions are.
+ *
+ * @throws Failure `not-in-uses`
+ */
+export function requireUse(user: User, used: Usable, access: Table['access'] = 'read'): void {
+  const listed = user.uses.filter(({ kind, name }) => kind === used.kind && name === used.name);
+  if (listed.length === 0) throw notInUses(user, used, 'use', 'Add it to uses');
+  if (access === 'write' && listed.every((table) => isTable(table) && table.access === 'read'))
+    throw notInUses(user, used, 'write to', 'List it in uses without readOnly');
+}
+
+function notInUses({ owner }: User, { kind, name }: Usable, verb: string, advice: string): Failure {
+  return permanent('not-in-uses', `${owner} may not ${verb} ${kind} "${name}". ${advice}`, {
+    facts: { [kind]: name },
+  });
+}
