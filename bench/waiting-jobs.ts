@@ -4,9 +4,11 @@
 // itself, as often as their rules do on AWS.
 import assert from 'node:assert/strict';
 import type { Context } from 'aws-lambda';
-import { complete, days, defineJob, hours, minutes, sweepHandler, timerHandler } from 'lanekeeper';
+import { complete, days, defineJob, hours, minutes } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import * as v from 'valibot';
+import { sweepHandler } from '../lib/jobs/sweeper.ts';
+import { timerHandler } from '../lib/timer/timer-handler.ts';
 
 const jobCount = Number(process.argv[2] ?? 10_000);
 

@@ -1,6 +1,9 @@
-import type { JobView, Row, Store } from 'lanekeeper';
+import type { JobView } from 'lanekeeper';
+import type { Store } from 'lanekeeper/backend';
 
 export type ExportView = JobView<{ readonly rows: number }>;
+
+type Row = Readonly<Record<string, unknown>>;
 
 interface GroupTotal {
   readonly groupId: string;

@@ -1,6 +1,9 @@
-import type { Backend, GroupId, HandlerFactory, SqsHandler } from 'lanekeeper';
+import type { Backend, SqsHandler } from 'lanekeeper';
+import type { Sender } from 'lanekeeper/backend';
+import type { HandlerFactory } from 'lanekeeper/local';
 
 type SqsRecord = Parameters<SqsHandler>[0]['Records'][number];
+type GroupId = NonNullable<Parameters<Sender['send']>[1][number]['groupId']>;
 type EventFilter = (event: { readonly type: string; readonly jobkey: string }) => boolean;
 
 /** Loses the first matching message on its way to a consumer, and delivers it later. */

@@ -2,12 +2,7 @@ import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { minutes, type TelemetryEvent } from 'lanekeeper';
-import {
-  type FrozenWorker,
-  type IdleResult,
-  type LocalEnvironment,
-  startLocal,
-} from 'lanekeeper/local';
+import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { catalogue } from '../functions/export/catalogue.ts';
 import { createExportJob } from '../functions/export/job.ts';
 import { LostMessage } from './lost-message.ts';
@@ -29,7 +24,7 @@ interface ScenarioSettings {
 export interface ScenarioResult {
   readonly local: LocalEnvironment;
   readonly jobKeys: readonly string[];
-  readonly idleResult: IdleResult;
+  readonly idleResult: Awaited<ReturnType<LocalEnvironment['runUntilIdle']>>;
   readonly duplicateSubmissions: number;
 }
 
@@ -97,7 +92,7 @@ function getJobId(event: TelemetryEvent): string {
   return 'event' in event ? (event.event.split(':')[0] ?? '') : '';
 }
 
-function injectFaults({ faults }: LocalEnvironment): FrozenWorker {
+function injectFaults({ faults }: LocalEnvironment) {
   const frozenWorker = faults.freeze({ at: 'complete', when: 'before' });
   faults.crash({ at: 'write', when: 'after' });
   faults.loseResponse('complete');

@@ -18,6 +18,7 @@ const layers = [
   'consumers',
   'config.ts',
   'index.ts',
+  'backend',
   'aws',
   'worker',
   'infra',
@@ -35,7 +36,7 @@ const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   infra: ['functions'],
   demo: ['functions', 'lib/cli/progress.ts'],
   scripts: ['functions', 'lib/cli/progress.ts'],
-  bench: ['bench/peers', 'lib/aws', 'lib/dev', 'lib/cli/progress.ts', 'scripts', 'test'],
+  bench: ['bench/peers', 'lib', 'scripts', 'test'],
   'bench/peers': [],
 };
 

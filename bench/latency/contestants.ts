@@ -14,12 +14,12 @@ import {
   jobHandler,
   minutes,
   type Observer,
-  timerHandler,
 } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { findFreePort } from '../../scripts/emulators/ports.ts';
 import { startBullMq } from '../peers/bullmq.ts';
 import type { DelayedAws } from './delayed-aws.ts';

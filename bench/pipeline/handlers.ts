@@ -1,14 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import type { DynamoDBRecord, SQSRecord } from 'aws-lambda';
-import {
-  type Backend,
-  complete,
-  createJobs,
-  defineJob,
-  jobHandler,
-  relayHandler,
-} from 'lanekeeper';
+import { type Backend, complete, createJobs, defineJob, jobHandler } from 'lanekeeper';
 import * as v from 'valibot';
+import { relayHandler } from '../../lib/outbox/relay.ts';
 import {
   createContext,
   createRecord,

@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { createJobs, jobHandler, relayHandler } from 'lanekeeper';
+import { createJobs, jobHandler } from 'lanekeeper';
 import pLimit, { type LimitFunction } from 'p-limit';
+import { relayHandler } from '../../lib/outbox/relay.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../test/support/backend.ts';
 import { measureDuration, measureInterleaved, roundTo } from '../measure.ts';
 import { idleJob, takeCommands, takeRecords } from './handlers.ts';

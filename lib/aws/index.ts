@@ -4,7 +4,6 @@
  */
 
 export { checkResources } from './doctor/check-resources.ts';
-export { type DoctorEvent, doctorHandler } from './doctor/doctor-handler.ts';
 export { transactItem } from './dynamo-store.ts';
 export { onAws } from './on-aws.ts';
-export type { AwsSettings, MonitoringSettings, ResourceCheckSettings } from './settings.ts';
+export type { AwsSettings } from './settings.ts';

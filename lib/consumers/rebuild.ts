@@ -68,7 +68,7 @@ const maxIncompleteJobs = 1_000;
  *
  * @throws Failure `projection-not-defined`, `setting-invalid` or `table-unknown`, or the error of a projection's code
  * @example
- * let cursor: RebuildCursor | undefined = { segment: 0, totalSegments: 1 };
+ * let cursor: RebuildSettings['cursor'] = { segment: 0, totalSegments: 1 };
  * while (cursor) cursor = (await rebuildProjections([board], backend, { cursor })).next;
  */
 export async function rebuildProjections(

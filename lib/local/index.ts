@@ -5,23 +5,8 @@
  */
 
 export type { HandlerFactory } from '../batch/sqs-handler.ts';
-export type { ReleaseRequest } from '../queue/release-request.ts';
-export type { FaultPoint } from './fault-points.ts';
-export type {
-  Faults,
-  FaultTarget,
-  FrozenWorker,
-  Service,
-  TriggeredFault,
-} from './faults.ts';
+export type { Faults, FaultTarget } from './faults.ts';
 export type { LocalQueue } from './local-queue.ts';
 export { crashWorker } from './sandbox.ts';
-export type { SimulatedEnvironment } from './simulation/plan.ts';
 export { type SimulateSettings, type SimulationResult, simulate } from './simulation/simulate.ts';
-export {
-  type IdleResult,
-  type LocalEnvironment,
-  type LocalSettings,
-  type ManualClock,
-  startLocal,
-} from './start-local.ts';
+export { type LocalEnvironment, type LocalSettings, startLocal } from './start-local.ts';

@@ -4,4 +4,3 @@
  * @module lanekeeper/worker
  */
 export { startWorker, type WorkerSettings } from './start-worker.ts';
-export type { QueueHandler } from './worker.ts';

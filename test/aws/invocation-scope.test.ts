@@ -1,5 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Backend, GroupId, InvocationScope, Write } from '../../lib/index.ts';
+import type { GroupId } from '../../lib/core/ids.ts';
+import type { InvocationScope } from '../../lib/core/invocation-scope.ts';
+import type { Backend, Write } from '../../lib/index.ts';
 import { mebibytes } from './support/fixtures.ts';
 import { type FaultProxy, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';

@@ -7,8 +7,8 @@ import {
   defineJob,
   jobHandler,
   minutes,
-  sweepHandler,
 } from '../../lib/index.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { stopClock } from './support/clocks.ts';
 import { readCommandRecord } from './support/command-record.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs, type Duration, hours, jobHandler, type Store } from '../../lib/index.ts';
+import type { Store } from '../../lib/backend/index.ts';
+import { createJobs, type Duration, hours, jobHandler } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createSqsEvent } from '../support/backend.ts';

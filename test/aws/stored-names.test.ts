@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
 import { findResources } from '../../lib/aws/emulator/find-resources.ts';
 import { onAws } from '../../lib/aws/index.ts';
-import type { GroupId } from '../../lib/index.ts';
+import type { GroupId } from '../../lib/core/ids.ts';
 import { handler } from '../../lib/infra/functions/settings.ts';
 import { deploymentEnv, runCli } from '../support/cli.ts';
 import { createDeployment } from './support/deployment.ts';

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { onAws, transactItem } from '../../lib/aws/index.ts';
-import { defineTable, inboxWrite, type TableReference } from '../../lib/index.ts';
+import { inboxWrite } from '../../lib/backend/index.ts';
+import { defineTable, type TableReference } from '../../lib/index.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { uniqueName } from './support/queues.ts';
 

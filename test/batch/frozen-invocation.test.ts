@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { Clock, Store } from '../../lib/backend/index.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Backend,
-  type Clock,
   complete,
   createJobs,
   defineJob,
@@ -12,11 +12,10 @@ import {
   isFailure,
   jobHandler,
   minutes,
-  relayHandler,
-  type Store,
   seconds,
-  sweepHandler,
 } from '../../lib/index.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { relayHandler } from '../../lib/outbox/relay.ts';
 import {
   createContext,
   createRecord,

@@ -3,8 +3,8 @@ import eventNormalizer from '@middy/event-normalizer';
 import sqsPartialBatchFailure from '@middy/sqs-partial-batch-failure';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import type { BodyParser } from '../../lib/batch/parse-body.ts';
 import {
-  type BodyParser,
   complete,
   createJobs,
   defineJob,

@@ -1,8 +1,8 @@
 import middy from '@middy/core';
 import { describe, expect, it } from 'vitest';
+import type { BatchSettings } from '../../lib/batch/options.ts';
 import { zero } from '../../lib/core/time.ts';
 import {
-  type BatchSettings,
   done,
   fifoHandler,
   hours,

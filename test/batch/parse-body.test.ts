@@ -3,15 +3,8 @@ import { type } from 'arktype';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import {
-  type BodyParser,
-  done,
-  fifoHandler,
-  permanent,
-  seconds,
-  transient,
-  unavailable,
-} from '../../lib/index.ts';
+import type { BodyParser } from '../../lib/batch/parse-body.ts';
+import { done, fifoHandler, permanent, seconds, transient, unavailable } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   createTestClock,

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, fail, hours, jobHandler, sweepHandler } from '../../lib/index.ts';
+import { createJobs, defineJob, fail, hours, jobHandler } from '../../lib/index.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import {
   createContext,
   createRecord,

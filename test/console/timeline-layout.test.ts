@@ -4,8 +4,9 @@ import { summarizeJob } from '../../lib/console/job-model.ts';
 import { formatClockTime, formatDuration } from '../../lib/console/page/format.ts';
 import { layOutTimeline } from '../../lib/console/page/timeline-layout.ts';
 import type { AttemptModel, JobModel } from '../../lib/console/view-model.ts';
-import { complete, createJobs, defineJob, timerHandler } from '../../lib/index.ts';
+import { complete, createJobs, defineJob } from '../../lib/index.ts';
 import type { JobRow } from '../../lib/jobs/job-row.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { testTime } from '../support/job-rows.ts';
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import type { OnGap } from '../../lib/consumers/delta-projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
+import type { Gap } from '../../lib/core/telemetry-event.ts';
 import {
   deltaProjection,
   eventHandler,
-  type Gap,
-  type OnGap,
   permanent,
   snapshotProjection,
   type Write,

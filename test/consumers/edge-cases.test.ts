@@ -1,15 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { rebuildProjections } from '../../lib/backend/index.ts';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
-import {
-  type Backend,
-  done,
-  eventHandler,
-  type HandlerFactory,
-  hours,
-  rebuildProjections,
-  snapshotProjection,
-} from '../../lib/index.ts';
+import { type Backend, done, eventHandler, hours, snapshotProjection } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {

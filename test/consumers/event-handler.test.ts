@@ -1,15 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { inboxWrite } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
-import {
-  done,
-  eventHandler,
-  inboxWrite,
-  minutes,
-  retryLater,
-  type Write,
-} from '../../lib/index.ts';
+import { done, eventHandler, minutes, retryLater, type Write } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { onAws, transactItem } from '../../lib/aws/index.ts';
-import { days, inboxWrite } from '../../lib/index.ts';
+import { inboxWrite } from '../../lib/backend/index.ts';
+import { days } from '../../lib/index.ts';
 import { createTestClock } from '../support/sqs-events.ts';
 
 const clock = createTestClock(1_500);

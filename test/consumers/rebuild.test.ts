@@ -1,11 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import {
-  eventHandler,
-  type RebuildCursor,
-  rebuildProjections,
-  seconds,
-  snapshotProjection,
-} from '../../lib/index.ts';
+import { rebuildProjections } from '../../lib/backend/index.ts';
+import type { RebuildCursor } from '../../lib/consumers/rebuild.ts';
+import { eventHandler, seconds, snapshotProjection } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { SnapshotChange } from '../../lib/consumers/snapshot-projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { durations } from '../../lib/core/resources.ts';
-import { eventHandler, type SnapshotChange, snapshotProjection } from '../../lib/index.ts';
+import { eventHandler, snapshotProjection } from '../../lib/index.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
   copyJob,

@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { rebuildProjections, type Store } from '../../lib/backend/index.ts';
 import {
   type Condition,
   defineTable,
@@ -8,8 +9,6 @@ import {
   eventHandler,
   fifoHandler,
   type PrimaryKey,
-  rebuildProjections,
-  type Store,
   snapshotProjection,
   type Table,
   type TableReference,

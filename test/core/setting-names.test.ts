@@ -2,6 +2,7 @@ import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
+import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
 import {
   complete,
   defineJob,
@@ -9,8 +10,6 @@ import {
   eventHandler,
   fifoHandler,
   jobHandler,
-  rebuildProjections,
-  replayEvents,
   scheduleHandler,
   snapshotProjection,
   streamHandler,

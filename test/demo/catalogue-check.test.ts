@@ -1,6 +1,7 @@
-import type { Row, Store } from 'lanekeeper';
+import type { Store } from 'lanekeeper/backend';
 import { describe, expect, it } from 'vitest';
 import { checkCatalogue, type ExportView } from '../../demo/catalogue-check.ts';
+import type { Row } from '../../lib/ports/store.ts';
 
 const identity = { key: 'a', groupId: 'g', generation: 1, version: 3 };
 const result = { key: 'results/1', size: 1, checksum: '', contentType: 'text/csv' };

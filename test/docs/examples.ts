@@ -4,6 +4,7 @@ import { compileFunction } from 'node:vm';
 import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
+import * as backend from '../../lib/backend/index.ts';
 import * as lanekeeper from '../../lib/index.ts';
 import * as local from '../../lib/local/index.ts';
 import { listFiles } from './pages.ts';
@@ -35,6 +36,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
   const packages: Record<string, object> = {
     lanekeeper,
     'lanekeeper/aws': { onAws: () => options.backend },
+    'lanekeeper/backend': backend,
     'lanekeeper/local': local,
     'node:crypto': crypto,
     vitest,
@@ -49,7 +51,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
 }
 
 /** Lets `startLocal` run the `handler` that an example exports. */
-export function loadHandler(name: string, options: LoadOptions = {}): lanekeeper.HandlerFactory {
+export function loadHandler(name: string, options: LoadOptions = {}): local.HandlerFactory {
   return (backend) =>
     loadExample<{ handler: lanekeeper.SqsHandler }>(name, { ...options, backend }).handler;
 }

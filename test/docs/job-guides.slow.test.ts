@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
-import type { Backend, HandlerFactory, Job } from '../../lib/index.ts';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import type { Backend, Job } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { connectionRefused, fakeServer, loadExample, loadHandler, repeat } from './examples.ts';
 

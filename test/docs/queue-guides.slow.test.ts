@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type HandlerFactory, hours, type Json } from '../../lib/index.ts';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import { hours, type Json } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
 import {

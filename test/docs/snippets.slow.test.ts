@@ -35,14 +35,14 @@ const pageSnippets: readonly Snippet[] = checkedPages.flatMap((file) => {
 const preamble = `
 import * as z from 'zod';
 import * as lk from 'lanekeeper';
-import type { RebuildCursor } from 'lanekeeper';
+import { inboxWrite, rebuildProjections, type RebuildSettings } from 'lanekeeper/backend';
 import { simulate, startLocal } from 'lanekeeper/local';
 import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import { combineObservers, correlationReplacer, getCorrelation, logObserver, metricsObserver } from 'lanekeeper/telemetry';
 import { tracingObserver } from 'lanekeeper/opentelemetry';
-const { complete, createJobs, defineJob, done, fail, fifoHandler, jobHandler, relayHandler, retryLater, sweepHandler } = lk;
-const { deltaProjection, eventHandler, httpFailure, inboxWrite, rebuildProjections, snapshotProjection, streamHandler } = lk;
+const { complete, createJobs, defineJob, done, fail, fifoHandler, jobHandler, retryLater } = lk;
+const { deltaProjection, eventHandler, httpFailure, snapshotProjection, streamHandler } = lk;
 declare const backend: lk.Backend;
 declare const event: lk.EventOf<typeof exportJob>;
 declare const board: lk.Projection<lk.EventOf<typeof exportJob>>;

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { readJobHistory } from '../../lib/cli/job-history.ts';
 import { formatHistory } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules, readSchedules } from '../../lib/cli/schedules.ts';
-import { days, type HandlerFactory, hours, type Job } from '../../lib/index.ts';
+import { days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';

@@ -15,11 +15,13 @@ export function buildProject(): string {
     filter: (path) => !/\.terraform|\.tfstate/.test(path),
   });
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
+  symlinkSync(resolve('lib'), join(folder, 'lib'));
+  cpSync('package.json', join(folder, 'package.json'));
   const paths = {
     lanekeeper: [resolve('lib/index.ts')],
     'lanekeeper/*': [resolve('lib/*/index.ts')],
   };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: { paths } }));
-  execFileSync(process.execPath, [join(folder, 'build.mjs')]);
+  execFileSync(process.execPath, ['--conditions=lanekeeper-source', join(folder, 'build.mjs')]);
   return folder;
 }

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { Bucket } from '../../lib/backend/index.ts';
 import {
   type Attempt,
-  type Bucket,
   complete,
   createJobs,
   defineJob,

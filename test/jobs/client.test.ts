@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { Store } from '../../lib/backend/index.ts';
 import {
   complete,
   createJobs,
@@ -7,7 +8,6 @@ import {
   fail,
   jobHandler,
   minutes,
-  type Store,
   seconds,
 } from '../../lib/index.ts';
 import { getDefinition, wrapRun } from '../../lib/jobs/define-job.ts';

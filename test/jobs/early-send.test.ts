@@ -1,16 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { Sender } from '../../lib/backend/index.ts';
 import type { InvocationScope } from '../../lib/core/invocation-scope.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import {
-  complete,
-  createJobs,
-  defineJob,
-  hours,
-  minutes,
-  retryLater,
-  type Sender,
-} from '../../lib/index.ts';
+import { complete, createJobs, defineJob, hours, minutes, retryLater } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {

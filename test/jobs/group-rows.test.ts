@@ -1,12 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  complete,
-  createJobs,
-  defineJob,
-  rebuildProjections,
-  snapshotProjection,
-} from '../../lib/index.ts';
+import { rebuildProjections } from '../../lib/backend/index.ts';
+import { complete, createJobs, defineJob, snapshotProjection } from '../../lib/index.ts';
 import { isJobRow } from '../../lib/jobs/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 

@@ -1,6 +1,7 @@
 import type { SQSBatchResponse } from 'aws-lambda';
+import type { Bucket } from '../../lib/backend/index.ts';
 import { addDuration, elapsed, type Instant } from '../../lib/core/time.ts';
-import { type Bucket, type Duration, type Job, jobHandler } from '../../lib/index.ts';
+import { type Duration, type Job, jobHandler } from '../../lib/index.ts';
 import {
   createContext,
   createRecord,

@@ -1,6 +1,7 @@
+import type { Clock } from '../../lib/backend/index.ts';
 import { type WorkerLink, withWorkerLink } from '../../lib/batch/worker-link.ts';
 import { hours, type Instant, minutes, seconds } from '../../lib/core/time.ts';
-import { type Clock, complete, createJobs, jobHandler } from '../../lib/index.ts';
+import { complete, createJobs, jobHandler } from '../../lib/index.ts';
 import { TimeDriver } from '../../lib/local/time-driver.ts';
 import type { CommitResult, Store } from '../../lib/ports/store.ts';
 import { outageError } from '../../lib/queue/commit.ts';

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Attempt,
   complete,
@@ -8,7 +9,6 @@ import {
   defineJob,
   eventHandler,
   fifoHandler,
-  type HandlerFactory,
   hours,
   minutes,
   permanent,

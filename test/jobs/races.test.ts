@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { Store } from '../../lib/backend/index.ts';
 import {
   complete,
   createJobs,
@@ -7,7 +8,6 @@ import {
   jobHandler,
   minutes,
   retryLater,
-  type Store,
   seconds,
   type Write,
 } from '../../lib/index.ts';

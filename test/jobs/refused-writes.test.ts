@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
+import type { Store } from '../../lib/backend/index.ts';
 import {
   createJobs,
   jobHandler,
   minutes,
-  type Row,
-  type Store,
   type TelemetryEvent,
   type Write,
 } from '../../lib/index.ts';
 import { buildRefusalWrite } from '../../lib/jobs/history.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { Row } from '../../lib/ports/store.ts';
 import {
   createContext,
   createSqsEvent,

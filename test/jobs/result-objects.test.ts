@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { CreateResult } from '../../lib/index.ts';
 import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
 import {
   candidateKey,
@@ -11,6 +10,7 @@ import {
   uploadCandidate,
 } from '../../lib/jobs/result-objects.ts';
 import { inputPrefix } from '../../lib/jobs/stored-input.ts';
+import type { CreateResult } from '../../lib/ports/bucket.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { runningJob } from '../support/job-rows.ts';
 

@@ -1,10 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { complete, days, defineJob, fail, hours, type Row } from '../../lib/index.ts';
+import { complete, days, defineJob, fail, hours } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
+import type { Row } from '../../lib/ports/store.ts';
 import { listKeys } from './helpers.ts';
 
 const large = { key: 'a', input: 'x'.repeat(20_000) };

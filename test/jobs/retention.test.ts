@@ -11,7 +11,6 @@ import {
   hours,
   type JobSettings,
   seconds,
-  sweepHandler,
 } from '../../lib/index.ts';
 import { describeJobs } from '../../lib/jobs/deployment.ts';
 import { dueIn } from '../../lib/jobs/due.ts';
@@ -19,6 +18,7 @@ import { eraseJob } from '../../lib/jobs/erase.ts';
 import { buildRefusalWrite } from '../../lib/jobs/history.ts';
 import { createJobId, type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { buildExpiryWrite } from '../../lib/jobs/retention.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';

@@ -10,10 +10,10 @@ import {
   jobHandler,
   minutes,
   seconds,
-  sweepHandler,
   transient,
 } from '../../lib/index.ts';
 import { encodeChunks } from '../../lib/jobs/result-objects.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import {
   createContext,
   createSqsEvent,

@@ -11,15 +11,10 @@ import { onAws } from '../../lib/aws/index.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import { createPlan } from '../../lib/dev/plan.ts';
 import { prepareResources } from '../../lib/dev/resources.ts';
-import {
-  type Backend,
-  createJobs,
-  days,
-  hours,
-  sweepHandler,
-  timerHandler,
-} from '../../lib/index.ts';
+import { type Backend, createJobs, days, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { showProgress } from '../../scripts/process.ts';
 import { setup } from '../aws/emulator.ts';
 import { runAhead } from '../aws/support/clocks.ts';

@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { complete, defineJob, hours } from '../../lib/index.ts';
-import { type FaultPoint, startLocal } from '../../lib/local/index.ts';
+import type { FaultPoint } from '../../lib/local/fault-points.ts';
+import { startLocal } from '../../lib/local/index.ts';
 import { contentionFailure } from '../../lib/ports/store.ts';
 import { commitWithRetry } from '../../lib/queue/commit.ts';
 import { effects, sendAll, startOrders } from '../queue/parking-queue.ts';

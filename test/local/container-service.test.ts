@@ -3,13 +3,13 @@ import normalizer from '@middy/event-normalizer';
 import partialFailure from '@middy/sqs-partial-batch-failure';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   complete,
   defineJob,
   type FifoHandlerSettings,
   fifoHandler,
-  type HandlerFactory,
   hours,
   type MessageAnswer,
   minutes,

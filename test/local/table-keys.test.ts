@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { inboxWrite } from '../../lib/backend/index.ts';
 import {
   complete,
   defineJob,
   defineTable,
   deltaProjection,
   eventHandler,
-  inboxWrite,
   snapshotProjection,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';

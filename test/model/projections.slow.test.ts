@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { eventHandler, rebuildProjections } from '../../lib/index.ts';
+import { eventHandler } from '../../lib/index.ts';
 import type { MemoryStore } from '../../lib/local/memory-store.ts';
 import type { Store } from '../../lib/ports/store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { rebuildProjections, replayEvents } from '../../lib/index.ts';
+import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import { createCopyJobRow, statesProjection, storeJobs } from '../support/copy-job.ts';
 import { advanceUntilSettled } from '../support/count-job.ts';

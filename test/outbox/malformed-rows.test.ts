@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { hours, minutes, type Row, rebuildProjections, replayEvents } from '../../lib/index.ts';
+import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
+import { hours, minutes } from '../../lib/index.ts';
+import type { Row } from '../../lib/ports/store.ts';
 import { statesProjection } from '../support/copy-job.ts';
 import { advanceTime, runRelay, runTimer, sentJobKeys } from '../support/relay.ts';
 import { createEndedJobs, editJob, listTelemetry } from './ended-jobs.ts';

@@ -1,8 +1,8 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import { relayStreamFilter } from '../../lib/core/resources.ts';
-import { createJobs, minutes, relayHandler } from '../../lib/index.ts';
-import { needsRelay } from '../../lib/outbox/relay.ts';
+import { createJobs, minutes } from '../../lib/index.ts';
+import { needsRelay, relayHandler } from '../../lib/outbox/relay.ts';
 import {
   createContext,
   createRecord,

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { addDuration, formatIsoTime, milliseconds } from '../../lib/core/time.ts';
 import {
@@ -9,9 +10,6 @@ import {
   done,
   eventHandler,
   minutes,
-  type ReplaySettings,
-  replayEvents,
-  type Sender,
   seconds,
 } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';

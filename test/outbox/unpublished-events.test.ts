@@ -1,13 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  createJobs,
-  days,
-  fail,
-  hours,
-  jobHandler,
-  minutes,
-  replayEvents,
-} from '../../lib/index.ts';
+import { replayEvents } from '../../lib/backend/index.ts';
+import { createJobs, days, fail, hours, jobHandler, minutes } from '../../lib/index.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import { countJob, findCommand } from '../support/count-job.ts';
 import {

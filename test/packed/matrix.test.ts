@@ -131,6 +131,7 @@ function createFiles({
       ${usesJest ? '' : "import { expect, it } from 'vitest';"}
       import { complete, defineJob } from 'lanekeeper';
       import 'lanekeeper/aws';
+      import 'lanekeeper/backend';
       import 'lanekeeper/opentelemetry';
       import 'lanekeeper/worker';
       import 'lanekeeper/telemetry';

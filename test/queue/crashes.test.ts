@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
   type Backend,
-  type DeliverySettings,
   done,
   fifoHandler,
   hours,
@@ -10,6 +9,7 @@ import {
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
+import type { DeliverySettings } from '../../lib/queue/options.ts';
 
 /** Sends the bodies. Those that end in `!` kill their process until the bug is fixed. The first letter is the group. */
 async function startOrders(

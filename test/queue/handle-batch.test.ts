@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   type Backend,
   type BatchPromise,
-  type DeliverySettings,
   done,
   fifoHandler,
   type MessageAnswer,
@@ -16,6 +15,7 @@ import {
   type Write,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
+import type { DeliverySettings } from '../../lib/queue/options.ts';
 import { hang } from '../support/worker.ts';
 
 type Work = (names: readonly string[], backend: Backend) => BatchPromise<MessageAnswer>;

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
-import type { Inbox, Write } from '../../lib/index.ts';
+import type { Write } from '../../lib/index.ts';
 import { done, fifoHandler, permanent } from '../../lib/index.ts';
 import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
+import type { Inbox } from '../../lib/queue/options.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import type { BatchSettings } from '../../lib/batch/options.ts';
+import type { FunctionLimits } from '../../lib/core/queue-limits.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Backend,
-  type BatchSettings,
   done,
-  type FunctionLimits,
   fifoHandler,
   hours,
   type JobLimits,

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Backend, PoisonPolicy } from '../../lib/index.ts';
+import type { Backend } from '../../lib/index.ts';
 import { done, fifoHandler, minutes, seconds } from '../../lib/index.ts';
-import type { Service } from '../../lib/local/index.ts';
+import type { Service } from '../../lib/local/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 
 /** Creates a handler that appends each order to the list of its group, exactly once. */

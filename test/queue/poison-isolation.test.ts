@@ -4,12 +4,12 @@ import {
   done,
   fifoHandler,
   minutes,
-  type PoisonPolicy,
   permanent,
   type RetrySettings,
   seconds,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { PoisonPolicy } from '../../lib/queue/options.ts';
 
 interface Run {
   readonly body: string;

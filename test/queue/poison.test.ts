@@ -6,11 +6,11 @@ import {
   fifoHandler,
   type MessageAnswer,
   minutes,
-  type PoisonPolicy,
   permanent,
 } from '../../lib/index.ts';
 import type { SendResult } from '../../lib/ports/sender.ts';
 import { failureCountKey } from '../../lib/queue/backoff.ts';
+import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { groupKey } from '../../lib/queue/parked-group.ts';
 import {
   contextWithoutDeadline,

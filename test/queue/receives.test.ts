@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
-  type DeliverySettings,
   type Duration,
   done,
   fifoHandler,
-  type HandlerFactory,
   hours,
   minutes,
   retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
+import type { DeliverySettings } from '../../lib/queue/options.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 

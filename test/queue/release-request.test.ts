@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { done, fifoHandler, hours, minutes, type Row, seconds } from '../../lib/index.ts';
+import { done, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
+import type { Row } from '../../lib/ports/store.ts';
 import {
   contextWithoutDeadline,
   failedIds,

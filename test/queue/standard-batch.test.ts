@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from 'vitest';
 import {
   type Backend,
   type BatchPromise,
-  type DeliverySettings,
   done,
   fifoHandler,
   type HandlerContext,
@@ -13,6 +12,7 @@ import {
   retryLater,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import type { DeliverySettings } from '../../lib/queue/options.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { failedIds, sqsRecord, standardQueue } from '../support/sqs-events.ts';
 import { hang } from '../support/worker.ts';

@@ -1,13 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  complete,
-  defineJob,
-  done,
-  eventHandler,
-  fifoHandler,
-  type HandlerFactory,
-} from '../../lib/index.ts';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import { complete, defineJob, done, eventHandler, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   contextWithoutDeadline,

@@ -3,7 +3,6 @@ import { z } from 'zod';
 import { markAsOwn } from '../../lib/core/own-errors.ts';
 import {
   complete,
-  type DeliverySettings,
   days,
   defineJob,
   done,
@@ -17,7 +16,7 @@ import {
   unavailable,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { resolveRetryPolicy } from '../../lib/queue/options.ts';
+import { type DeliverySettings, resolveRetryPolicy } from '../../lib/queue/options.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import {
   contextWithoutDeadline,

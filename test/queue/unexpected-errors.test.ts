@@ -8,10 +8,10 @@ import {
   fifoHandler,
   type MessageAnswer,
   minutes,
-  type PoisonPolicy,
   permanent,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import {
   contextWithoutDeadline,
   createTestClock,

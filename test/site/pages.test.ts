@@ -21,7 +21,7 @@ const paths = [
     'functions/fifoHandler',
     'interfaces/JobSettings',
     'classes/Failure',
-    'type-aliases/OnGap',
+    'type-aliases/JobView',
   ].map((name) => `reference/api/lanekeeper/${name}.html`),
 ];
 

@@ -1,15 +1,9 @@
 import type { KinesisStreamEvent, SelfManagedKafkaEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  type BodyParser,
-  done,
-  retryLater,
-  seconds,
-  streamHandler,
-  type TelemetryEvent,
-  toLogEntry,
-} from '../../lib/index.ts';
+import type { BodyParser } from '../../lib/batch/parse-body.ts';
+import { done, retryLater, seconds, streamHandler, type TelemetryEvent } from '../../lib/index.ts';
+import { toLogEntry } from '../../lib/telemetry/index.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 import {
   dynamodbEvent,

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { OnGap } from '../../lib/consumers/delta-projection.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { createEnvelope, type Envelope } from '../../lib/core/cloud-event.ts';
 import type { JobId } from '../../lib/core/ids.ts';
@@ -9,7 +10,6 @@ import {
   defineJob,
   deltaProjection,
   type EventOf,
-  type OnGap,
   type Projection,
   type SqsHandler,
   snapshotProjection,

@@ -8,10 +8,10 @@ import {
   type JobAnswer,
   type JobLimits,
   type RetrySettings,
-  relayHandler,
-  timerHandler,
 } from '../../lib/index.ts';
+import { relayHandler } from '../../lib/outbox/relay.ts';
 import type { CommitResult, Store, Write } from '../../lib/ports/store.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { createContext, createRecord, type TestBackend } from './backend.ts';
 
 export type CountRun = (

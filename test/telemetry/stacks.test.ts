@@ -1,19 +1,19 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Attempt,
   complete,
   defineJob,
   eventHandler,
   fifoHandler,
-  type HandlerFactory,
   minutes,
   permanent,
   type TelemetryEvent,
-  toLogEntry,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { toLogEntry } from '../../lib/telemetry/index.ts';
 import { contextWithoutDeadline, sqsRecord } from '../support/sqs-events.ts';
 
 function readMissingField(): never {

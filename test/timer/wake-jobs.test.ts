@@ -1,17 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  complete,
-  createJobs,
-  days,
-  defineJob,
-  minutes,
-  seconds,
-  timerHandler,
-} from '../../lib/index.ts';
+import { complete, createJobs, days, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import {
   createContext,
   createRecord,

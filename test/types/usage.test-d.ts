@@ -14,6 +14,7 @@ import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import { onAws, transactItem } from '../../lib/aws/index.ts';
+import { inboxWrite, rebuildProjections } from '../../lib/backend/index.ts';
 import {
   type Backend,
   complete,
@@ -25,18 +26,14 @@ import {
   eventHandler,
   fail,
   fifoHandler,
-  inboxWrite,
   isFailure,
   jobHandler,
   minutes,
   permanent,
-  rebuildProjections,
-  relayHandler,
   retryLater,
   seconds,
   snapshotProjection,
   streamHandler,
-  sweepHandler,
   type TelemetryEvent,
   transient,
 } from '../../lib/index.ts';
@@ -99,8 +96,6 @@ type Order = z.infer<typeof Order>;
 
 export const worker = jobHandler(exportJob, backend);
 export const several = jobHandler([exportJob, importJob, bareJob], backend, { concurrency: 4 });
-export const relay = relayHandler(backend);
-export const sweep = sweepHandler(backend);
 const jobs = createJobs(backend);
 
 export async function api(request: { id: string; body: { dataset: string } }) {
@@ -238,11 +233,6 @@ export const wrapped = middy(worker)
 export const wrappedLater = middy<SQSEvent>()
   .use({ before: () => {} })
   .handler(worker);
-export const wrappedRelay = middy(relay).use({
-  after: (request: middy.Request) => {
-    void request.response;
-  },
-});
 
 const catalogueRows = snapshotProjection({
   events: exportJob,

@@ -1,7 +1,8 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
-import { type Duration, type Job, jobHandler, timerHandler } from '../../../lib/index.ts';
+import { type Duration, type Job, jobHandler } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/deployment.ts';
+import { timerHandler } from '../../../lib/timer/timer-handler.ts';
 import { stopClock } from './clocks.ts';
 import { context } from './fixtures.ts';
 import { QueueSource } from './queue-source.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { days, type Store, type Write } from '../../../lib/index.ts';
+import type { Store } from '../../../lib/backend/index.ts';
+import { days, type Write } from '../../../lib/index.ts';
 import { batchKey, outcomeField } from '../../../lib/jobs/children/batches.ts';
 import { parent, plain, race } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';

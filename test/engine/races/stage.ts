@@ -10,14 +10,14 @@ import {
   type Job,
   jobHandler,
   minutes,
-  relayHandler,
-  sweepHandler,
-  timerHandler,
 } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/deployment.ts';
 import { isJobRow, type JobRow } from '../../../lib/jobs/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
+import { sweepHandler } from '../../../lib/jobs/sweeper.ts';
+import { relayHandler } from '../../../lib/outbox/relay.ts';
 import type { OutgoingMessage, SendResult } from '../../../lib/ports/sender.ts';
+import { timerHandler } from '../../../lib/timer/timer-handler.ts';
 import {
   createContext,
   createRecord,

@@ -1,11 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { complete, days, defineJob, minutes, seconds } from '../../../lib/index.ts';
-import {
-  type SimulatedEnvironment,
-  type SimulateSettings,
-  simulate,
-} from '../../../lib/local/index.ts';
+import { type SimulateSettings, simulate } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { orderJob } from '../../support/order-job.ts';
 
 /** The simulation itself checks that no saved step runs again. */

@@ -7,7 +7,7 @@ import {
   snapshotProjection,
   type Write,
 } from '../../../lib/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { type JobName, jobs } from './jobs.ts';
 
 type TaskEvent = EventOf<(typeof jobs)[JobName]>;

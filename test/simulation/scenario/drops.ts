@@ -1,6 +1,7 @@
 import { parseGroupId } from '../../../lib/core/ids.ts';
 import { minutes, seconds } from '../../../lib/core/time.ts';
-import type { FaultTarget, SimulatedEnvironment } from '../../../lib/local/index.ts';
+import type { FaultTarget } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { droppedPrefix, groupKey } from '../../../lib/queue/parked-group.ts';
 import { releaseAttribute } from '../../../lib/queue/release-request.ts';
 import type { Action, Picker } from './actions.ts';

@@ -1,12 +1,13 @@
 import { assertNever } from '../../../lib/core/assert-never.ts';
+import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration } from '../../../lib/core/time.ts';
-import { hours, type Job, type JobId, minutes, type Write } from '../../../lib/index.ts';
+import { hours, type Job, minutes, type Write } from '../../../lib/index.ts';
 import { claimJob } from '../../../lib/jobs/claim.ts';
 import { eraseJob } from '../../../lib/jobs/erase.ts';
 import { createJobId, hasEnded, type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { getIncarnationPrefix } from '../../../lib/jobs/row-format.ts';
 import { findRecord } from '../../../lib/jobs/steps/records.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { commitWithRetry } from '../../../lib/queue/commit.ts';
 import type { JobAction } from './actions.ts';
 import { jobs } from './jobs.ts';

@@ -15,7 +15,8 @@ import {
   type Write,
 } from '../../../lib/index.ts';
 import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
-import { crashWorker, type SimulatedEnvironment } from '../../../lib/local/index.ts';
+import { crashWorker } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import type { Usable } from '../../../lib/tables/uses.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';

@@ -1,3 +1,4 @@
+import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
 import {
   addDuration,
   elapsed,
@@ -10,17 +11,17 @@ import {
   type Backend,
   done,
   fifoHandler,
-  type HandlerFactory,
   type Message,
   type MessageAnswer,
   type MessageConsumer,
-  type PoisonPolicy,
   permanent,
   retryLater,
   unavailable,
   type Write,
 } from '../../../lib/index.ts';
-import { crashWorker, type SimulatedEnvironment } from '../../../lib/local/index.ts';
+import { crashWorker } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { PoisonPolicy } from '../../../lib/queue/options.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
 export type QueueName = 'parking.fifo' | 'dead-lettering.fifo';

@@ -5,7 +5,7 @@ import { createEngine } from '../../../lib/jobs/early-send.ts';
 import { checkRequest } from '../../../lib/jobs/job-request.ts';
 import { createJobId, type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { createDraft, submitJob } from '../../../lib/jobs/submit.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import type { SubmitAction, SubmitManyAction } from './actions.ts';
 import { jobs } from './jobs.ts';
 

@@ -1,3 +1,0 @@
-import { doctorHandler } from 'lanekeeper/aws';
-
-export const handler = doctorHandler();

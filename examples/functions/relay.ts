@@ -1,4 +1,0 @@
-import { relayHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
-
-export const handler = relayHandler(onAws());

@@ -1,4 +1,0 @@
-import { sweepHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
-
-export const handler = sweepHandler(onAws());

@@ -1,4 +1,0 @@
-import { timerHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
-
-export const handler = timerHandler(onAws());
