@@ -57,7 +57,6 @@ export {
   defineJob,
   type Job,
   type JobIdentity,
-  type JobLimits,
   type JobRequest,
   type JobSettings,
 } from './jobs/define-job.ts';

@@ -34,7 +34,7 @@ export class Failure extends Error {
  * - `wait`: another system is down. The work is tried again, and no failure is counted for `retry.maxUnavailable`.
  * - `give-up`: no retry can help. A job fails, and a message is poison.
  * - `retry-uncounted`: the work had to stop through no fault of its own. It is tried again if it is still needed, and
- *   no failure is counted, but a job uses up one of its `maxInterruptions`. Its codes are `deadline`, `invocation-over`,
+ *   no failure is counted, but a job uses up one of its 100 interruptions. Its codes are `deadline`, `invocation-over`,
  *   `attempt-closed`, `superseded` and `cancelled`, and `behind-parked`, which appears only in telemetry. In a
  *   worker there are also `shutdown` and `message-lost`, which use up nothing.
  */

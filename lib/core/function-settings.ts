@@ -1,7 +1,7 @@
 import { settingFailure } from './failure.ts';
 import { durations } from './resources.ts';
 import type { SettingNames } from './setting-names.ts';
-import { type Duration, formatDuration, minutes, seconds } from './time.ts';
+import { type Duration, formatDuration, seconds } from './time.ts';
 
 /** Where and for how long the code of a job, a queue or a consumer runs. */
 export interface FunctionSettings {
@@ -32,7 +32,7 @@ export const functionSettingNames: SettingNames<FunctionSettings> = {
  */
 export function resolveFunctionSettings(
   owner: string,
-  { timeout = minutes(1), memorySize = 512, runOn = 'lambda' }: FunctionSettings,
+  { timeout = durations.defaultTimeout, memorySize = 512, runOn = 'lambda' }: FunctionSettings,
 ): Required<FunctionSettings> {
   if (runOn !== 'lambda' && runOn !== 'container')
     throw settingFailure(

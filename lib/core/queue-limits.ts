@@ -1,5 +1,5 @@
 import { permanent } from './failure.ts';
-import { durations } from './resources.ts';
+import { durations, jobLimits } from './resources.ts';
 import { type Duration, days, formatDuration, hours, min, multiply, seconds } from './time.ts';
 
 /** How a Lambda function and its queue are configured. A handler refuses to start with conflicting settings. */
@@ -63,28 +63,19 @@ export function marginLeavesTimeRule(margin: Duration, timeout: Duration): Rule 
   };
 }
 
-/** The limits in a job's definition. */
-export interface OwnLimits {
-  readonly maxFailures: number;
-  readonly maxCrashes: number;
-  readonly maxInterruptions: number;
-  /** Undefined if the job sets none. The function's timeout applies then. */
-  readonly attemptTimeout: Duration | undefined;
-}
-
 /** A job's limits must fit into the timeout of its function and the `maxReceiveCount` of its queue. */
 export function jobLimitRules(
-  limits: OwnLimits,
+  attemptTimeout: Duration,
   { timeout, maxReceiveCount }: Pick<FunctionLimits, 'timeout' | 'maxReceiveCount'>,
 ): readonly Rule[] {
-  const { attemptTimeout = timeout } = limits;
   return [
     {
-      holds: attemptTimeout <= timeout,
-      message: `limits.attemptTimeout (${formatDuration(attemptTimeout)}) must not be longer than the function's timeout (${formatDuration(timeout)}): shorten limits.attemptTimeout, lengthen the timeout, or set runOn: 'container'`,
+      // The default asks for nothing, so it fits every function.
+      holds: attemptTimeout <= timeout || attemptTimeout === durations.defaultTimeout,
+      message: `timeout (${formatDuration(attemptTimeout)}) must not be longer than the function's timeout (${formatDuration(timeout)}): shorten the first, lengthen the second, or set runOn: 'container'`,
     },
     // Only a crash uses up a receive. Any other retry gets a new command.
-    receiveCountRule('limits.maxCrashes', limits.maxCrashes, maxReceiveCount),
+    receiveCountRule('the crashes that a job may have', jobLimits.crashes, maxReceiveCount),
   ];
 }
 

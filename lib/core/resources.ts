@@ -122,7 +122,7 @@ export const durations = {
    * allow 90 minutes, so deadlines and leases come from the invocation's own remaining time.
    */
   maxFunctionTimeout: minutes(30),
-  defaultAttemptTimeout: minutes(15),
+  defaultTimeout: minutes(1),
   /** SQS hides a job's command for at most 12 hours. */
   maxAttemptTimeout: hours(11),
 
@@ -174,6 +174,14 @@ export const durations = {
   canaryTimeout: minutes(4),
   /** `lanekeeper doctor` reports an error if no canary has arrived for this long, which is three in a row. */
   canaryOverdue: minutes(15),
+} as const;
+
+/** How often these may happen to a job before it fails. Both count from zero again after each saved step or wait. */
+export const jobLimits = {
+  /** After the first, a crash counts only if the job ran alone, because another job in its process may have caused it. */
+  crashes: 5,
+  /** How often `run` may stop at its abort signal. */
+  interruptions: 100,
 } as const;
 
 /** Limits in bytes. Those for a job ensure that the write that ends it always fits into DynamoDB's 400 KB. */

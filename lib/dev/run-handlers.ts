@@ -7,7 +7,6 @@ import type { Config } from '../config.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { targets } from '../core/resources.ts';
 import { add, max, seconds } from '../core/time.ts';
-import { getOwnLimits } from '../jobs/define-job.ts';
 import { jobHandler } from '../jobs/job-handler.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
@@ -58,7 +57,7 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
     ]);
 }
 
-/** Each handler gets a backend with its own dead-letter queue. A job gets its `attemptTimeout`, plus a margin. */
+/** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
 function createHandler(
   { config, resources, timeout }: HandlerSettings,
   { role, key, jobs: jobNames = [] }: QueueSpec,
@@ -72,10 +71,9 @@ function createHandler(
   });
   const jobs = config.jobs?.filter(({ name }) => jobNames.includes(name)) ?? [];
   if (jobs.length > 0) {
-    const ownTimeouts = jobs.flatMap((job) => getOwnLimits(job).attemptTimeout ?? []);
     return {
       handler: jobHandler(jobs, backend),
-      timeout: ownTimeouts.reduce((longest, own) => max(longest, add(own, seconds(5))), timeout),
+      timeout: jobs.reduce((longest, job) => max(longest, add(job.timeout, seconds(5))), timeout),
     };
   }
   const factory = (role === 'consumer' ? config.consumers : config.queues)?.[key];

@@ -21,7 +21,7 @@ import {
   seconds,
   zero,
 } from '../core/time.ts';
-import { getOwnLimits, type Job } from '../jobs/define-job.ts';
+import type { Job } from '../jobs/define-job.ts';
 import { checkConsumerName } from '../queue/options.ts';
 import { defaultTimeout } from './node-function.ts';
 import type { WorkerProps } from './props.ts';
@@ -108,8 +108,7 @@ export function resolveContainerLimits(jobs: readonly Job[]): FunctionLimits {
 }
 
 function checkJobLimits(jobs: readonly Job[], limits: FunctionLimits): void {
-  for (const job of jobs)
-    assertRules(jobLimitRules(getOwnLimits(job), limits), `job "${job.name}"`);
+  for (const job of jobs) assertRules(jobLimitRules(job.timeout, limits), `job "${job.name}"`);
 }
 
 /**

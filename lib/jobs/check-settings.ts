@@ -1,13 +1,14 @@
 // The checks of `defineJob`.
 
 import { permanent } from '../core/failure.ts';
+import { functionSettingNames } from '../core/function-settings.ts';
 import { checkKeyText, isName } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { isSchema, type Schema } from '../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
-import { jobRetryNames } from '../queue/options.ts';
-import type { JobSettings, ResolvedLimits } from './define-job.ts';
+import { retryNames } from '../queue/options.ts';
+import type { JobSettings } from './define-job.ts';
 import type { ScheduleSettings } from './schedule-settings.ts';
 import type { NotificationSchemas } from './steps/api.ts';
 
@@ -23,8 +24,8 @@ const jobSettingNames: SettingNames<JobSettings<string, null, unknown, unknown>>
   notifications: true,
   codeVersion: true,
   retention: true,
-  limits: { maxFailures: true, maxCrashes: true, maxInterruptions: true, attemptTimeout: true },
-  retry: jobRetryNames,
+  ...functionSettingNames,
+  retry: retryNames,
   run: true,
 };
 
@@ -63,21 +64,6 @@ function checkName(name: string): void {
     'job-name-invalid',
     `a job's name must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name) ?? typeof name}`,
   );
-}
-
-export function checkLimits(name: string, limits: ResolvedLimits): void {
-  for (const field of ['maxFailures', 'maxCrashes', 'maxInterruptions'] as const)
-    if (!Number.isSafeInteger(limits[field]) || limits[field] < 1)
-      throw permanent(
-        'job-limit-invalid',
-        `limits.${field} of job "${name}" must be an integer of at least 1, got ${limits[field]}`,
-      );
-  const timeout = limits.attemptTimeout;
-  if (!Number.isFinite(timeout) || timeout <= 0 || timeout > durations.maxAttemptTimeout)
-    throw permanent(
-      'job-limit-invalid',
-      `limits.attemptTimeout of job "${name}" must be above 0 and at most 11 hours, got ${timeout} ms. Cut longer work into steps`,
-    );
 }
 
 export function checkCodeVersion(name: string, codeVersion = 1): number {

@@ -1,10 +1,10 @@
 import { getRemainingTime, type MessageContext } from '../batch/handler-context.ts';
 import type { Envelope, TraceContext } from '../core/cloud-event.ts';
 import type { JobId } from '../core/ids.ts';
-import { durations } from '../core/resources.ts';
+import { durations, jobLimits } from '../core/resources.ts';
 import { add, addDuration, type Instant, milliseconds, min } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
-import type { JobDefinition, ResolvedLimits } from './define-job.ts';
+import type { JobDefinition } from './define-job.ts';
 
 /** A worker's request to own a job. */
 export interface ClaimRequest {
@@ -22,7 +22,7 @@ export interface ClaimRequest {
   readonly worker: string | undefined;
   readonly now: Instant;
   readonly leaseUntil: Instant;
-  readonly limits: ResolvedLimits;
+  readonly maxCrashes: number;
   /** Whether the job would have its process to itself, so that a crash would be its own. */
   readonly isAlone?: boolean;
   readonly trace?: TraceContext | undefined;
@@ -39,10 +39,10 @@ export function createClaimRequest(
   { clock, random }: Pick<Backend, 'clock' | 'random'>,
   command: Pick<Envelope, 'subject' | 'incarnation' | 'version' | 'generation'>,
   context: MessageContext,
-  { limits, codeVersion }: Pick<JobDefinition, 'limits' | 'codeVersion'>,
+  definition: Pick<JobDefinition, 'timeout' | 'codeVersion'>,
 ): ClaimRequest {
   const now = clock.now();
-  const timeout = add(limits.attemptTimeout, durations.gracePeriod);
+  const timeout = add(definition.timeout, durations.gracePeriod);
   const remaining = getRemainingTime(context.context) ?? timeout;
   const duration = min(timeout, milliseconds(Math.max(0, remaining)));
   const lease =
@@ -53,12 +53,12 @@ export function createClaimRequest(
     incarnation: command.incarnation,
     version: command.version,
     generation: command.generation,
-    codeVersion,
+    codeVersion: definition.codeVersion,
     attemptId: random.ulid(),
     worker: context.context?.awsRequestId,
     now,
     leaseUntil: addDuration(now, lease),
-    limits,
+    maxCrashes: jobLimits.crashes,
     trace: context.trace,
   };
 }

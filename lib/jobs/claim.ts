@@ -230,9 +230,9 @@ function crashConditions(request: ClaimRequest, job: RunningJob): Condition[] {
 }
 
 /** Whether one more crash fails the job. None does until `crashPeriod` after the first, so short outages are harmless. */
-function hasCrashedTooOften({ limits, now }: ClaimRequest, job: RunningJob): boolean {
+function hasCrashedTooOften({ maxCrashes, now }: ClaimRequest, job: RunningJob): boolean {
   return (
-    job.crashes + 1 >= limits.maxCrashes &&
+    job.crashes + 1 >= maxCrashes &&
     job.firstCrashAt !== undefined &&
     addDuration(job.firstCrashAt, durations.crashPeriod) < now
   );
@@ -240,7 +240,7 @@ function hasCrashedTooOften({ limits, now }: ClaimRequest, job: RunningJob): boo
 
 /** Builds the write that fails a job whose workers keep crashing. */
 function buildFailWrite(request: ClaimRequest, job: RunningJob): Write {
-  const limit = request.limits.maxCrashes;
+  const limit = request.maxCrashes;
   // The row counts a crash when the job is taken over, so the last one is missing there.
   const crashes = job.crashes + 1;
   const failure = {

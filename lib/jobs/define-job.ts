@@ -1,10 +1,9 @@
 import type { Candidate, JobAnswer } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
 import { permanent } from '../core/failure.ts';
+import { type FunctionSettings, resolveFunctionSettings } from '../core/function-settings.ts';
 import type { brand, GroupId, JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
-import type { OwnLimits } from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
 import type { Schema } from '../core/schema.ts';
 import type { Duration } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
@@ -13,7 +12,6 @@ import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../que
 import { checkUses, type Usable } from '../tables/uses.ts';
 import {
   checkCodeVersion,
-  checkLimits,
   checkNotifications,
   checkRetention,
   checkSettings,
@@ -35,7 +33,7 @@ import type { NotificationSchemas, Steps } from './steps/api.ts';
 /**
  * Defines a job: its name, the schema of its input, and the function that runs it.
  *
- * @throws Failure `job-name-invalid`, `job-limit-invalid`, `job-input-invalid`,
+ * @throws Failure `job-name-invalid`, `job-input-invalid`,
  * `job-notifications-invalid`, `job-code-invalid`, `setting-unknown` or `setting-invalid` if a setting is wrong
  * @example
  * export const greet = defineJob({
@@ -58,18 +56,14 @@ export function defineJob<
   settings: JobSettings<Name, In, Out, Data, Notifications, Used>,
 ): Job<Name, In, Data, Notifications> {
   const { name, input, run } = settings;
-  const limits = { ...defaultLimits, ...settings.limits };
   checkSettings(settings);
-  checkLimits(name, limits);
   const codeVersion = checkCodeVersion(name, settings.codeVersion);
   const notifications = checkNotifications(name, settings.notifications);
-  const ownTimeout = settings.limits?.attemptTimeout;
   const job = {
     kind: 'job',
     uses: checkUses(`job "${name}"`, settings.uses),
     name,
-    limits,
-    ownTimeout,
+    ...resolveFunctionSettings(`job "${name}"`, settings),
     retry: resolveRetryPolicy(settings.retry),
     input,
     group: resolveGroup(name, settings.group),
@@ -93,7 +87,7 @@ export interface JobSettings<
   Data,
   Notifications = unknown,
   Used = Usable,
-> {
+> extends FunctionSettings {
   /** 1 to 64 letters, digits and dashes. The types of the job's events start with it, as in `export.succeeded`. */
   readonly name: Name;
   /** The schema of the input. The submitted JSON is checked against it at submission, and again in the worker. */
@@ -156,10 +150,17 @@ export interface JobSettings<
    * @default jobs are kept forever
    */
   readonly retention?: Duration;
-  /** @default see {@link JobLimits} */
-  readonly limits?: JobLimits;
-  /** The delays between attempts, and how errors are classified. @default see {@link RetrySettings} */
-  readonly retry?: Omit<RetrySettings, 'maxAttempts'>;
+  /**
+   * How often `run` may throw an error or run too long, and the delays between attempts. The count starts from zero again
+   * after each saved step or wait. `retryLater(…)` doesn't count, nor does running out of time after other jobs have
+   * used up the invocation.
+   *
+   * Crashes and interruptions are counted separately. The job also fails after 5 crashes that span more than an hour,
+   * and when `run` has stopped at its abort signal 100 times.
+   *
+   * @default see {@link RetrySettings}
+   */
+  readonly retry?: RetrySettings;
   /**
    * The job's code, which runs once per attempt. An error that it throws counts as a failure, unless the abort signal
    * has fired or the error shows an outage, as `unavailable(…)` does. `retry.maxUnavailable` limits such a wait.
@@ -168,42 +169,6 @@ export interface JobSettings<
     job: Attempt<Out, NoInfer<Used> | Job<NoInfer<Name>>, NoInfer<Notifications>>,
   ): Promise<JobAnswer<Data>>;
 }
-
-/**
- * The limits at which a job fails. Failures, crashes and interruptions are counted separately, and from zero again
- * after each saved step or wait.
- *
- * `retryLater(…)` counts towards none of them. Nor does running out of time after other jobs have used up the invocation.
- */
-export interface JobLimits {
-  /** The job fails when `run` has thrown an error or run too long this often. @default 4 */
-  readonly maxFailures?: number;
-  /**
-   * The job fails when its workers have crashed this often, but not within an hour of the first crash. After the first,
-   * a crash counts only if the job ran alone, because another job in the same process may have caused it.
-   *
-   * @default 5
-   */
-  readonly maxCrashes?: number;
-  /** The job fails when `run` has stopped at its abort signal this often. @default 100 */
-  readonly maxInterruptions?: number;
-  /**
-   * How long one attempt may run: up to the function's timeout on Lambda, and up to 11 hours under `startWorker`.
-   *
-   * @default minutes(15)
-   */
-  readonly attemptTimeout?: Duration;
-}
-
-/** A job's limits with the defaults filled in. */
-export type ResolvedLimits = Required<JobLimits>;
-
-const defaultLimits: ResolvedLimits = {
-  maxFailures: 4,
-  maxCrashes: 5,
-  maxInterruptions: 100,
-  attemptTimeout: durations.defaultAttemptTimeout,
-};
 
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
@@ -214,10 +179,9 @@ export interface Job<
   In = unknown,
   Data = unknown,
   Notifications = unknown,
-> {
+> extends Required<FunctionSettings> {
   readonly kind: 'job';
   readonly name: Name;
-  readonly limits: Required<JobLimits>;
   readonly [brand]: 'job';
   readonly [types]?: {
     readonly in: In;
@@ -298,8 +262,6 @@ export interface Attempt<In, _Used = never, Notifications = unknown>
 
 /** A job with the settings that its public type hides. */
 export type JobDefinition = Job & {
-  /** `limits.attemptTimeout`, unless that is only the default. */
-  readonly ownTimeout: Duration | undefined;
   readonly retry: RetryPolicy;
   readonly input: Schema<unknown, unknown>;
   readonly group: Group | undefined;
@@ -320,11 +282,6 @@ export function getDefinition(job: Job): JobDefinition {
   if (typeof definition?.run === 'function' && definition.input?.['~standard'] !== undefined)
     return definition;
   throw permanent('job-not-defined', `a job must be created by defineJob(…), got ${typeof job}`);
-}
-
-/** Returns the limits that must fit the job's function and queue. The default timeout fits all, so it is left out. */
-export function getOwnLimits(job: Job): OwnLimits {
-  return { ...job.limits, attemptTimeout: getDefinition(job).ownTimeout };
 }
 
 /** Returns a copy of a job whose `run` is called inside `wrapper`. The local environment injects faults this way. */

@@ -11,7 +11,7 @@ import { findHandBackReason, hasTimeLeft, type RunResult } from '../batch/handle
 import { assertNever } from '../core/assert-never.ts';
 import { type Failure, isFailure, permanent, transient } from '../core/failure.ts';
 import { countJsonBytes, type Json } from '../core/json.ts';
-import { sizeLimits } from '../core/resources.ts';
+import { jobLimits, sizeLimits } from '../core/resources.ts';
 import { elapsed } from '../core/time.ts';
 import { checkValue } from '../core/values.ts';
 import type { ObjectInfo } from '../ports/bucket.ts';
@@ -20,7 +20,6 @@ import { commitWithRetry } from '../queue/commit.ts';
 import type { RetryPolicy } from '../queue/options.ts';
 import { commitWithSubmissions } from '../queue/submissions.ts';
 import type { AttemptAction, AttemptState } from './attempt.ts';
-import type { ResolvedLimits } from './define-job.ts';
 import { buildEnding } from './ending-write.ts';
 import type { JobRow, RunningJob } from './job-row.ts';
 import { fitsInEvent } from './job-writes.ts';
@@ -47,8 +46,8 @@ export type Ending =
 export interface RetryEnding {
   readonly kind: 'retry';
   /**
-   * - `failure`: `run` threw an error or ran too long. It counts towards `maxFailures`.
-   * - `interruption`: `run` stopped after its abort signal. It counts towards `maxInterruptions`.
+   * - `failure`: `run` threw an error or ran too long. It counts towards `retry.maxAttempts`.
+   * - `interruption`: `run` stopped after its abort signal. It counts towards the limit of interruptions.
    * - `late-start`: `run` ran out of time because other jobs, or its own finished steps, had used up the invocation.
    * - `hand-back`: the worker had to stop `run`, for example because it shuts down.
    * - `request`: `run` returned `retryLater(…)`, or a notification arrived just before the job began to wait.
@@ -61,7 +60,6 @@ export interface RetryEnding {
 }
 
 export interface EndingPolicy {
-  readonly limits: ResolvedLimits;
   readonly retry: RetryPolicy;
 }
 
@@ -85,7 +83,7 @@ export function decideEnding(
     case 'timed-out': {
       const failure = timeoutFailure(attempt.job);
       if (attempt.context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
-      return giveUpSteps(decideAfterFailure(failure, attempt.job, policy.limits), attempt);
+      return giveUpSteps(decideAfterFailure(failure, attempt.job, policy.retry), attempt);
     }
     default:
       return assertNever(run);
@@ -130,11 +128,11 @@ function decideByError(error: unknown, attempt: AttemptState, policy: EndingPoli
   // A `retry-uncounted` error, such as `attempt-closed`, also means that `run` had to stop.
   if (signal.aborted || failure.action === 'retry-uncounted') {
     const reason = isFailure(signal.reason) ? signal.reason : failure;
-    return giveUpSteps(decideAfterInterruption(reason, attempt.job, policy.limits), attempt);
+    return giveUpSteps(decideAfterInterruption(reason, attempt.job), attempt);
   }
   if (kind === 'outage' && !hasWaitedTooLong(attempt, failure, policy.retry))
     return { kind: 'retry', cause: 'outage', failure };
-  return decideAfterFailure(failure, attempt.job, policy.limits);
+  return decideAfterFailure(failure, attempt.job, policy.retry);
 }
 
 /** Whether the time is not up, but too little is left for the next step. Nothing was interrupted then. */
@@ -201,21 +199,21 @@ function toJson(data: unknown): Json | undefined | Failure {
   }
 }
 
-/** Chooses the ending after a failure: `retry`, or `failed` once `maxFailures` is reached. */
-function decideAfterFailure(failure: Failure, job: RunningJob, limits: ResolvedLimits): Ending {
-  return job.failures + 1 < limits.maxFailures
+/** Chooses the ending after a failure: `retry`, or `failed` once `retry.maxAttempts` is reached. */
+function decideAfterFailure(failure: Failure, job: RunningJob, retry: RetryPolicy): Ending {
+  return job.failures + 1 < retry.maxAttempts
     ? { kind: 'retry', cause: 'failure', failure }
     : { kind: 'failed', failure };
 }
 
-/** Chooses the ending after an interruption: `retry`, or `failed` once `maxInterruptions` is reached. */
-function decideAfterInterruption(reason: Failure, job: RunningJob, limits: ResolvedLimits): Ending {
+/** Chooses the ending after an interruption: `retry`, or `failed` once their limit is reached. */
+function decideAfterInterruption(reason: Failure, job: RunningJob): Ending {
   const interruptions = job.interruptions + 1;
-  if (interruptions < limits.maxInterruptions)
+  if (interruptions < jobLimits.interruptions)
     return { kind: 'retry', cause: 'interruption', failure: reason };
   return failPermanently(
     'interrupted-too-often',
-    `the job was interrupted ${interruptions} times (limit: ${limits.maxInterruptions}). The last reason was: ${reason.message}`,
+    `the job was interrupted ${interruptions} times (limit: ${jobLimits.interruptions}). The last reason was: ${reason.message}`,
   );
 }
 
@@ -232,7 +230,7 @@ function retryLaterFailure({ reason, after }: RetryLaterAnswer): Failure {
 function timeoutFailure({ id }: RunningJob): Failure {
   return transient(
     'timed-out',
-    `job ${id} was still running when its time was up: raise limits.attemptTimeout or the function's timeout`,
+    `job ${id} was still running when its time was up: raise its timeout, or cut the work into steps`,
   );
 }
 
@@ -271,7 +269,7 @@ export async function endAttempt(
       return { kind: 'ended', job: result.job, ending: commit.ending };
     case 'user-write-refused': {
       const failure = userWriteFailure(result.index);
-      return endAttempt(attempt, decideAfterFailure(failure, attempt.job, policy.limits), policy);
+      return endAttempt(attempt, decideAfterFailure(failure, attempt.job, policy.retry), policy);
     }
     case 'superseded':
       attempt.onSuperseded(result, actionNames[commit.ending.kind]);

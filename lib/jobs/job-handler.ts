@@ -21,7 +21,7 @@ import { Isolation } from '../queue/isolation.ts';
 import { type RetryPolicy, requireDeadLetterTarget, resolveRetryPolicy } from '../queue/options.ts';
 import { type ClaimResult, claimJob, isSuspect } from './claim.ts';
 import { type ClaimRequest, createClaimRequest } from './claim-request.ts';
-import { getDefinition, getOwnLimits, type Job, type JobDefinition } from './define-job.ts';
+import { getDefinition, type Job, type JobDefinition } from './define-job.ts';
 import { describeJobs } from './deployment.ts';
 import { createEngine } from './early-send.ts';
 import type { Engine } from './engine.ts';
@@ -259,7 +259,7 @@ export function resolveJobHandlerPolicy(
   if (functionLimits !== undefined) {
     for (const job of policy.jobs.values()) {
       const subject = `job "${job.name}"`;
-      assertRules(jobLimitRules(getOwnLimits(job), functionLimits), subject);
+      assertRules(jobLimitRules(job.timeout, functionLimits), subject);
     }
   }
   return { ...policy, engine: createEngine(policy.backend, describeJobs(jobs)) };

@@ -48,7 +48,7 @@ const requestAdvice = {
   groupId: 'Set group in defineJob',
   priority:
     'Jobs have no priority. Define another job for urgent work, so that it has its own queue',
-  attempts: 'Set limits.maxFailures in defineJob',
+  attempts: 'Set retry.maxAttempts in defineJob',
   backoff: 'Set retry in defineJob',
   repeat: 'Set schedules in defineJob',
   removeOnComplete: 'Set retention in defineJob',

@@ -37,8 +37,7 @@ interface JobRun {
 export async function runJob(policy: JobHandlerPolicy, run: JobRun): Promise<Outcome> {
   const { backend, engine } = policy;
   const { message, definition, job } = run;
-  const { attemptTimeout } = definition.limits;
-  const { context, stopTimers } = withTimeout(run.context, backend.clock, attemptTimeout);
+  const { context, stopTimers } = withTimeout(run.context, backend.clock, definition.timeout);
   const attempt = new AttemptState(backend, context, job);
   const steps = new StepRunner(attempt, definition, definition);
   try {

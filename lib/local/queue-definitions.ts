@@ -3,8 +3,8 @@ import type { HandlerFactory, SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
 import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
 import { canaryJobName, durations, targets } from '../core/resources.ts';
-import { add, type Duration, max, min, minutes, multiply, seconds } from '../core/time.ts';
-import { getDefinition, getOwnLimits, type Job, wrapRun } from '../jobs/define-job.ts';
+import { type Duration, max, minutes, multiply } from '../core/time.ts';
+import { getDefinition, type Job, wrapRun } from '../jobs/define-job.ts';
 import { jobHandler } from '../jobs/job-handler.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
 import { canaryHandler } from '../outbox/canary.ts';
@@ -44,7 +44,7 @@ export function defineQueues(shared: SharedParts): readonly QueueDefinition[] {
   checkMaxReceiveCount(settings.maxReceiveCount);
   checkUniqueNames(jobs.map(({ name }) => commandQueueName(name)));
   const definitions = [...groupByQueue(jobs)].map(([name, ownJobs]) =>
-    defineJobQueue(shared, name, ownJobs, timeout),
+    defineJobQueue(shared, name, ownJobs),
   );
 
   function define(role: QueueDefinition['role'], name: string, factory: HandlerFactory): void {
@@ -106,14 +106,10 @@ function describeLimits(
 /** The cast is safe: for messages from a queue, the handler always returns a batch response. */
 const createCanaryHandler: HandlerFactory = (backend) => canaryHandler(backend) as SqsHandler;
 
-function defineJobQueue(
-  shared: SharedParts,
-  name: string,
-  jobs: readonly Job[],
-  minTimeout: Duration,
-): QueueDefinition {
+function defineJobQueue(shared: SharedParts, name: string, jobs: readonly Job[]): QueueDefinition {
   const { clock, faults, hooks } = shared;
-  const timeout = jobs.map((job) => resolveJobTimeout(job, minTimeout)).reduce((a, b) => max(a, b));
+  const timeout =
+    shared.settings.timeout ?? jobs.map((job) => job.timeout).reduce((a, b) => max(a, b));
   const createHandler: CreateHandler<SQSEvent> = (backend, gate) => {
     // The wrapper makes the job's own code the fault point `handle`.
     const wrap = (job: Job) =>
@@ -136,17 +132,8 @@ function defineJobQueue(
 }
 
 export function runsInContainer(job: Job, { runOn, jobs = [] }: SharedParts['settings']): boolean {
-  const longJobs = jobs.filter(
-    ({ limits }) => limits.attemptTimeout > durations.defaultAttemptTimeout,
-  );
-  return runOn === 'container' || longJobs.map(getQueueName).includes(getQueueName(job));
-}
-
-/** Extends the function's timeout so that one attempt fits into it, with 5 seconds left to end the attempt. */
-function resolveJobTimeout(job: Job, minTimeout: Duration): Duration {
-  const { attemptTimeout } = getOwnLimits(job);
-  if (attemptTimeout === undefined) return minTimeout;
-  return min(durations.maxFunctionTimeout, max(minTimeout, add(attemptTimeout, seconds(5))));
+  const containerJobs = jobs.filter((other) => other.runOn === 'container');
+  return runOn === 'container' || containerJobs.map(getQueueName).includes(getQueueName(job));
 }
 
 function createQueuePair(

@@ -33,8 +33,8 @@ export interface LocalSettings<Queues extends string, ClockKind> {
   /** Tables that your handlers use in addition to `jobs` and `messages`. @default none */
   readonly tables?: readonly TableReference[];
   /**
-   * With `'container'`, your handlers run as they do under `startWorker`. Jobs whose `limits.attemptTimeout` is above
-   * 15 minutes always do. @default 'lambda'
+   * With `'container'`, your handlers run as they do under `startWorker`. Jobs whose own `runOn` says so
+   * always do. @default 'lambda'
    */
   readonly runOn?: 'lambda' | 'container';
   /** Concurrent invocations per function, or containers per queue. @default 2, the fewest that can race */
@@ -51,8 +51,9 @@ export interface LocalSettings<Queues extends string, ClockKind> {
   // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
   readonly now?: Date;
   /**
-   * The timeout of each function, unless a job's `limits.attemptTimeout` needs more. The visibility timeout of its
-   * queue is six times as long. @default minutes(1), as in `lanekeeper/infra`
+   * The timeout of each function. The visibility timeout of its queue is six times as long.
+   *
+   * @default a job's own `timeout`, or else minutes(1)
    */
   readonly timeout?: Duration;
   /**

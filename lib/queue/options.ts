@@ -38,7 +38,7 @@ export type PoisonPolicy = 'dead-letter' | 'park' | 'block';
 
 /** How often a failed message is retried, and after which delays. */
 export interface RetrySettings {
-  /** How many times a message is tried. It must be lower than the queue's `maxReceiveCount`. @default 4 */
+  /** How many attempts may fail. For a message, it must be lower than the queue's `maxReceiveCount`. @default 4 */
   readonly maxAttempts?: number;
   /** The delay after attempt n is random: at least 2 seconds, and up to `baseDelay` · 2^n. @default seconds(5) */
   readonly baseDelay?: Duration;
@@ -73,15 +73,13 @@ export interface RetrySettings {
   readonly classify?: ClassifyError;
 }
 
-/** A job has `limits.maxFailures` instead of `maxAttempts`. */
-export const jobRetryNames: SettingNames<Omit<RetrySettings, 'maxAttempts'>> = {
+export const retryNames: SettingNames<RetrySettings> = {
+  maxAttempts: true,
   baseDelay: true,
   maxDelay: true,
   maxUnavailable: true,
   classify: true,
 };
-
-export const retryNames: SettingNames<RetrySettings> = { ...jobRetryNames, maxAttempts: true };
 
 /** Records the processed messages, so that a duplicate is acknowledged without running the handler. */
 export interface Inbox<Body> {

@@ -135,12 +135,7 @@ class JobDriver {
         attemptId: random.ulid(),
         now,
         leaseUntil: addDuration(now, minutes(5)),
-        limits: {
-          maxFailures: 4,
-          maxCrashes: 1,
-          maxInterruptions: 100,
-          attemptTimeout: minutes(15),
-        },
+        maxCrashes: 1,
       },
       { isOpen: () => true },
     );

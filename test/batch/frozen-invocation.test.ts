@@ -154,7 +154,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
         });
         return complete();
       },
-      { attemptTimeout: seconds(10) },
+      { timeout: seconds(10) },
     );
     const [record] = await submitCommands(base, job, 'A1');
 

@@ -7,12 +7,12 @@ import {
   defineJob,
   done,
   fifoHandler,
-  type JobLimits,
   minutes,
   permanent,
   seconds,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { AttemptSettings } from '../support/count-job.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 
@@ -92,13 +92,13 @@ describe('messages that take a large part of the timeout', () => {
 });
 
 /** Its parts run one after the other, each as a step if there are several. */
-async function startExports(part: Duration, parts: number, limits: JobLimits = {}) {
+async function startExports(part: Duration, parts: number, limits: AttemptSettings = {}) {
   const starts: string[] = [];
   const job = defineJob({
     name: 'export',
     input: z.object({}),
     group: () => 'customer-7',
-    limits,
+    ...limits,
     async run({ key, step, write }) {
       async function work(name: string) {
         starts.push(`${key} ${name}`);
@@ -115,7 +115,7 @@ async function startExports(part: Duration, parts: number, limits: JobLimits = {
 }
 
 describe('jobs and steps that take a large part of the timeout', () => {
-  it.each([{}, { attemptTimeout: seconds(45) }])(
+  it.each([{}, { timeout: seconds(45) }])(
     '50 jobs of 40 seconds start 50 times with the limits %j',
     async (limits) => {
       await using local = await startExports(seconds(40), 1, limits);
@@ -131,8 +131,7 @@ describe('jobs and steps that take a large part of the timeout', () => {
 
   it.each([
     ['on Lambda', seconds(40), {}],
-    ['without using up the interruptions', seconds(40), { maxInterruptions: 1 }],
-    ['in a container', minutes(40), { attemptTimeout: minutes(60) }],
+    ['in a container', minutes(40), { timeout: minutes(60), runOn: 'container' as const }],
   ])('ten long steps start ten times %s', async (_, duration, limits) => {
     await using local = await startExports(duration, 10, limits);
     await local.jobs.submit(local.job, { key: 'a', input: {} });
@@ -141,6 +140,7 @@ describe('jobs and steps that take a large part of the timeout', () => {
 
     expect(local.starts).toHaveLength(10);
     expect(await local.jobs.get(local.job, 'a')).toMatchObject({ status: 'succeeded' });
+    expect(local.telemetry('attempt-failed')).toEqual([]);
   });
 
   it('a slow step whose error is not saved yet does not keep the next one from starting', async () => {

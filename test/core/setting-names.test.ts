@@ -25,11 +25,14 @@ const backend = onAws();
 describe('defineJob', () => {
   it.each<[object, string]>([
     [{ concurrency: 5 }, '"concurrency". Use limit.concurrency'],
-    [{ limt: { concurrency: 5 } }, '"limt". Use one of codeVersion, group, input, limit, limits,'],
+    [
+      { limt: { concurrency: 5 } },
+      '"limt". Use one of codeVersion, group, input, limit, memorySize,',
+    ],
     [{ limt: undefined }, '"limt"'],
-    [{ limits: { timeout: 1 } }, '"limits.timeout". Use one of attemptTimeout, maxCrashes,'],
-    [{ limits: runInNewContext('({ timeout: 1 })') }, '"limits.timeout"'],
-    [{ retry: { maxAttempts: 1 } }, '"retry.maxAttempts". Use one of baseDelay,'],
+    [{ retry: { timeout: 1 } }, '"retry.timeout". Use one of baseDelay, classify, maxAttempts,'],
+    [{ retry: runInNewContext('({ timeout: 1 })') }, '"retry.timeout"'],
+    [{ maxAttempts: 1 }, '"maxAttempts". Use retry.maxAttempts'],
     [{ retry: [1_000] }, '"retry.0"'],
     [
       { schedules: { daily: { timezone: 'UTC' } } },

@@ -119,10 +119,10 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
     expect(project.getEvents('worker-crashed')).toMatchObject([{ reason: 'SIGKILL' }]);
   });
 
-  it('fires a handler’s signal at the timeout, but gives a job its longer attemptTimeout', async () => {
+  it('fires a handler’s signal at the timeout, but gives a job its longer timeout', async () => {
     const job = copyJobSource
       .replace('100_000', '6_000')
-      .replace('async run', `limits: { attemptTimeout: ${minutes(15)} }, async run`);
+      .replace('async run', `timeout: ${minutes(15)}, async run`);
     await using project = await startProject(
       `${job} export default defineConfig({ jobs: [copy], queues: { 'own.fifo': ${waitingHandler} } });`,
       { timeout: seconds(6) },

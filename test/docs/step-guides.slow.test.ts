@@ -85,17 +85,14 @@ describe('"Charge once, even after a crash"', () => {
     ["its answers can't be read", repeat(201, 4)],
     ['a repeat is forbidden', [504, 403]],
     ['a repeat is refused as a duplicate', [504, 422]],
-    ['the warehouse hangs', repeat<Reply>('hang', 3)],
+    ['the warehouse hangs', repeat<Reply>('hang', 100)],
   ])('if the outcome of the shipment is unknown because %s', (_, replies) => {
     it.each([
       ['shipped', { status: 'succeeded' }, 'cancellations'],
       ['cancelled', { failure: { code: 'not-shipped' } }, 'cancellations refunds'],
     ])('follows a warehouse that says "%s"', async (status, outcome, paths) => {
       // The request's own timeout would run in real time.
-      const edit = (code: string) =>
-        code
-          .replace(', AbortSignal.timeout(10_000)', '')
-          .replace('input:', 'limits: { maxInterruptions: 3 }, input:');
+      const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
       const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
       const requests = fakePartner(200, ...replies, Response.json({ id: 'a', status }), 200);
       await using local = await startLocal({ jobs: [purchase] });

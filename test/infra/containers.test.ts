@@ -4,7 +4,6 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { mapValues } from '../../lib/core/json.ts';
 import type { ContainerJobProps } from '../../lib/infra/index.ts';
-import { completeWithInput, countJob } from '../support/count-job.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
   copyJob,
@@ -56,7 +55,7 @@ describe("a job with runOn: 'container'", () => {
     const rules = inContainer().template.findResources('AWS::Events::Rule');
 
     expect(JSON.stringify(rules).replaceAll('\\', '')).toContain(
-      '"attemptTimeouts":{"commands-copy":900000}',
+      '"attemptTimeouts":{"commands-copy":60000}',
     );
   });
 
@@ -82,7 +81,6 @@ describe("a job with runOn: 'container'", () => {
       'unknown setting "jobs[0].entry". Use one of deadLetterQueue, job, queue, runOn, tables',
     ],
     [{ runOn: 'fargate' }, `jobs[0].runOn must be 'lambda' or 'container', got "fargate"`],
-    [{ job: countJob(completeWithInput, { maxCrashes: 1_000 }) }, 'limits.maxCrashes (1000)'],
   ])('refuses a wrong setting (%#)', (settings, message) => {
     const job = { job: copyJob, runOn: 'container', ...settings } as ContainerJobProps;
 

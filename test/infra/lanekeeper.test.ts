@@ -318,12 +318,12 @@ describe('the Lanekeeper construct', () => {
         const slow = defineJob({
           name: 'slow',
           input: v.object({}),
-          limits: { attemptTimeout: minutes(5) },
+          timeout: minutes(5),
           run: async () => complete(),
         });
         return createLanekeeper({ jobs: [{ job: slow, entry }] });
       },
-      /^job "slow": limits.attemptTimeout \(300 s\) .* timeout \(60 s\)/,
+      /^job "slow": timeout \(300 s\) .* timeout \(60 s\)/,
     ],
     [
       'a margin that leaves its function no time',

@@ -76,8 +76,8 @@ it.each([
       tracing: true,
     };
     const worker = { entry, timeout, ...limit.function, ...limit.queue };
-    const limits = { attemptTimeout: seconds(timeout.toSeconds()) };
-    const job = defineJob({ name, input: v.null(), limits, run: async () => complete() });
+    const limits = { timeout: seconds(timeout.toSeconds()) };
+    const job = defineJob({ name, input: v.null(), ...limits, run: async () => complete() });
     const builtIn = { timeout, ...limit.function };
 
     new Lanekeeper(stack, 'Lanekeeper', {

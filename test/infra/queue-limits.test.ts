@@ -1,14 +1,15 @@
 import { Duration } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, days, defineJob, type JobLimits, minutes, seconds } from '../../lib/index.ts';
+import { complete, days, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { type QueueLimitSettings, resolveQueueLimits } from '../../lib/infra/queue-limits.ts';
+import type { AttemptSettings } from '../support/count-job.ts';
 
 const resolve = (settings: Partial<QueueLimitSettings> = {}) =>
   resolveQueueLimits({ label: 'job "copy"', ...settings });
 
-const withJobLimits = (limits: JobLimits) => ({
-  job: defineJob({ name: 'copy', input: v.null(), limits, run: async () => complete() }),
+const withJobLimits = (limits: AttemptSettings) => ({
+  job: defineJob({ name: 'copy', input: v.null(), ...limits, run: async () => complete() }),
 });
 
 describe('the limits of a queue and its function', () => {
@@ -30,13 +31,8 @@ describe('the limits of a queue and its function', () => {
   it.each<[string, Partial<QueueLimitSettings>, RegExp]>([
     [
       'an attempt that is longer than the timeout',
-      withJobLimits({ attemptTimeout: minutes(2) }),
+      withJobLimits({ timeout: minutes(2) }),
       /\(120 s\) must not be longer than .* \(60 s\)/,
-    ],
-    [
-      'more crashes than receives',
-      withJobLimits({ maxCrashes: 1_001 }),
-      /limits.maxCrashes \(1001\) must be lower than .* maxReceiveCount \(1000\)/,
     ],
     [
       'a margin as long as the timeout',
@@ -76,8 +72,8 @@ describe('the limits of a queue and its function', () => {
   });
 
   it.each<[string, Partial<QueueLimitSettings>]>([
-    ['an attempt as long as the timeout', withJobLimits({ attemptTimeout: minutes(1) })],
-    ['more failures than receives', withJobLimits({ maxFailures: 2_000 })],
+    ['an attempt as long as the timeout', withJobLimits({ timeout: minutes(1) })],
+    ['more failures than receives', withJobLimits({ retry: { maxAttempts: 2_000 } })],
     ['a margin just above middy’s early timeout', { margin: Duration.millis(6) }],
     ['as much concurrency as is reserved', { maxConcurrency: 4, reservedConcurrency: 4 }],
     ['the longest timeout', { timeout: Duration.minutes(30) }],

@@ -1,13 +1,14 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, type JobLimits, minutes } from '../../lib/index.ts';
+import { complete, defineJob, minutes } from '../../lib/index.ts';
 import type { LanekeeperProps } from '../../lib/infra/index.ts';
+import type { AttemptSettings } from '../support/count-job.ts';
 import { formatValue, listDataAccess } from './permissions.ts';
 import { copyJob, createLanekeeper, entry, memoize, toTemplate } from './stacks.ts';
 
-const define = (name: string, sharedQueue: string, limits: JobLimits = {}) =>
-  defineJob({ name, sharedQueue, limits, input: v.null(), run: async () => complete() });
+const define = (name: string, sharedQueue: string, limits: AttemptSettings = {}) =>
+  defineJob({ name, sharedQueue, ...limits, input: v.null(), run: async () => complete() });
 
 const welcome = define('welcome', 'mail');
 const remind = define('remind', 'mail');
@@ -64,8 +65,8 @@ describe('jobs with a shared queue', () => {
     ['as an empty list', [copyJob, []], 'jobs[1].job is an empty list'],
     [
       'if one of them needs more time than the function has',
-      [[welcome, define('slow', 'mail', { attemptTimeout: minutes(5) })]],
-      'job "slow": limits.attemptTimeout',
+      [[welcome, define('slow', 'mail', { timeout: minutes(5) })]],
+      'job "slow": timeout',
     ],
   ])('are refused %s', (_, jobs, message) => {
     expect(() => createLanekeeper({ jobs: jobs.map((job) => ({ job, entry })) })).toThrow(message);

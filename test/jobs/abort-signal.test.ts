@@ -21,7 +21,7 @@ import { advanceClock, type CountJob } from './helpers.ts';
 /** Runs `interfere` during an attempt, and returns the abort reason before and after the next progress note. */
 async function recordAbortReasons(
   interfere: (backend: TestBackend, job: CountJob) => unknown,
-  attemptTimeout = minutes(15),
+  timeout = minutes(15),
 ) {
   const backend = createTestBackend();
   const reasons: unknown[] = [];
@@ -36,7 +36,7 @@ async function recordAbortReasons(
       recordReason(attempt);
       return completeWithInput(attempt);
     },
-    { attemptTimeout },
+    { timeout },
   );
   await submitCommands(backend, job, 'A1');
   await advanceUntilSettled(
@@ -83,7 +83,7 @@ describe('the reason of an attempt’s abort signal', () => {
 
   it.each<[string, Parameters<typeof recordAbortReasons>]>([
     ['the invocation is about to end', [(backend) => advanceClock(backend, seconds(58))]],
-    ['attemptTimeout has passed', [(backend) => advanceClock(backend, seconds(20)), seconds(20)]],
+    ['timeout has passed', [(backend) => advanceClock(backend, seconds(20)), seconds(20)]],
   ])('is deadline as soon as %s', async (_, args) => {
     const { reasons, abortEvents } = await recordAbortReasons(...args);
 

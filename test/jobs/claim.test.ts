@@ -141,10 +141,9 @@ describe('a claim whose write was refused', () => {
     [2, 'running'],
     [3, 'failed'],
   ])('leaves a job with maxCrashes 3 after crash number %i as %s', (crash, status) => {
-    const limits = { ...claimRequest().limits, maxCrashes: 3 };
     const job = runningJob({ ...ranAlone, crashes: crash - 1, firstCrashAt: start });
 
-    expect(nextClaimWrite(claimRequest(anHourLater, { limits }), job)).toHaveProperty(
+    expect(nextClaimWrite(claimRequest(anHourLater, { maxCrashes: 3 }), job)).toHaveProperty(
       'set.status',
       status,
     );

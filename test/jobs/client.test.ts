@@ -473,22 +473,22 @@ describe('defining a job', () => {
   });
 
   it.each([
-    { maxFailures: 0 },
-    { maxFailures: Number.NaN },
-    { maxInterruptions: undefined as never },
-    { maxCrashes: 1.5 },
-    { maxInterruptions: -1 },
-    { attemptTimeout: minutes(11 * 60 + 1) },
-    { attemptTimeout: minutes(0) },
-  ])('refuses the limit %j', (limits) => {
-    expect(() => defineJob({ ...settings, name: 'x', limits })).toThrow(
-      expect.objectContaining({ code: 'job-limit-invalid' }),
+    { retry: { maxAttempts: 0 } },
+    { retry: { maxAttempts: Number.NaN } },
+    { memorySize: 64 },
+    { runOn: 'fargate' as never },
+    { timeout: minutes(31) },
+    { timeout: minutes(11 * 60 + 1), runOn: 'container' as const },
+    { timeout: minutes(0) },
+  ])('refuses the setting %j', (limits) => {
+    expect(() => defineJob({ ...settings, name: 'x', ...limits })).toThrow(
+      expect.objectContaining({ code: 'setting-invalid' }),
     );
   });
 
   it('is required by jobHandler, which also refuses two jobs with the same name', () => {
     const job = defineJob({ ...settings, name: 'x' });
-    const fake = { name: 'x', limits: job.limits } as typeof job;
+    const fake = { name: 'x', timeout: job.timeout } as typeof job;
 
     expect(() => jobHandler(fake, createTestBackend())).toThrow(
       expect.objectContaining({ code: 'job-not-defined' }),

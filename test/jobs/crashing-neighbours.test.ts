@@ -5,7 +5,7 @@ import { crashWorker, type LocalEnvironment, startLocal } from '../../lib/local/
 
 const input = z.string();
 
-type Settings = Partial<Pick<JobSettings<'resize', string, string, undefined>, 'group' | 'limits'>>;
+type Settings = Partial<Pick<JobSettings<'resize', string, string, undefined>, 'group'>>;
 
 /** Submits a job for each image. One whose name ends in `!` kills its process. */
 async function startResizing(
@@ -39,7 +39,6 @@ describe.each(['lambda', 'container'] as const)('a job that kills its process on
 
   it.each<[string, readonly string[], Settings]>([
     ['among nine healthy ones', ['x!', ...healthy], {}],
-    ['with a limit of one crash', ['x!', ...healthy], { limits: { maxCrashes: 1 } }],
     ['together with two more of its kind', ['x!', ...healthy, 'y!', 'z!'], {}],
     [
       'in the middle of its group',

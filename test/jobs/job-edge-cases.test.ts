@@ -122,30 +122,27 @@ describe('a lease', () => {
   it.each([
     ['the invocation’s own end', minutes(1), minutes(15), 60_000],
     ['the end of the attempt and its grace period', minutes(1), seconds(10), 11_000],
-  ])(
-    'lasts until %s, plus request timeout and clock skew',
-    async (_, timeLeft, attemptTimeout, runs) => {
-      const backend = createTestBackend();
-      const since = backend.clock.now();
-      let lease: unknown;
-      const job = countJob(
-        async (attempt) => {
-          lease = backend.job('count', attempt.key)['leaseUntil'];
-          return completeWithInput(attempt);
-        },
-        { attemptTimeout },
-      );
-      const records = await submitCommands(backend, job, 'A1');
+  ])('lasts until %s, plus request timeout and clock skew', async (_, timeLeft, timeout, runs) => {
+    const backend = createTestBackend();
+    const since = backend.clock.now();
+    let lease: unknown;
+    const job = countJob(
+      async (attempt) => {
+        lease = backend.job('count', attempt.key)['leaseUntil'];
+        return completeWithInput(attempt);
+      },
+      { timeout },
+    );
+    const records = await submitCommands(backend, job, 'A1');
 
-      await jobHandler(job, backend)(createSqsEvent(...records), createContext(backend, timeLeft));
+    await jobHandler(job, backend)(createSqsEvent(...records), createContext(backend, timeLeft));
 
-      expect(lease).toBe(since + runs + seconds(5) + seconds(2));
-    },
-  );
+    expect(lease).toBe(since + runs + seconds(5) + seconds(2));
+  });
 
   it('leaves no timer that could fire in a later invocation', async () => {
     const backend = createTestBackend();
-    const job = countJob(completeWithInput, { attemptTimeout: seconds(10) });
+    const job = countJob(completeWithInput, { timeout: seconds(10) });
 
     await deliver(backend, job, ...(await submitCommands(backend, job, 'A1')));
 

@@ -275,13 +275,13 @@ describe('a worker', () => {
 });
 
 describe('a handler that does not complete its job', () => {
-  it('is retried with a backoff until maxFailures is reached', async () => {
+  it('is retried with a backoff until maxAttempts is reached', async () => {
     const backend = createTestBackend();
     const job = countJob(
       async () => {
         throw transient('busy', 'the carrier asked us to wait');
       },
-      { maxFailures: 3 },
+      { retry: { maxAttempts: 3 } },
     );
     const record = await submitJob(backend, job);
 
@@ -441,7 +441,7 @@ describe('a handler that does not complete its job', () => {
       async () => {
         throw Object.assign(new Error('slow down'), { name: 'ThrottlingException', $metadata: {} });
       },
-      { maxFailures: 1 },
+      { retry: { maxAttempts: 1 } },
     );
     const record = await submitJob(backend, job);
 
@@ -459,7 +459,7 @@ describe('a handler that does not complete its job', () => {
 
   it('waits as long as retryLater says, without counting towards a limit', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () => retryLater({ after: minutes(7) }), { maxInterruptions: 2 });
+    const job = countJob(async () => retryLater({ after: minutes(7) }));
     const record = await submitJob(backend, job);
 
     await deliver(backend, job, record);
@@ -531,7 +531,7 @@ describe('a handler that does not complete its job', () => {
         });
         return complete();
       },
-      { attemptTimeout: seconds(10) },
+      { timeout: seconds(10) },
     );
     const record = await submitJob(backend, job);
 
@@ -724,8 +724,7 @@ describe('a worker that has lost its job', () => {
         await attempt.progress('half');
         throw attempt.signal.reason;
       },
-      {},
-      { classify: (error) => void errors.push(error) },
+      { retry: { classify: (error) => void errors.push(error) } },
     );
     const handler = jobHandler(job, backend);
 

@@ -267,7 +267,8 @@ describe('a job of hours in the local environment', () => {
     name: 'count',
     input: v.object({ n: v.number() }),
     group: () => 'g',
-    limits: { attemptTimeout: hours(11) },
+    timeout: hours(11),
+    runOn: 'container',
     run: completeWithInput,
   });
 

@@ -66,7 +66,11 @@ export class LeasedJob {
       job.signal.addEventListener('abort', () => this.#log(job.signal.reason.code));
       return run(job);
     };
-    this.#job = countJob(logged, { attemptTimeout: hours(6), maxFailures: 1, maxInterruptions: 1 });
+    this.#job = countJob(logged, {
+      timeout: hours(6),
+      runOn: 'container',
+      retry: { maxAttempts: 1 },
+    });
     const event = createSqsEvent(...(await submitCommands(this.backend, this.#job, 'A1')));
     const backend = { ...this.backend, clock: this.#clock, store: this.#createStore() };
     const context = withWorkerLink(createContext(this.backend, hours(11)), this.#createLink());

@@ -7,18 +7,19 @@ import {
   defineJob,
   hours,
   type JobAnswer,
-  type JobLimits,
   minutes,
+  seconds,
   transient,
 } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { AttemptSettings } from '../support/count-job.ts';
 
 type Run = (job: Attempt<object>, n: number) => Promise<JobAnswer<unknown>>;
 
 /** Runs one job until it has ended. `run` also gets the number of the attempt. */
 async function runToEnd(
-  limits: JobLimits,
+  limits: AttemptSettings,
   run: Run,
   fault: (local: LocalEnvironment) => void = () => {},
 ) {
@@ -26,7 +27,7 @@ async function runToEnd(
   const job = defineJob({
     name: 'limited',
     input: v.object({}),
-    limits,
+    ...limits,
     run: (attempt) => {
       runs += 1;
       return run(attempt, runs);
@@ -55,8 +56,8 @@ const crashWorkers = (times: number) => (local: LocalEnvironment) =>
   local.faults.crash({ at: 'handle', when: 'before', times });
 
 describe('a job that reaches a limit', () => {
-  it('fails with its last failure at maxFailures', async () => {
-    const { row, runs, events } = await runToEnd({ maxFailures: 3 }, throwTransient);
+  it('fails with its last failure at maxAttempts', async () => {
+    const { row, runs, events } = await runToEnd({ retry: { maxAttempts: 3 } }, throwTransient);
 
     expect(runs).toBe(3);
     expect(row).toMatchObject({
@@ -68,18 +69,18 @@ describe('a job that reaches a limit', () => {
     expect(events).toMatchObject([{ type: 'limited.failed', data: { code: 'no-luck' } }]);
   });
 
-  it('fails as crashed-too-often at maxCrashes, an hour after the first crash', async () => {
+  it('fails as crashed-too-often after five crashes, an hour after the first crash', async () => {
     const { row, runs, events, takeovers } = await runToEnd(
-      { maxCrashes: 2 },
+      {},
       throwTransient,
       crashWorkers(1_000),
     );
 
     expect(runs).toBe(0);
-    expect(takeovers).toBeGreaterThanOrEqual(2);
+    expect(takeovers).toBeGreaterThanOrEqual(4);
     expect(row).toMatchObject({
       status: 'failed',
-      failure: { code: 'crashed-too-often', facts: { limit: 2, crashes: takeovers + 1 } },
+      failure: { code: 'crashed-too-often', facts: { limit: 5, crashes: takeovers + 1 } },
       crashes: takeovers,
       failures: 0,
       interruptions: 0,
@@ -88,10 +89,10 @@ describe('a job that reaches a limit', () => {
     expect(events).toMatchObject([{ type: 'limited.failed', data: { code: 'crashed-too-often' } }]);
   });
 
-  it('fails as interrupted-too-often at maxInterruptions, with the last reason', async () => {
-    const { row, runs, events } = await runToEnd({ maxInterruptions: 3 }, interrupt);
+  it('fails as interrupted-too-often after 100 interruptions, with the last reason', async () => {
+    const { row, runs, events } = await runToEnd({}, interrupt);
 
-    expect(runs).toBe(3);
+    expect(runs).toBe(100);
     expect(row).toMatchObject({
       status: 'failed',
       failure: { code: 'interrupted-too-often', message: expect.stringContaining('not yet') },
@@ -108,43 +109,44 @@ describe('the limits of a job', () => {
   it('let it succeed if it stays just below all three', async () => {
     const run: Run = async (attempt, n) => {
       if (n <= 2) return throwTransient(attempt, n);
-      return n <= 4 ? interrupt(attempt, n) : complete({ data: n });
+      return n <= 101 ? interrupt(attempt, n) : complete({ data: n });
     };
 
-    const limits = { maxFailures: 3, maxCrashes: 3, maxInterruptions: 3 };
-    const { idleResult, row } = await runToEnd(limits, run, crashWorkers(2));
+    const limits = { retry: { maxAttempts: 3 } };
+    const { idleResult, row } = await runToEnd(limits, run, crashWorkers(4));
 
     expect(idleResult).toEqual({ kind: 'idle' });
-    expect(row).toMatchObject({ status: 'succeeded', failures: 2, crashes: 2, interruptions: 2 });
+    expect(row).toMatchObject({ status: 'succeeded', failures: 2, crashes: 4, interruptions: 99 });
   });
 
-  it.each<[string, JobLimits, Run]>([
-    ['an interruption is no failure', { maxFailures: 1 }, interrupt],
-    ['a failure is no interruption', { maxInterruptions: 1 }, throwTransient],
+  it.each<[string, AttemptSettings, Run]>([
+    ['an interruption is no failure', { retry: { maxAttempts: 1 } }, interrupt],
+    ['a failure is no interruption', {}, throwTransient],
   ])('are counted separately: %s', async (_, limits, first) => {
     const { row } = await runToEnd(limits, async (attempt, n) =>
       n === 1 ? first(attempt, n) : complete({ data: n }),
     );
 
     expect(row).toMatchObject({ status: 'succeeded', generation: 2 });
+    expect(Number(row?.['failures']) + Number(row?.['interruptions'])).toBe(1);
   });
 
-  it('give it 15 minutes locally if attemptTimeout says so', async () => {
-    const { events } = await runToEnd({ attemptTimeout: minutes(15) }, async (attempt) =>
+  it('give it 15 minutes locally, less the margin, if its timeout says so', async () => {
+    const { events } = await runToEnd({ timeout: minutes(15) }, async (attempt) =>
       complete({ data: attempt.remaining() }),
     );
 
-    expect(events).toMatchObject([{ data: minutes(15) }]);
+    expect(events).toMatchObject([{ data: minutes(15) - seconds(2) }]);
   });
 
   it('allow any number of crashes within one hour', async () => {
     const { row, takeovers } = await runToEnd(
-      { maxCrashes: 1, maxFailures: 1, maxInterruptions: 1 },
+      { retry: { maxAttempts: 1 } },
       async () => complete(),
-      crashWorkers(4),
+      crashWorkers(6),
     );
 
-    expect(takeovers).toBe(4);
+    expect(takeovers).toBe(6);
     expect(row).toMatchObject({ status: 'succeeded', failures: 0, interruptions: 0 });
   });
 });

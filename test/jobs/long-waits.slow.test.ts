@@ -21,7 +21,7 @@ const partnerIsDown = () => unavailable('partner-down', 'the partner is down');
 
 describe('a job that polls with retryLater', () => {
   it.each([
-    ['maxInterruptions', 150, minutes(1)],
+    ['the limit of interruptions', 150, minutes(1)],
     ['the queue’s maxReceiveCount', 1_100, minutes(1)],
     ['the queue’s retention', 33, hours(11)],
   ])('keeps its pace beyond %s', async (_, waits, after) => {
@@ -86,7 +86,7 @@ describe('a job whose partner is unavailable', () => {
         if (generation === 1 || generation === 5) throw partnerIsDown();
         return generation < 5 ? retryLater({ after: hours(10) }) : complete();
       },
-      { maxFailures: 1 },
+      { retry: { maxAttempts: 1 } },
     );
     await using local = await startLocal({ jobs: [job] });
 

@@ -228,8 +228,7 @@ describe('a command', () => {
     const broken = defineJob({
       name: 'count',
       input: { '~standard': { version: 1, vendor: 'own', validate } },
-      limits: { maxFailures: 2 },
-      retry: { maxUnavailable: seconds(0) },
+      retry: { maxAttempts: 2, maxUnavailable: seconds(0) },
       run: async () => complete(),
     });
 
@@ -251,7 +250,7 @@ describe('a command', () => {
 
 describe('the remaining time of an attempt', () => {
   it.each([
-    ['its attemptTimeout, if that is shorter', seconds(20), [20, 15, 0]],
+    ['its timeout, if that is shorter', seconds(20), [20, 15, 0]],
     ['that of the invocation otherwise', minutes(15), [58, 53, 0]],
   ])('is %s', async (_, attempt, expected) => {
     const backend = createTestBackend();
@@ -264,7 +263,7 @@ describe('the remaining time of an attempt', () => {
         }
         return completeWithInput(own);
       },
-      { attemptTimeout: attempt },
+      { timeout: attempt },
     );
 
     await runJob(backend, job);
@@ -274,7 +273,7 @@ describe('the remaining time of an attempt', () => {
 });
 
 describe('a lease', () => {
-  it('follows the job’s attemptTimeout if the runtime has no deadline', async () => {
+  it('follows the job’s timeout if the runtime has no deadline', async () => {
     const backend = createTestBackend();
     const job = defineJob({
       name: 'count',

@@ -18,7 +18,7 @@ describe.each([
   ['stops at the signal', true, 'interrupted-too-often'],
 ])('a job that runs out of time and %s', (_, obeysSignal, code) => {
   /** Runs one batch in an invocation of 60 s. The job `A40` needs 40 s. */
-  async function runBatch(names: readonly string[], attemptTimeout = seconds(60)) {
+  async function runBatch(names: readonly string[], timeout = seconds(60)) {
     const backend = createTestBackend();
     const job = countJob(
       async ({ input, signal }) => {
@@ -26,7 +26,7 @@ describe.each([
         signal.throwIfAborted();
         return complete();
       },
-      { maxFailures: 1, maxInterruptions: 1, attemptTimeout },
+      { retry: { maxAttempts: 1 }, timeout },
     );
     const event = createSqsEvent(...(await submitCommands(backend, job, ...names)));
     await advanceUntilSettled(backend, jobHandler(job, backend)(event, createContext(backend)));
@@ -41,7 +41,7 @@ describe.each([
     expect(await runBatch(['A70'])).toMatchObject([{ status: 'failed', failure: { code } }]);
   });
 
-  it('is counted if it started late but had its whole attemptTimeout', async () => {
+  it('is counted if it started late but had its whole timeout', async () => {
     const [, second] = await runBatch(['A20', 'A40'], seconds(25));
 
     expect(second).toMatchObject({ status: 'failed', failure: { code } });

@@ -10,7 +10,7 @@ import { effects, sendAll, startOrders } from '../queue/parking-queue.ts';
 const mailJob = defineJob({
   name: 'mail',
   input: v.object({}),
-  limits: { maxFailures: 1 },
+  retry: { maxAttempts: 1 },
   run: async (job) => complete({ data: await job.step('send', async () => 'sent') }),
 });
 

@@ -145,7 +145,7 @@ describe('a job in a container', () => {
   const request = { key: 'a', input: { n: 1 } };
 
   it('is handed back uncounted at each shutdown, and starts again within 30 seconds', async () => {
-    const job = countJob(completeWithInput, { maxFailures: 1, maxInterruptions: 1 });
+    const job = countJob(completeWithInput, { retry: { maxAttempts: 1 } });
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     for (let i = 0; i < 3; i++) local.faults.slow('handle', minutes(10));
     local.faults.shutdown({ at: 'handle', when: 'before', times: 3 });

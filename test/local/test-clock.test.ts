@@ -12,7 +12,7 @@ function defineReport(work: (key: string) => Promise<unknown> = async () => {}) 
   return defineJob({
     name: 'report',
     input: v.string(),
-    limits: { attemptTimeout: minutes(15) },
+    timeout: minutes(15),
     async run({ input }) {
       await work(input);
       return complete();

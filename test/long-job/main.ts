@@ -17,7 +17,7 @@ const job = countJob(
     await sleep(minutes(20), undefined, { signal });
     return complete();
   },
-  { attemptTimeout: minutes(60) },
+  { timeout: minutes(60), runOn: 'container' },
 );
 
 const stopEmulator = await setup();

@@ -91,7 +91,7 @@ export function createRequest(
     attemptId,
     leaseUntil: addDuration(now, minutes(5)),
   });
-  return { ...request, limits: { ...request.limits, maxCrashes: 1 } };
+  return { ...request, maxCrashes: 1 };
 }
 
 export function startAttempt(request: ClaimRequest): Claiming {

@@ -7,7 +7,6 @@ import {
   done,
   fifoHandler,
   hours,
-  type JobLimits,
   jobHandler,
   minutes,
   type RetrySettings,
@@ -15,6 +14,7 @@ import {
 } from '../../lib/index.ts';
 import type { Inbox } from '../../lib/queue/options.ts';
 import { createTestBackend } from '../support/backend.ts';
+import type { AttemptSettings } from '../support/count-job.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
 import {
   advanceTo,
@@ -148,7 +148,7 @@ describe('creating a fifoHandler', () => {
 
 describe('creating a jobHandler', () => {
   const prepareHandler = (
-    limits: JobLimits,
+    limits: AttemptSettings,
     { retry, ...settings }: BatchSettings & { retry?: RetrySettings } = {},
     overrides: Partial<FunctionLimits> = {},
   ) => {
@@ -156,19 +156,24 @@ describe('creating a jobHandler', () => {
       ...createTestBackend(),
       functionLimits: { ...functionLimits, ...overrides },
     };
-    return () => jobHandler([countJob(completeWithInput, limits, retry)], backend, settings);
+    return () =>
+      jobHandler(
+        [countJob(completeWithInput, { ...limits, ...(retry && { retry }) })],
+        backend,
+        settings,
+      );
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([
     [
       'a job that may take longer than its function',
-      [{ attemptTimeout: minutes(5) }],
-      /^job "count": limits.attemptTimeout \(300 s\) .* timeout \(60 s\): shorten /,
+      [{ timeout: minutes(5) }],
+      /^job "count": timeout \(300 s\) .* timeout \(60 s\): shorten /,
     ],
     [
       'as many crashes as receives',
       [{}, {}, { maxReceiveCount: 5 }],
-      /^job "count": limits.maxCrashes \(5\) must be lower than .* maxReceiveCount \(5\), .*: lower /,
+      /^job "count": the crashes that a job may have \(5\) must be lower than .* maxReceiveCount \(5\), .*: lower /,
     ],
     [
       'a margin as long as the timeout',
@@ -180,10 +185,13 @@ describe('creating a jobHandler', () => {
   });
 
   it.each<[string, Parameters<typeof prepareHandler>]>([
-    ['a job without an attemptTimeout', [{}]],
+    ['a job without a timeout', [{}]],
     ['a long maxDelay, since no message waits for it', [{}, { retry: { maxDelay: hours(1) } }]],
-    ['an attempt as long as the function', [{ attemptTimeout: minutes(1) }]],
-    ['more failures than receives', [{ maxFailures: 1_000 }, {}, { maxReceiveCount: 6 }]],
+    ['an attempt as long as the function', [{ timeout: minutes(1) }]],
+    [
+      'more failures than receives',
+      [{ retry: { maxAttempts: 1_000 } }, {}, { maxReceiveCount: 6 }],
+    ],
   ])('accepts %s', (_, args) => {
     expect(prepareHandler(...args)).not.toThrow();
   });

@@ -60,7 +60,7 @@ describe.each<[string, Write]>([
     const add = defineJob({
       name: 'add',
       input: z.null(),
-      limits: { maxFailures: 1 },
+      retry: { maxAttempts: 1 },
       run: async () => complete({ writes: [write] }),
     });
     await using local = await startLocal({ jobs: [add], tables: ['own'] });

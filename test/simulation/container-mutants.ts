@@ -43,7 +43,7 @@ export const containerMutants: Mutants = {
     },
   ],
 
-  // Deployments use up a job's `maxFailures`.
+  // Deployments use up a job's `maxAttempts`.
   'shutdown-counts-as-failure': [
     {
       file: 'lib/jobs/end-attempt.ts',

@@ -71,7 +71,7 @@ export const mutants: Mutants = {
     },
   ],
 
-  // An outage of AWS uses up a job's `maxFailures`.
+  // An outage of AWS uses up a job's `maxAttempts`.
   'outage-counts-as-failure': [
     {
       file: 'lib/jobs/end-attempt.ts',

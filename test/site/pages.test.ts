@@ -37,8 +37,8 @@ describe.each([
     expect.soft(await findViolations(page, 'html')).toEqual([]);
 
     await page.getByRole('button', { name: 'Search' }).click();
-    await page.locator('#localsearch-input').fill('maxCrashes');
-    await page.locator('.results a[href*="/JobLimits"]').first().waitFor();
+    await page.locator('#localsearch-input').fill('maxUnavailable');
+    await page.locator('.results a[href*="/RetrySettings"]').first().waitFor();
     expect(await findViolations(page, '.VPLocalSearchBox')).toEqual([]);
   });
 });

@@ -6,8 +6,7 @@ import {
   createJobs,
   defineJob,
   type JobAnswer,
-  type JobLimits,
-  type RetrySettings,
+  type JobSettings,
 } from '../../lib/index.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import type { CommitResult, Store, Write } from '../../lib/ports/store.ts';
@@ -18,14 +17,18 @@ export type CountRun = (
   job: Attempt<{ n: number }>,
 ) => Promise<JobAnswer<{ n: number } | undefined>>;
 
+export type AttemptSettings = Pick<
+  JobSettings<string, null, null, unknown>,
+  'retry' | 'timeout' | 'runOn'
+>;
+
 /** Defines a job named `count` with this handler. */
-export const countJob = (run: CountRun, limits: JobLimits = {}, retry: RetrySettings = {}) =>
+export const countJob = (run: CountRun, settings: AttemptSettings = {}) =>
   defineJob({
     name: 'count',
     input: v.object({ n: v.number() }),
     nextJobs: ['next', 'large'],
-    limits,
-    retry,
+    ...settings,
     run,
   });
 

@@ -81,7 +81,7 @@ export const claimRequest = (
   worker: undefined,
   now,
   leaseUntil: addDuration(now, minutes(1)),
-  limits: { maxFailures: 4, maxCrashes: 5, maxInterruptions: 100, attemptTimeout: minutes(15) },
+  maxCrashes: 5,
   isAlone: true,
   ...overrides,
 });

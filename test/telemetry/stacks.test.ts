@@ -47,8 +47,7 @@ describe('the log of an unexpected error', () => {
     const job = defineJob({
       name: 'work',
       input: v.string(),
-      limits: { maxFailures: 1 },
-      retry,
+      retry: { maxAttempts: 1, ...retry },
       async run(attempt) {
         await run(attempt);
         return complete();
@@ -66,7 +65,7 @@ describe('the log of an unexpected error', () => {
     const job = defineJob({
       name: 'work',
       input: v.string(),
-      limits: { maxFailures: 1 },
+      retry: { maxAttempts: 1 },
       async run({ step }) {
         await step('read', async (): Promise<void> => readMissingField()).catch(() => {});
         return complete();

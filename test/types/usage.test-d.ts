@@ -64,7 +64,8 @@ const importJob = defineJob({
   name: 'import',
   input: v.object({ url: v.string() }),
   group: (input) => new URL(input.url).host,
-  limits: { maxFailures: 2, attemptTimeout: minutes(3) },
+  retry: { maxAttempts: 2 },
+  timeout: minutes(3),
   async run(job) {
     if (job.remaining() < seconds(10))
       return retryLater({ after: seconds(1), reason: 'too little time left' });

@@ -111,12 +111,12 @@ it('rejects wrong uses of the job client', () => {
 it('rejects wrong arguments of handlers', () => {
   // @ts-expect-error retry settings need a backend
   fifoHandler({ schema: Order, retry: { maxAttempts: 3 }, async handle() { return done(); } });
-  // @ts-expect-error a job has limits instead of maxAttempts
-  defineJob({ name: 'a', input: Order, retry: { maxAttempts: 3 }, run: async () => complete() });
+  // @ts-expect-error maxAttempts belongs in retry
+  defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => complete() });
   // @ts-expect-error retry is a setting of the job
   jobHandler(shipJob, backend, { retry: {} });
   // @ts-expect-error a job must come from defineJob
-  jobHandler({ name: 'ship', limits: shipJob.limits }, backend);
+  jobHandler({ name: 'ship', timeout: shipJob.timeout }, backend);
   // @ts-expect-error the function must be called
   jobHandler(shipJob, createBackend);
   // @ts-expect-error a worker reads a queue, not a table's stream

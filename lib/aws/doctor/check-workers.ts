@@ -12,7 +12,7 @@ export interface WorkerState {
   readonly attributes: QueueAttributes;
   /** Undefined for containers. */
   readonly functionName: string | undefined;
-  /** The function's timeout, or the job's `attemptTimeout` in containers. */
+  /** The function's timeout, or the job's `timeout` in containers. */
   readonly runTime: Duration;
 }
 

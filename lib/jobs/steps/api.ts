@@ -15,7 +15,7 @@ import type { Jsonable } from '../../core/values.ts';
  * A name is any text of up to 1,024 bytes, and a run can use it once. A job has room for 64 KB of steps and
  * waits, which is 200 or more unless they save many files or errors. These mistakes fail the job even if `run` catches
  * them: `step-name-invalid`, `duplicate-step`, `nested-step`, `step-not-json`, `step-too-large`, `too-many-steps`,
- * `wait-invalid`, `notification-unknown`, and after `maxFailures` attempts `steps-changed`.
+ * `wait-invalid`, `notification-unknown`, and after `retry.maxAttempts` attempts `steps-changed`.
  */
 export interface Steps<Notifications = unknown> {
   /**
@@ -27,7 +27,7 @@ export interface Steps<Notifications = unknown> {
    * If the function throws or runs out of time, the attempt ends and the job is retried, without `run` seeing the error.
    *
    * @throws Failure with the code, message and facts of the function's error, if that is `permanent(…)` or the last one
-   * that `maxFailures` allows. A function that ran out of time too often gives `timed-out` or `interrupted-too-often`.
+   * that `retry.maxAttempts` allows. A function that ran out of time too often gives `timed-out` or `interrupted-too-often`.
    * If `run` catches the error and goes on to another step or wait, every later run gets it too, even after
    * `jobs.retry`. A step in `finally` has the same effect. If `run` never awaits the error, the job fails.
    */

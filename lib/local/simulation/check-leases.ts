@@ -27,10 +27,10 @@ export function createLeaseChecker(parts: LocalParts): Checker {
 
   function checkTimeout({ before, after }: JobChange): string | undefined {
     if (after.failures <= before.failures || after.failure?.code !== 'timed-out') return undefined;
-    const timeout = findContainerJob(parts, after)?.limits.attemptTimeout ?? 0;
+    const timeout = findContainerJob(parts, after)?.timeout ?? 0;
     const claim = claims.get(toAttemptKey(before));
     if (claim === undefined || elapsed(claim.time, after.changedAt) >= timeout) return undefined;
-    return `job ${after.id} was stopped before its attemptTimeout, but that was counted as a failure`;
+    return `job ${after.id} was stopped before its timeout, but that was counted as a failure`;
   }
 
   return {

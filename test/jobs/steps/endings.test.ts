@@ -14,7 +14,7 @@ import { createTestBackend } from '../../support/backend.ts';
 import { advanceClock } from '../helpers.ts';
 import { type Code, submitSteps } from './helpers.ts';
 
-const limits = { maxFailures: 2, maxInterruptions: 3 };
+const limits = { retry: { maxAttempts: 2 } };
 const text = { contentType: 'text/plain' };
 const hang = () => new Promise<void>(() => {});
 const hangUntilSignal = ({ signal }: StepContext) =>
@@ -22,7 +22,7 @@ const hangUntilSignal = ({ signal }: StepContext) =>
 
 /** Delivers the job once an hour until it has ended. */
 async function runToEnd({ deliver, backend, row }: Awaited<ReturnType<typeof submitSteps>>) {
-  for (let attempts = 1; attempts < 40; attempts++) {
+  for (let attempts = 1; attempts < 200; attempts++) {
     const view = await deliver();
     if (row().reason !== 'retry') return view;
     advanceClock(backend, hours(1));
@@ -32,7 +32,7 @@ async function runToEnd({ deliver, backend, row }: Awaited<ReturnType<typeof sub
 
 describe.each<[string, (step: StepContext) => Promise<void>, number, string]>([
   ['hangs', hang, 2, 'timed-out'],
-  ['hangs until the signal', hangUntilSignal, 3, 'interrupted-too-often'],
+  ['hangs until the signal', hangUntilSignal, 100, 'interrupted-too-often'],
   ['stays unavailable', () => Promise.reject(unavailable('down', 'it is down')), 26, 'down'],
 ])('a step that %s', (_, run, tries, code) => {
   it('reaches the catch of the job once its attempts are used up', async () => {
@@ -43,14 +43,14 @@ describe.each<[string, (step: StepContext) => Promise<void>, number, string]>([
         return failure.code;
       });
 
-    expect(await runToEnd(await submitSteps(purchase, { limits }))).toMatchObject({ data: code });
+    expect(await runToEnd(await submitSteps(purchase, limits))).toMatchObject({ data: code });
     expect(ship).toHaveBeenCalledTimes(tries);
     expect(refund).toHaveBeenCalledOnce();
   });
 
   it('fails a job without a catch, and runs again after a retry', async () => {
     const ship = vi.fn(run);
-    const steps = await submitSteps((job) => job.step('ship', ship), { limits });
+    const steps = await submitSteps((job) => job.step('ship', ship), limits);
     expect(await runToEnd(steps)).toMatchObject({ status: 'failed', failure: { code } });
 
     ship.mockResolvedValue();
@@ -67,7 +67,7 @@ describe('a job that runs out of time', () => {
       return (await Promise.allSettled(steps)).map(({ status }) => status);
     };
 
-    expect(await runToEnd(await submitSteps(code, { limits }))).toMatchObject({
+    expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
       data: ['rejected', 'fulfilled', 'rejected'],
     });
   });
@@ -76,7 +76,7 @@ describe('a job that runs out of time', () => {
     const refund = vi.fn(hang);
     const code: Code = (job) => job.step('ship', hang).catch(() => job.step('refund', refund));
 
-    expect(await runToEnd(await submitSteps(code, { limits }))).toMatchObject({
+    expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
       failure: { code: 'timed-out' },
     });
     expect(refund).toHaveBeenCalledTimes(2);
@@ -85,7 +85,7 @@ describe('a job that runs out of time', () => {
   it('gets no further attempt if it hangs outside its steps', async () => {
     const code: Code = (job) => job.step('charge', () => 1).then(hang);
 
-    expect(await runToEnd(await submitSteps(code, { limits }))).toMatchObject({
+    expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
       generation: 2,
       failure: { code: 'timed-out' },
     });

@@ -3,7 +3,7 @@ import { complete, days, hours, minutes, permanent, seconds } from '../../../lib
 import { simulate } from '../../../lib/local/index.ts';
 import { stepsJob } from './helpers.ts';
 
-/** With `maxFailures: 1`, a single false `steps-changed` would fail the job. */
+/** With `maxAttempts: 1`, a single false `steps-changed` would fail the job. */
 const parallelJob = stepsJob(
   async (job) => {
     const vote = async (as: string) => (await job.waitFor('vote', { as, timeout: days(9) }))?.id;
@@ -21,7 +21,7 @@ const parallelJob = stepsJob(
     ]);
     return complete({ result, data: data.map((value) => value ?? null) });
   },
-  { limits: { maxFailures: 1 } },
+  { retry: { maxAttempts: 1 } },
 );
 
 it('gives parallel steps and waits the same results under random faults', async () => {

@@ -61,7 +61,7 @@ describe('a step', () => {
     const code: Code = async (job) => {
       for (const name of ['a', 'b', 'c', 'd']) await job.step(name, slow);
     };
-    const { deliver, row } = await submitSteps(code, { limits: { maxInterruptions: 2 } }, backend);
+    const { deliver, row } = await submitSteps(code, {}, backend);
 
     for (const count of [1, 2, 3]) {
       await deliver();
@@ -154,7 +154,7 @@ describe('a step that fails', () => {
   it('counts no failure for an outage, even in the last attempt', async () => {
     const down = failOnce(unavailable('down', 'the bank is down'));
     const { deliver, row } = await submitSteps((job) => job.step('a', down), {
-      limits: { maxFailures: 1 },
+      retry: { maxAttempts: 1 },
     });
 
     await deliver();
@@ -162,12 +162,12 @@ describe('a step that fails', () => {
     expect(row()).toMatchObject({ status: 'waiting', reason: 'retry', failures: 0 });
   });
 
-  it('has maxFailures attempts of its own', async () => {
+  it('has maxAttempts attempts of its own', async () => {
     const steps = [failOnce(), failOnce(), failOnce()];
     const code: Code = async (job) => {
       for (const [n, step] of steps.entries()) await job.step(`s${n}`, step);
     };
-    const { deliver } = await submitSteps(code, { limits: { maxFailures: 2 } });
+    const { deliver } = await submitSteps(code, { retry: { maxAttempts: 2 } });
 
     for (const _ of steps)
       expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });
@@ -180,14 +180,14 @@ describe('a step that fails', () => {
     ['in its last attempt', new Error('broken'), 1, 'handler-threw'],
   ])(
     '%s throws in every later run once the job has caught that',
-    async (_, error, maxFailures, data) => {
+    async (_, error, maxAttempts, data) => {
       const ship = failOnce(error);
       const code: Code = (job) =>
         job.step('ship', ship).catch(async (failure: Failure) => {
           await job.sleep('pause', hours(1));
           return failure.code;
         });
-      const { deliver, wakeAfter } = await submitSteps(code, { limits: { maxFailures } });
+      const { deliver, wakeAfter } = await submitSteps(code, { retry: { maxAttempts } });
 
       await deliver();
       await wakeAfter(hours(1));
@@ -214,7 +214,7 @@ describe('a step that fails', () => {
       job
         .step('ship', broken)
         .catch(() => job.step('refund', () => 'step#ship' in backend.job('steps', 'a')));
-    const { deliver } = await submitSteps(code, { limits: { maxFailures: 1 } }, backend);
+    const { deliver } = await submitSteps(code, { retry: { maxAttempts: 1 } }, backend);
 
     expect(await deliver()).toMatchObject({ data: true });
   });
@@ -300,14 +300,14 @@ describe('new code for a job that is under way', () => {
     await deliver();
     await wakeAfter(hours(1));
 
-    expect(
-      await deliver(stepsJob(createCode('pay'), { limits: { maxFailures: 1 } })),
-    ).toMatchObject({
-      failure: {
-        code: 'steps-changed',
-        message: expect.stringMatching(/step "charge".* then retry the job/),
+    expect(await deliver(stepsJob(createCode('pay'), { retry: { maxAttempts: 1 } }))).toMatchObject(
+      {
+        failure: {
+          code: 'steps-changed',
+          message: expect.stringMatching(/step "charge".* then retry the job/),
+        },
       },
-    });
+    );
     await jobs.retry(job, 'a');
 
     expect(await deliver()).toMatchObject({ status: 'succeeded' });

@@ -286,7 +286,7 @@ describe('a race', () => {
         job.step('ship', () => Promise.reject(new Error('broken'))).catch(() => 'failed'),
         job.sleep('limit', minutes(5)).then(() => 'too late'),
       ]);
-    const { deliver, backend } = await submitSteps(code, { limits: { maxFailures: 2 } });
+    const { deliver, backend } = await submitSteps(code, { retry: { maxAttempts: 2 } });
     await deliver();
     advanceClock(backend, minutes(6));
 

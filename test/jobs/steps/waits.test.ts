@@ -40,7 +40,7 @@ describe('a sleep', () => {
 
   it('that is short ends on time, even if every attempt is shorter still', async () => {
     const { deliver, backend } = await submitSteps((job) => job.sleep('a', seconds(10)), {
-      limits: { attemptTimeout: seconds(6) },
+      timeout: seconds(6),
     });
 
     expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });

@@ -81,7 +81,7 @@ async function claimAndAbandon(local: SimulatedEnvironment, id: JobId): Promise<
     attemptId: backend.random.ulid(),
     now,
     leaseUntil: addDuration(now, minutes(1)),
-    limits: jobs.task.limits,
+    maxCrashes: 5,
     version: job.queuedVersion ?? 0,
     generation: 0,
     worker: undefined,

@@ -110,7 +110,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
     nextJobs: ['task', 'ordered', 'child'].filter((next) => next !== name),
     notifications,
     ...options,
-    limits: { maxFailures: 2, maxCrashes: 2 },
+    retry: { maxAttempts: 2 },
     run: runTask,
   });
 }

@@ -21,6 +21,10 @@ import { checkQueues, createQueues, type SentMessage } from './queues.ts';
 import { Submitter } from './submissions.ts';
 import { generateWorkload } from './workloads.ts';
 
+/** There, jobs get a timeout that outlasts several leases. */
+const usesContainers = (actions: readonly Action[]) =>
+  actions.some(({ kind }) => kind === 'use-containers');
+
 /** Runs jobs, consumers and queues together, while clients and operators act on them. */
 export const scenario: Scenario<Action> = {
   getSettings: (actions) => ({
@@ -28,8 +32,8 @@ export const scenario: Scenario<Action> = {
       ...jobs,
       ...(actions.some(({ kind }) => kind === 'use-retention') && expiringJobs),
       ...(actions.some(({ kind }) => kind === 'use-schedule') && { task: scheduledTask }),
-    }),
-    runOn: actions.some(({ kind }) => kind === 'use-containers') ? 'container' : 'lambda',
+    }).map((job) => (usesContainers(actions) ? { ...job, timeout: minutes(15) } : job)),
+    runOn: usesContainers(actions) ? 'container' : 'lambda',
     consumers,
     queues: createQueues(
       actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle',
