@@ -65,6 +65,8 @@ export const targets = {
   wakeUps: 'wake-ups',
   /** The queue of a consumer. Only the command line and the doctor use this name. */
   consumer: (name: string): string => `consumer-${name}`,
+  /** The queue of a `defineQueue`, for the same readers. */
+  queue: (name: string): string => `queue-${name}`,
   /** An EventBridge bus. A consumer of `events` forwards every event to it. */
   bus: 'bus',
   /** The function's own dead-letter queue. */

@@ -1,0 +1,277 @@
+// The part of a plan that is lanekeeper's own code.
+
+import { canaryJobName, dueIndex, durations, tables, targets } from '../core/resources.ts';
+import { canaryKey } from '../core/table-keys.ts';
+import { hours, minutes, seconds } from '../core/time.ts';
+import {
+  allJobRows,
+  allowJobRows,
+  batchRows,
+  getJobIdPattern,
+  jobRows,
+  listCommandTargets,
+  listJobRows,
+  listLineRows,
+  listObjects,
+} from './job-access.ts';
+import { getBuiltInEntry } from './own-files.ts';
+import type { Plan, PlannedFunction, PlannedWorker, PlanSettings } from './plan.ts';
+import type { Project } from './project.ts';
+import {
+  allowHandling,
+  allowMessageState,
+  buildFunctionLimits,
+  pollActions,
+} from './queue-access.ts';
+import {
+  allowIndexes,
+  allowNamed,
+  allowObjects,
+  allowSends,
+  allowTable,
+  type Statement,
+  type Targets,
+} from './statements.ts';
+
+/** The built-in consumer that forwards events to EventBridge. */
+export const busConsumerName = 'lanekeeper-bus';
+
+const bothTables: readonly string[] = [tables.jobs, tables.messages];
+
+function buildDefaults(id: string, entryName = id) {
+  return {
+    id,
+    entry: getBuiltInEntry(entryName),
+    timeout: minutes(1),
+    memorySize: 512,
+    allowsRecursion: false,
+    tables: bothTables,
+    targets: {},
+  };
+}
+
+export function planBuiltInWorkers({ eventBus, canary }: PlanSettings): PlannedWorker[] {
+  return [...(eventBus ? [planBusConsumer()] : []), ...(canary ? [planCanary()] : [])];
+}
+
+function planBusConsumer(): PlannedWorker {
+  const id = targets.consumer(busConsumerName);
+  const defaults = buildDefaults(id, 'event-bus');
+  const bus: Targets = { [targets.bus]: { kind: 'bus' } };
+  return {
+    ...defaults,
+    ...{ kind: 'consumer', name: busConsumerName, runOn: 'lambda', fifo: true },
+    limits: buildFunctionLimits(defaults.timeout),
+    topic: targets.events,
+    tables: [tables.messages],
+    targets: bus,
+    statements: [
+      ...allowHandling(id),
+      ...allowMessageState(id, [busConsumerName]),
+      ...allowSends(bus),
+    ],
+  };
+}
+
+/** One function submits the canary, runs it and receives its event. */
+function planCanary(): PlannedWorker {
+  const id = targets.commands(canaryJobName);
+  const ownIds = getJobIdPattern(canaryJobName);
+  // After a crash the message stays invisible for six times this, which must fit into the canary's own timeout.
+  const timeout = seconds(30);
+  return {
+    ...buildDefaults(id, 'canary'),
+    ...{ kind: 'canary', name: canaryJobName, runOn: 'lambda', fifo: true },
+    timeout,
+    limits: buildFunctionLimits(timeout),
+    allowsRecursion: true,
+    interval: durations.canaryInterval,
+    topic: targets.canary,
+    statements: [
+      ...allowHandling(id),
+      allowTable(tables.jobs, ['read', 'put', 'update', 'delete'], [`job#${ownIds}`]),
+      allowTable(tables.messages, ['read', 'put', 'update'], [canaryKey.pk]),
+      allowTable(tables.messages, ['put'], [`history#${ownIds}`]),
+    ],
+  };
+}
+
+/** Plans the functions that only a deployment with jobs needs. */
+export function planEngine(
+  project: Project,
+  settings: PlanSettings,
+): Omit<Plan['builtIns'], 'doctor'> {
+  const allTargets = listAllTargets(project, settings);
+  const schedules = planSchedules(project, settings);
+  return {
+    relay: planRelay(allTargets),
+    timer: planTimer(allTargets),
+    sweeper: planSweeper(),
+    ...(schedules && { schedules }),
+  };
+}
+
+/** A shared queue is also listed under its own name, for the command line and the doctor. */
+function listAllTargets({ jobs }: Project, { canary }: PlanSettings): Targets {
+  const canaryQueue = targets.commands(canaryJobName);
+  return {
+    [targets.events]: { kind: 'topic', name: targets.events },
+    [targets.wakeUps]: { kind: 'queue', name: targets.wakeUps },
+    ...(canary && {
+      [canaryQueue]: { kind: 'queue', name: canaryQueue },
+      [targets.canary]: { kind: 'topic', name: targets.canary },
+    }),
+    ...listCommandTargets(jobs.flatMap((job) => [{ ...job, name: job.worker }, job])),
+  };
+}
+
+function planRelay(allTargets: Targets): PlannedFunction {
+  const streamActions = ['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams'];
+  return {
+    ...buildDefaults('relay'),
+    targets: allTargets,
+    needsDeployedJobs: true,
+    statements: [
+      {
+        actions: streamActions.map((name) => `dynamodb:${name}`),
+        resources: [{ kind: 'stream', name: tables.jobs }],
+      },
+      ...allowJobRows(allJobRows),
+      ...allowSends(allTargets),
+    ],
+  };
+}
+
+/** These functions have little memory, because they mostly wait and Lambda bills that time. */
+const everyMinute = {
+  interval: durations.timerInterval,
+  timeout: durations.timerTimeout,
+  memorySize: 256,
+} as const;
+
+function planTimer(allTargets: Targets): PlannedFunction {
+  return {
+    ...buildDefaults('timer'),
+    ...everyMinute,
+    allowsRecursion: true,
+    targets: allTargets,
+    needsDeployedJobs: true,
+    statements: [
+      ...allowNamed(pollActions, 'queue', [targets.wakeUps]),
+      allowIndexes(tables.jobs, [dueIndex]),
+      ...allowJobRows(allJobRows),
+      // The timer sends fewer commands again while their queue has a backlog.
+      ...allowSends(allTargets, ['sqs:GetQueueAttributes']),
+    ],
+  };
+}
+
+function planSweeper(): PlannedFunction {
+  return {
+    ...buildDefaults('sweeper'),
+    // The interval is not critical, since orphans only cost storage. A run may have to clean up after all that time.
+    interval: hours(1),
+    timeout: minutes(15),
+    needsDeployedJobs: true,
+    statements: [
+      allowIndexes(tables.jobs, [dueIndex]),
+      allowTable(tables.jobs, ['read', 'update', 'delete'], jobRows),
+      allowTable(tables.jobs, ['query', 'delete'], batchRows),
+      ...allowObjects(['results/*', 'inputs/*'], ['read', 'delete']),
+    ],
+  };
+}
+
+/** Schedules have a function of their own, because a job that fails to load must not stop the timer. */
+function planSchedules(
+  { jobs: allJobs, schedulesEntry }: Project,
+  { sendsEarly }: PlanSettings,
+): PlannedFunction | undefined {
+  if (schedulesEntry === undefined) return undefined;
+  const jobs = allJobs.filter(({ hasSchedules }) => hasSchedules);
+  const queues = listCommandTargets(sendsEarly ? jobs : []);
+  return {
+    ...buildDefaults('schedules'),
+    ...everyMinute,
+    entry: schedulesEntry,
+    targets: queues,
+    statements: [
+      ...allowJobRows([...listJobRows(jobs), ...listLineRows(jobs)]),
+      allowTable(tables.messages, ['read', 'put', 'update'], ['schedule#*']),
+      ...allowObjects(listObjects('inputs', jobs), ['read', 'write']),
+      ...allowSends(queues, ['sqs:GetQueueUrl']),
+    ],
+  };
+}
+
+interface Inspected extends Pick<Plan, 'workers' | 'topics'> {
+  readonly relay: PlannedFunction | undefined;
+}
+
+/** The doctor also needs `LANEKEEPER_MAPPINGS`, through which it finds the queues of consumers and handlers. */
+export function planDoctor(inspected: Inspected, { monitoring }: PlanSettings): PlannedFunction {
+  const { relay, workers } = inspected;
+  const tableNames = relay ? bothTables : [tables.messages];
+  const hasCanary = workers.some(({ kind }) => kind === 'canary');
+  return {
+    ...buildDefaults('doctor'),
+    // Each run ends before the next one starts.
+    interval: minutes(5),
+    timeout: minutes(4),
+    tables: tableNames,
+    targets: listInspectedTargets(inspected),
+    needsDeployedJobs: relay !== undefined,
+    statements: [
+      ...(monitoring ? allowMonitoring() : []),
+      {
+        actions: ['dynamodb:DescribeTable', 'dynamodb:DescribeTimeToLive'],
+        resources: tableNames.map((name) => ({ kind: 'table', name })),
+      },
+      ...(relay ? [allowIndexes(tables.jobs, [dueIndex], ['clean#*'])] : []),
+      ...(hasCanary ? [allowTable(tables.messages, ['read'], [canaryKey.pk])] : []),
+      ...allowInspection(inspected),
+    ],
+  };
+}
+
+/** No mapping leads the doctor to the queue of a container. */
+function listInspectedTargets({ relay, topics, workers }: Inspected): Targets {
+  const containers = workers.filter(({ runOn }) => runOn === 'container');
+  return {
+    ...Object.fromEntries(topics.map((name) => [name, { kind: 'topic', name }])),
+    ...Object.fromEntries(containers.map(({ id }) => [id, { kind: 'queue', name: id }])),
+    ...relay?.targets,
+  };
+}
+
+function allowMonitoring(): Statement[] {
+  const reads = ['DescribeAlarms', 'GetMetricStatistics', 'ListMetrics'];
+  return [
+    { actions: reads.map((name) => `cloudwatch:${name}`), resources: [{ kind: 'any' }] },
+    { actions: ['cloudwatch:SetAlarmState'], resources: [{ kind: 'alarms' }] },
+  ];
+}
+
+function allowInspection({ workers, topics, relay }: Inspected): Statement[] {
+  const ids = workers.map(({ id }) => id);
+  const ownIds = workers.flatMap(({ id, kind }) => (kind === 'canary' ? [] : id));
+  const functions = workers.flatMap(({ id, runOn }) => (runOn === 'lambda' ? id : []));
+  const readers = [...functions, ...(relay ? ['relay', 'timer'] : [])];
+  const queueActions = ['sqs:GetQueueAttributes', 'sqs:GetQueueUrl'];
+  // SNS authorizes requests for a subscription against the ARN of its topic.
+  const subscriptionActions = ['sns:ListSubscriptionsByTopic', 'sns:GetSubscriptionAttributes'];
+  const functionActions = ['lambda:GetFunctionConfiguration', 'lambda:GetFunctionRecursionConfig'];
+  const eventTopics = topics.filter((name) => name === targets.events);
+  const otherTopics = topics.filter((name) => name !== targets.events);
+  return [
+    { actions: ['s3:ListBucket', 's3:GetLifecycleConfiguration'], resources: [{ kind: 'bucket' }] },
+    ...allowNamed(['sns:GetTopicAttributes', ...subscriptionActions], 'topic', eventTopics),
+    ...allowNamed(['sns:GetTopicAttributes'], 'topic', otherTopics),
+    ...allowNamed(queueActions, 'queue', [...(relay ? [targets.wakeUps] : []), ...ids]),
+    ...allowNamed(queueActions, 'dead-letters', ownIds),
+    { actions: ['lambda:GetAccountSettings'], resources: [{ kind: 'any' }] },
+    // The permission to list mappings can't be limited to one stack (service authorization reference, "AWS Lambda").
+    ...allowNamed(['lambda:GetEventSourceMapping'], 'mapping', readers),
+    ...allowNamed(functionActions, 'function', readers),
+  ];
+}

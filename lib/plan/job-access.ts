@@ -1,0 +1,164 @@
+// What each function may do with the rows and objects of jobs.
+
+import { settingFailure } from '../core/failure.ts';
+import { jobIndexes, tables, targets } from '../core/resources.ts';
+import type { JobDescription } from './project.ts';
+import {
+  allowIndexes,
+  allowObjects,
+  allowTable,
+  type Statement,
+  type Targets,
+} from './statements.ts';
+
+type Jobs = readonly JobDescription[];
+
+const hash = '?'.repeat(32);
+
+/** Matches the ids of one kind of job. `copy-*` would also match the jobs of `copy-all`. */
+export const getJobIdPattern = (jobName: string): string => `${jobName}-${hash}`;
+
+export const jobRows: readonly string[] = ['job#*'];
+
+/** An existing table may hold other data too, and `group#*` would match a key as common as `group#admins`. */
+const lineRows: readonly string[] = [`group#*#${hash}`, `limit#*#${hash}`];
+
+export const batchRows: readonly string[] = ['children#*#*'];
+
+/** Matches all of lanekeeper's rows in the jobs table. */
+export const allJobRows: readonly string[] = [...jobRows, ...lineRows, ...batchRows];
+
+/** Allows reading and writing some rows. Only those of lines and batches can be queried and deleted, but no job. */
+export function allowJobRows(rows: readonly string[]): Statement[] {
+  // The keys of a transaction may be checked together, so the first condition admits all rows, and the second narrows it.
+  const conditions = {
+    'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': rows },
+    'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': ['group#*', 'limit#*', 'children#*'] },
+  };
+  return [
+    { ...allowTable(tables.jobs, ['query', 'delete']), conditions },
+    // Updating a row can also create or replace it, so it would gain nothing to withhold `put`.
+    allowTable(tables.jobs, ['read', 'put', 'update', 'check'], rows),
+  ];
+}
+
+/** Allows all that `createJobs` can do with any job. */
+export function allowAllCalls(): Statement[] {
+  return [
+    ...allowJobRows([...jobRows, ...lineRows]),
+    allowIndexes(tables.jobs, jobIndexes),
+    ...allowObjects(['inputs/*'], ['read', 'write']),
+    ...allowObjects(['results/*'], ['read']),
+  ];
+}
+
+/** Allows all that `createJobs` can do with these jobs. @throws Failure `setting-invalid` if they are too many */
+export function allowCalls(jobs: Jobs, owner: string): Statement[] {
+  if (jobs.length === 0) return [];
+  const rows = [...listJobRows(jobs), ...listLineRows(jobs)];
+  checkPolicySize(rows, owner, jobs);
+  return [
+    ...allowJobRows(rows),
+    allowListing(jobs),
+    ...allowObjects(listObjects('inputs', jobs), ['read', 'write']),
+    ...allowObjects(listObjects('results', jobs), ['read']),
+  ];
+}
+
+/** All kinds share the partitions `check` of the index `due`, but their entries hold little more than a job's id. */
+function allowListing(jobs: Jobs): Statement {
+  const groups = jobs.flatMap(({ group }) => (group ? `group#${group}#*` : []));
+  const kinds = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
+  return allowIndexes(tables.jobs, jobIndexes, [...new Set(['check#?', ...kinds, ...groups])]);
+}
+
+/** What the worker of jobs may reach. */
+export interface WorkerReach {
+  readonly ownJobs: Jobs;
+  /** Its own jobs and those that they use. */
+  readonly called: Jobs;
+  /** The jobs whose rows it writes and whose commands it sends: those that it calls, or gives a turn or a slot. */
+  readonly written: Jobs;
+  /** The jobs whose lines it writes. */
+  readonly lineOwners: Jobs;
+}
+
+/**
+ * A worker passes the turn of its group to the next job, which may be of another kind. That job then joins the line of
+ * its own limit, where a free slot may go to a third kind. There it ends, since a job with a slot needs no other line.
+ */
+export function findWorkerReach(ownJobs: Jobs, usedJobs: Jobs, allJobs: Jobs): WorkerReach {
+  const called = unite(ownJobs, usedJobs);
+  const inGroups = unite(ownJobs, findSharers('group', ownJobs, allJobs));
+  const inLimits = findSharers('limit', inGroups, allJobs);
+  const written = unite(called, inGroups, inLimits);
+  return { ownJobs, called, written, lineOwners: unite(called, inGroups) };
+}
+
+const unite = (...lists: readonly Jobs[]): Jobs => [...new Set(lists.flat())];
+
+function findSharers(line: 'group' | 'limit', jobs: Jobs, allJobs: Jobs): Jobs {
+  const names = new Set(jobs.flatMap((job) => job[line] ?? []));
+  return allJobs.filter((job) => names.has(job[line] ?? ''));
+}
+
+/**
+ * Lets a worker run its jobs, call those that they use, and pass turns and slots on.
+ * @throws Failure `setting-invalid` if the keys don't fit into one IAM policy
+ */
+export function allowWork(reach: WorkerReach, allJobs: Jobs, owner: string): Statement[] {
+  const { ownJobs, called, written, lineOwners } = reach;
+  const batches = ownJobs.map((job) => getBatchPattern(job, allJobs));
+  const rows = [...listJobRows(written), ...listLineRows(lineOwners), ...batches];
+  checkPolicySize(rows, owner, written);
+  const usedJobs = called.filter((job) => !ownJobs.includes(job));
+  const ownObjects = [...listObjects('inputs', called), ...listObjects('results', ownJobs)];
+  const histories = ownJobs.map(({ name }) => `history#${getJobIdPattern(name)}`);
+  return [
+    ...allowJobRows(rows),
+    allowListing(called),
+    ...allowObjects(ownObjects, ['read', 'write']),
+    ...allowObjects(listObjects('results', usedJobs), ['read']),
+    allowTable(tables.messages, ['put'], histories),
+  ];
+}
+
+/** Any job may have children. The short pattern leaves room for more kinds on one queue, if it matches no other kind. */
+function getBatchPattern({ name }: JobDescription, allJobs: Jobs): string {
+  const isAmbiguous = allJobs.some((other) => other.name.startsWith(`${name}-`));
+  return isAmbiguous ? `children#${getJobIdPattern(name)}#*` : `children#${name}-*`;
+}
+
+export function listJobRows(jobs: readonly { readonly name: string }[]): readonly string[] {
+  return jobs.map(({ name }) => `job#${getJobIdPattern(name)}`);
+}
+
+export function listLineRows(jobs: Jobs): readonly string[] {
+  const lines = jobs.flatMap(({ group, limit }) => Object.entries({ group, limit }));
+  return [...new Set(lines.flatMap(([line, name]) => (name ? `${line}#${name}#*` : [])))];
+}
+
+export function listObjects(folder: 'inputs' | 'results', jobs: Jobs): readonly string[] {
+  return jobs.map(({ name }) => `${folder}/${getJobIdPattern(name)}/*`);
+}
+
+/** Returns the queue for the commands of each job. */
+export function listCommandTargets(jobs: Jobs): Targets {
+  return Object.fromEntries(
+    jobs.map(({ name, worker }) => [
+      targets.commands(name),
+      { kind: 'queue', name: targets.commands(worker) },
+    ]),
+  );
+}
+
+/** The keys must be in one statement. A managed policy holds 6,144 characters (IAM user guide, "IAM and AWS STS quotas"). */
+const maxKeysLength = 5_500;
+
+function checkPolicySize(rows: readonly string[], owner: string, jobs: Jobs): void {
+  const { length } = JSON.stringify(rows);
+  if (length <= maxKeysLength) return;
+  throw settingFailure(
+    `${owner} uses ${jobs.length} kinds of jobs, whose keys take ${length} characters, but its policy has room for ${maxKeysLength}. List fewer jobs, split its sharedQueue, or share its group or limit with fewer kinds`,
+  );
+}

@@ -1,0 +1,11 @@
+import { fileURLToPath } from 'node:url';
+
+/** Returns the absolute path of a module in `lib/`. It ends in `.ts` in this repository, and in `.js` in the package. */
+export function getOwnFile(path: string): string {
+  const extension = import.meta.url.slice(-3);
+  return fileURLToPath(new URL(`../${path}${extension}`, import.meta.url));
+}
+
+export function getBuiltInEntry(name: string): string {
+  return getOwnFile(`infra/functions/${name}`);
+}

@@ -1,0 +1,184 @@
+import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
+import type { NameMap } from '../aws/settings.ts';
+import type { FunctionLimits } from '../core/queue-limits.ts';
+import { canaryJobName, tables, targets } from '../core/resources.ts';
+import { type Duration, seconds } from '../core/time.ts';
+import { planBuiltInWorkers, planDoctor, planEngine } from './built-ins.ts';
+import {
+  allowCalls,
+  allowWork,
+  findWorkerReach,
+  listCommandTargets,
+  listJobRows,
+} from './job-access.ts';
+import type { JobDescription, Project, TableDescription, WorkerDescription } from './project.ts';
+import {
+  allowHandling,
+  allowMessageState,
+  buildFunctionLimits,
+  containerLimits,
+} from './queue-access.ts';
+import {
+  allowOwnTable,
+  allowSends,
+  allowTable,
+  type Statement,
+  type Targets,
+} from './statements.ts';
+
+/**
+ * What a project needs on AWS, as plain data. The construct and `lanekeeper build` are both made from it, so all
+ * permissions are derived here. Every deployment also has the bucket and the table `messages`.
+ */
+export interface Plan {
+  /** Without jobs there is no table `jobs`, and no relay, timer, sweeper or canary. */
+  readonly jobs: readonly JobDescription[];
+  /** The entries of `LANEKEEPER_JOBS`. */
+  readonly deployedJobs: NameMap;
+  /** The user's tables. */
+  readonly tables: readonly TableDescription[];
+  /** The logical names of the FIFO topics. */
+  readonly topics: readonly string[];
+  /** The functions and containers that read a queue with a dead-letter queue. */
+  readonly workers: readonly PlannedWorker[];
+  /** The other functions. The relay reads the stream of the table `jobs`, and the timer the standard queue `wake-ups`. */
+  readonly builtIns: { readonly doctor: PlannedFunction } & Partial<
+    Readonly<Record<'relay' | 'timer' | 'sweeper' | 'schedules', PlannedFunction>>
+  >;
+}
+
+export interface PlannedFunction {
+  /** The source of its metrics and the target name of its queue, such as `commands-payout`, `queue-orders` or `relay`. */
+  readonly id: string;
+  /** The absolute path of the file to bundle. */
+  readonly entry: string;
+  /** The timeout of the Lambda function, or of one attempt in a container. */
+  readonly timeout: Duration;
+  readonly memorySize: number;
+  /**
+   * Lambda stops a chain of about 16 invocations that started each other through SQS or SNS (developer guide, "Use
+   * Lambda recursive loop detection to prevent infinite loops"). The jobs of a busy group are such a chain.
+   */
+  readonly allowsRecursion: boolean;
+  /** How often a schedule invokes it. @default never */
+  readonly interval?: Duration;
+  /** The logical names in `LANEKEEPER_TABLES`. */
+  readonly tables: readonly string[];
+  /** The entries of `LANEKEEPER_TARGETS`. A worker also has `dead-letters` there. */
+  readonly targets: Targets;
+  /** Whether it gets `LANEKEEPER_JOBS`. @default false */
+  readonly needsDeployedJobs?: boolean;
+  readonly statements: readonly Statement[];
+}
+
+export interface PlannedWorker extends PlannedFunction, Pick<WorkerDescription, 'runOn' | 'fifo'> {
+  readonly kind: WorkerDescription['kind'] | 'canary';
+  /** The name of its definition, or the `sharedQueue`. */
+  readonly name: string;
+  /** The settings of its queue, and the value of `LANEKEEPER_FUNCTION`. */
+  readonly limits: FunctionLimits;
+  /** The topic to which its queue subscribes, with raw delivery. @default none */
+  readonly topic?: string;
+}
+
+export interface PlanSettings {
+  /** Whether the doctor watches metrics and alarms. */
+  readonly monitoring: boolean;
+  readonly canary: boolean;
+  /** Whether a built-in consumer forwards the events to a bus. */
+  readonly eventBus: boolean;
+  /** Whether callers and workers send commands and events themselves, instead of leaving them all to the relay. */
+  readonly sendsEarly: boolean;
+}
+
+/** @throws Failure `setting-invalid` if a function's permissions don't fit into its policy */
+export function createPlan(project: Project, settings: PlanSettings): Plan {
+  const { jobs } = project;
+  const hasCanary = settings.canary && jobs.length > 0;
+  const workers = [
+    ...project.workers.map((worker) => planWorker(worker, project, settings)),
+    ...planBuiltInWorkers({ ...settings, canary: hasCanary }),
+  ];
+  const subscribed = workers.flatMap(({ topic }) => topic ?? []);
+  const topics = [...new Set([...(jobs.length > 0 ? [targets.events] : []), ...subscribed])];
+  const engine = jobs.length > 0 ? planEngine(project, { ...settings, canary: hasCanary }) : {};
+  const doctor = planDoctor({ workers, topics, relay: engine.relay }, settings);
+  const deployedJobs = formatDeployedJobs({
+    ...(hasCanary && { [canaryJobName]: { retention: undefined, limit: undefined } }),
+    ...project.deployedJobs,
+  });
+  const builtIns = { ...engine, doctor };
+  return { jobs, deployedJobs, tables: project.tables, topics, workers, builtIns };
+}
+
+/** Names a worker in errors. */
+export const formatWorker = ({ kind, name }: Pick<PlannedWorker, 'kind' | 'name'>): string =>
+  kind === 'canary' ? 'the canary' : `${kind} "${name}"`;
+
+const formatId = { job: targets.commands, queue: targets.queue, consumer: targets.consumer };
+
+function planWorker(
+  worker: WorkerDescription,
+  { jobs, entries }: Project,
+  settings: PlanSettings,
+): PlannedWorker {
+  const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
+  const id = formatId[kind](name);
+  const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(id, worker, jobs);
+  const earlyTargets = settings.sendsEarly ? access.targets : {};
+  const limits =
+    runOn === 'container'
+      ? containerLimits
+      : buildFunctionLimits(seconds(Math.ceil(worker.timeout / 1_000)));
+  return {
+    ...{ id, kind, name, runOn, fifo, memorySize, limits },
+    entry: String(entries[name]),
+    timeout: runOn === 'container' ? worker.timeout : limits.timeout,
+    allowsRecursion: kind === 'job',
+    ...(kind === 'consumer' && { topic: targets.events }),
+    tables: [...access.tables, ...Object.keys(usedTables)],
+    targets: earlyTargets,
+    statements: [
+      ...allowHandling(id),
+      ...Object.entries(usedTables).map(([table, kind]) => allowOwnTable(table, kind)),
+      // A container has the ARNs of the queues, and looks up their URLs.
+      ...allowSends(earlyTargets, ['sqs:GetQueueUrl']),
+      ...access.statements,
+    ],
+  };
+}
+
+type Access = Pick<PlannedFunction, 'tables' | 'targets' | 'statements'>;
+
+function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access {
+  const ownJobs = jobs.filter((job) => job.worker === worker.name);
+  const reach = findWorkerReach(ownJobs, selectJobs(jobs, worker.usedJobs), jobs);
+  // The worker of a group publishes a job's events before it passes the turn on, so that they keep the group's order.
+  const publishes = ownJobs.some(({ group }) => group !== undefined);
+  return {
+    tables: [tables.jobs, tables.messages],
+    targets: {
+      ...(publishes && { [targets.events]: { kind: 'topic', name: targets.events } }),
+      ...listCommandTargets(reach.written),
+    },
+    statements: allowWork(reach, jobs, formatWorker(worker)),
+  };
+}
+
+function findHandlerAccess(id: string, worker: WorkerDescription, jobs: Project['jobs']): Access {
+  const usedJobs = selectJobs(jobs, worker.usedJobs);
+  const readRows = listJobRows(selectJobs(jobs, worker.readJobs));
+  return {
+    tables: [tables.messages, ...(usedJobs.length + readRows.length > 0 ? [tables.jobs] : [])],
+    targets: listCommandTargets(usedJobs),
+    statements: [
+      ...allowMessageState(id, [worker.name]),
+      ...allowCalls(usedJobs, formatWorker(worker)),
+      ...(readRows.length > 0 ? [allowTable(tables.jobs, ['read'], readRows)] : []),
+    ],
+  };
+}
+
+export function selectJobs(jobs: Project['jobs'], names: readonly string[]): Project['jobs'] {
+  return jobs.filter(({ name }) => names.includes(name));
+}

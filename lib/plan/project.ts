@@ -1,0 +1,58 @@
+import type { Duration } from '../core/time.ts';
+import type { DeployedJobs } from '../ports/backend.ts';
+import type { KeyAttribute } from '../ports/table.ts';
+
+/** A config as plain data, with the entry file of each function. `readProject` returns it. */
+export interface Project extends ConfigDescription {
+  /** The absolute path of the config. */
+  readonly file: string;
+  /** The absolute path of each worker's entry, by the worker's name. */
+  readonly entries: Readonly<Record<string, string>>;
+  /** Undefined unless a job has schedules. */
+  readonly schedulesEntry: string | undefined;
+}
+
+/** The settings of a config's definitions, without their code. It survives JSON. */
+export interface ConfigDescription {
+  readonly workers: readonly WorkerDescription[];
+  readonly jobs: readonly JobDescription[];
+  readonly deployedJobs: DeployedJobs;
+  /** The user's tables that a definition uses. */
+  readonly tables: readonly TableDescription[];
+}
+
+/** What reads one queue: a queue's handler, a consumer, a job, or all jobs with the same `sharedQueue`. */
+export interface WorkerDescription {
+  readonly kind: 'job' | 'queue' | 'consumer';
+  /** The name of its definition, or the `sharedQueue`. */
+  readonly name: string;
+  /** The names of its definitions. */
+  readonly definitions: readonly string[];
+  /** The longest `timeout` of its definitions. */
+  readonly timeout: Duration;
+  readonly memorySize: number;
+  readonly runOn: 'lambda' | 'container';
+  readonly fifo: boolean;
+  readonly usedTables: Readonly<Record<string, 'read' | 'write'>>;
+  readonly usedJobs: readonly string[];
+  /** The jobs whose rows a consumer reads, to fill a gap in their events. */
+  readonly readJobs: readonly string[];
+}
+
+export interface JobDescription {
+  readonly name: string;
+  /** The name of its worker. */
+  readonly worker: string;
+  /** The names of the lines in which it can wait. */
+  readonly group: string | undefined;
+  readonly limit: string | undefined;
+  readonly hasSchedules: boolean;
+}
+
+export interface TableDescription {
+  readonly name: string;
+  readonly partitionKey: KeyAttribute;
+  readonly sortKey?: KeyAttribute;
+  /** Set if the definition names one, or if an inbox or a projection keeps rows in the table that expire. */
+  readonly timeToLiveAttribute?: string;
+}

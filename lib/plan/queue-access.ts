@@ -1,0 +1,71 @@
+// What a handler needs for its own queue, wherever it runs.
+
+import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
+import { durations, tables } from '../core/resources.ts';
+import { add, type Duration, multiply, seconds, zero } from '../core/time.ts';
+import {
+  allowNamed,
+  allowObjects,
+  allowTable,
+  itemOperations,
+  ownQueueName,
+  type Statement,
+} from './statements.ts';
+
+export const pollActions: readonly string[] = [
+  'sqs:ReceiveMessage',
+  'sqs:DeleteMessage',
+  'sqs:GetQueueAttributes',
+];
+
+/** Lets a handler process, delay and dead-letter the messages of its queue. */
+export function allowHandling(id: string): Statement[] {
+  // To delay a message, the handler needs the queue's URL, and Lambda's event has only the ARN.
+  const delayActions = ['sqs:ChangeMessageVisibility', 'sqs:GetQueueUrl'];
+  return [
+    ...allowNamed([...pollActions, ...delayActions], 'queue', [id]),
+    ...allowNamed(['sqs:SendMessage'], 'dead-letters', [id]),
+  ];
+}
+
+/**
+ * Lets a handler count failures, use its inbox, and park and release its groups.
+ *
+ * @param inboxNames - the inbox of a definition has its name, and that of a `fifoHandler` has the name of its queue
+ */
+export function allowMessageState(id: string, inboxNames: readonly string[] = []): Statement[] {
+  const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
+  const ownRows = [`failures#${ownQueueName}#*`, `group#${ownQueueName}#*`, ...inboxes];
+  return [
+    allowTable(tables.messages, [...itemOperations, 'query'], ownRows),
+    ...allowObjects([`parked/${ownQueueName}/*`], ['write', 'read', 'delete']),
+    // A very long release replaces its message before that reaches the queue's maxReceiveCount.
+    ...allowNamed(['sqs:SendMessage'], 'queue', [id]),
+  ];
+}
+
+/** Fills in the defaults for a queue and its function. */
+export function buildFunctionLimits(
+  timeout: Duration,
+  {
+    batchSize = 10,
+    maxReceiveCount = sqsMaximum.receiveCount,
+    margin = durations.margin,
+  }: { readonly [Name in keyof FunctionLimits]?: FunctionLimits[Name] | undefined } = {},
+): FunctionLimits {
+  const window = chooseBatchingWindow(batchSize);
+  const visibility = add(multiply(timeout, visibilityTimeoutFactor), window);
+  const { retention } = sqsMaximum;
+  return { timeout, visibility, batchSize, maxReceiveCount, retention, margin };
+}
+
+/** Lambda demands a window for more than 10 messages, which only a standard queue allows (API reference, "BatchSize"). */
+export function chooseBatchingWindow(batchSize: number): Duration {
+  return batchSize > 10 ? seconds(1) : zero;
+}
+
+/** The limits of a queue that `startWorker` reads. */
+export const containerLimits: FunctionLimits = {
+  ...buildFunctionLimits(durations.workerInvocation, { batchSize: 1 }),
+  visibility: durations.workerLease,
+};
