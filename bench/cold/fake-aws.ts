@@ -1,6 +1,7 @@
-import { createServer } from 'node:http';
+import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import type { Certificate } from './certificate.ts';
 
 /** A row in DynamoDB's JSON format. */
 type Item = Readonly<Record<string, object>>;
@@ -23,10 +24,10 @@ const claimFields: Item = {
  *
  * It keeps the first row that is put, and responds to every update with that row as a running job.
  */
-export async function startFakeAws(): Promise<FakeAws> {
+export async function startFakeAws({ key, cert }: Certificate): Promise<FakeAws> {
   let requestCount = 0;
   let row: Item | undefined;
-  const server = createServer(async (request, response) => {
+  const server = createServer({ key, cert }, async (request, response) => {
     requestCount += 1;
     const body = await text(request);
     // Only requests to DynamoDB have a target. A response of S3 needs nothing but an ETag.
@@ -37,7 +38,7 @@ export async function startFakeAws(): Promise<FakeAws> {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
     countRequests: () => requestCount,
     [Symbol.dispose]: () => void server.close(),
   };

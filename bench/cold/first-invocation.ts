@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { setDefaultCACertificates } from 'node:tls';
 import { promisify } from 'node:util';
 import type { SQSEvent } from 'aws-lambda';
 import { createJobs } from 'lanekeeper';
@@ -7,10 +8,12 @@ import { onAws } from 'lanekeeper/aws';
 import { readCommandRecord } from '../../test/aws/support/command-record.ts';
 import { type Measurement, measureInterleaved, median, roundTo } from '../measure.ts';
 import { createBundle, sdkPackages } from './bundle.ts';
+import { createCertificate } from './certificate.ts';
 import { type FakeAws, startFakeAws } from './fake-aws.ts';
 import { greet } from './job.ts';
 
-const handlerNames = ['bare SDK', 'Powertools batch + idempotency', 'lanekeeper'] as const;
+const powertools = 'Powertools batch + idempotency';
+const handlerNames = ['bare SDK', powertools, 'lanekeeper'] as const;
 
 type HandlerName = (typeof handlerNames)[number];
 
@@ -37,9 +40,13 @@ interface ColdStart {
 
 /** Measures each handler's first invocation in a new process, and returns a table for each scenario. */
 export async function measureColdStarts(folder: string, rounds: number) {
+  // AWS speaks TLS. Without it, no handler would pay for a handshake, and some would load `node:http` as well.
+  const certificate = createCertificate(folder);
+  setDefaultCACertificates([certificate.cert]);
+  process.env['NODE_EXTRA_CA_CERTS'] = certificate.path;
   const tables: Record<string, object> = {};
   for (const [title, scenario] of Object.entries(scenarios)) {
-    using aws = await startFakeAws();
+    using aws = await startFakeAws(certificate);
     // The child processes inherit these variables.
     Object.assign(process.env, buildFunctionEnv(aws.endpoint));
     process.env['EVENT'] = JSON.stringify(await submitJob(scenario));
@@ -76,7 +83,7 @@ async function submitJob({ hasFile }: Scenario): Promise<SQSEvent> {
   return { Records: [await readCommandRecord(backend, result.job)] };
 }
 
-/** Returns each handler's median elapsed time and CPU time, and their ratios to the bare SDK. */
+/** Returns each handler's median elapsed time and CPU time, and their ratios to Powertools. */
 async function compareHandlers(aws: FakeAws, folder: string, scenario: Scenario, rounds: number) {
   const samples = new Map(handlerNames.map((name) => [name, [] as ColdStart[]]));
   const measurements = {} as Record<HandlerName, Measurement>;
@@ -95,10 +102,10 @@ async function compareHandlers(aws: FakeAws, folder: string, scenario: Scenario,
     median(samples.get(name)?.map((sample) => sample[field]) ?? []);
   const buildRow = (name: HandlerName) => ({
     'time (ms)': Math.round(durations[name]),
-    'time ratio': roundTo(durations[name] / durations['bare SDK'], 2),
+    'time ÷ Powertools': roundTo(durations[name] / durations[powertools], 2),
     'CPU before the message (ms)': Math.round(getCpuTime(name, 'initCpuMs')),
     'CPU (ms)': Math.round(getCpuTime(name)),
-    'CPU ratio': roundTo(getCpuTime(name) / getCpuTime('bare SDK'), 2),
+    'CPU ÷ Powertools': roundTo(getCpuTime(name) / getCpuTime(powertools), 2),
   });
   return Object.fromEntries(handlerNames.map((name) => [name, buildRow(name)]));
 }

@@ -18,7 +18,10 @@ try {
     measureColdStarts(folder, rounds),
   );
   console.log(
-    `\nFrom process start to the end of the first invocation, medians of ${rounds} interleaved runs`,
+    `\nFrom process start to the end of the first invocation, over TLS, medians of ${rounds} interleaved runs`,
+  );
+  console.log(
+    'With the SDK of the runtime, lanekeeper should need at most 1.1 times as long as Powertools',
   );
   for (const [title, table] of Object.entries(coldStarts)) {
     console.log(title);

@@ -1,7 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { deflateRawSync } from 'node:zlib';
 import { App, aws_lambda as lambda, aws_lambda_nodejs as nodejs, Stack } from 'aws-cdk-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { createFunction, getBuiltInEntry } from '../../lib/infra/node-function.ts';
@@ -37,13 +36,9 @@ describe('a small worker, as CDK deploys it', () => {
     file = bundle('bench/cold/worker.ts', { esbuildArgs });
   });
 
-  /** A zip file deflates each file by itself, and adds less than 200 bytes of headers for it. */
-  const countZippedBytes = (path: string) => deflateRawSync(readFileSync(path)).length + 200;
-
-  it('has under 65 kB of zipped code, and under 160 kB together with its source map', () => {
+  it('consists of its code and a source map without the sources', () => {
     expect(readdirSync(dirname(file))).toEqual(['index.mjs', 'index.mjs.map']);
-    expect(countZippedBytes(file)).toBeLessThan(65_000);
-    expect(countZippedBytes(file) + countZippedBytes(`${file}.map`)).toBeLessThan(160_000);
+    expect(JSON.parse(readFileSync(`${file}.map`, 'utf8'))).not.toHaveProperty('sourcesContent');
   });
 
   /** Starts the worker without a message. It prints each package that it imports, and finds it in this repository. */

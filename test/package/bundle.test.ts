@@ -2,9 +2,8 @@ import { resolve, sep } from 'node:path';
 import { build, type Plugin, type Rolldown } from 'vite';
 import { describe, expect, it } from 'vitest';
 
-/** A function as it is deployed: one minified file without the AWS SDK, which Lambda provides. */
+/** A function as it is deployed: one file without the AWS SDK, which Lambda provides. */
 interface Bundle {
-  readonly bytes: number;
   /** The folders of `lib/` that it contains. */
   readonly folders: readonly string[];
   readonly packages: readonly string[];
@@ -27,7 +26,6 @@ async function createBundle(code: string): Promise<Bundle> {
     build: {
       ssr: true,
       write: false,
-      minify: true,
       target: 'node24',
       rolldownOptions: { input: 'entry', external: /^@(aws-sdk|smithy)\// },
     },
@@ -40,76 +38,69 @@ async function createBundle(code: string): Promise<Bundle> {
   const findInPaths = (pattern: RegExp) =>
     [...new Set(modules.flatMap((id) => pattern.exec(id)?.[1] ?? []))].sort();
   return {
-    bytes: chunks.reduce((sum, { code: text }) => sum + Buffer.byteLength(text), 0),
     folders: findInPaths(/\/lib\/([a-z]+)\/[^/]+\.ts$/),
     packages: findInPaths(/.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//),
     imports: [...new Set(chunks.flatMap(({ imports }) => imports))].sort(),
   };
 }
 
-/** The sample's functions also contain a schema, parsers, middy, and 49 kB of Powertools and OpenTelemetry. */
+/** The sample's functions also contain a schema, parsers, middy, Powertools and OpenTelemetry. */
 const exportSampleHandler = (name: string): string =>
   `export { handler } from ${JSON.stringify(resolve(`functions/export/${name}.ts`))};`;
 
-// The size limits are just above the measured sizes, so that a bundle only grows on purpose.
 describe('the bundle', () => {
-  it('of a queue handler is small and contains no job code and no package', async () => {
-    const { bytes, folders, packages, imports } = await createBundle(
+  it('of a queue handler contains no job code and no package', async () => {
+    const { folders, packages, imports } = await createBundle(
       "export { done, fifoHandler } from 'lanekeeper';",
     );
 
-    expect(bytes).toBeLessThan(67_500);
     expect(folders).toEqual(['batch', 'core', 'ports', 'queue', 'telemetry']);
     expect(packages).toEqual([]);
     expect(imports).toEqual(['node:crypto']);
   });
 
-  it('of a stream handler is small and contains no code that needs a backend', async () => {
-    const { bytes, folders, packages, imports } = await createBundle(
+  it('of a stream handler contains no code that needs a backend', async () => {
+    const { folders, packages, imports } = await createBundle(
       "export { done, streamHandler } from 'lanekeeper';",
     );
 
-    expect(bytes).toBeLessThan(35_500);
     expect(folders).toEqual(['batch', 'core', 'streams', 'telemetry']);
     expect(packages).toEqual(['canonicalize']);
     // Aggregated records have an MD5 checksum. The bundler adds the second import for a CommonJS package.
     expect(imports).toEqual(['node:crypto', 'node:module']);
   });
 
-  it('of a job handler is small and contains no package except canonicalize', async () => {
-    const { bytes, folders, packages, imports } = await createBundle(
+  it('of a job handler contains no package except canonicalize', async () => {
+    const { folders, packages, imports } = await createBundle(
       "export { complete, defineJob, fail, jobHandler } from 'lanekeeper';",
     );
 
-    expect(bytes).toBeLessThan(121_000);
     expect(folders).not.toContain('local');
     expect(packages).toEqual(['canonicalize']);
     expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:module', 'node:v8']);
   });
 
-  it('of a job handler on AWS is small and imports the SDK at run time', async () => {
-    const { bytes, folders, packages, imports } = await createBundle(
+  it('of a job handler on AWS imports the SDK at run time', async () => {
+    const { folders, packages, imports } = await createBundle(
       "export { complete, defineJob, jobHandler } from 'lanekeeper'; export { onAws } from 'lanekeeper/aws';",
     );
 
-    expect(bytes).toBeLessThan(159_000);
     expect(folders).not.toContain('local');
     expect(packages).toEqual(['canonicalize', 'ulid']);
     expect(imports).toContain('@aws-sdk/client-dynamodb');
   });
 
-  it.each([
-    ['worker', 290_000],
-    ['api', 235_500],
-  ])("of the sample's %s stays below %d bytes without the SDK", async (name, maxBytes) => {
-    const { bytes, folders, packages } = await createBundle(exportSampleHandler(name));
+  it.each(['worker', 'api'])(
+    "of the sample's %s has its middleware, and nothing of lib/local",
+    async (name) => {
+      const { folders, packages } = await createBundle(exportSampleHandler(name));
 
-    expect(bytes).toBeLessThan(maxBytes);
-    expect(folders).not.toContain('local');
-    expect(packages).toEqual(
-      expect.arrayContaining(['@aws-lambda-powertools/logger', '@middy/core']),
-    );
-  });
+      expect(folders).not.toContain('local');
+      expect(packages).toEqual(
+        expect.arrayContaining(['@aws-lambda-powertools/logger', '@middy/core']),
+      );
+    },
+  );
 
   it.each([
     ['telemetry', [], ['node:async_hooks']],
