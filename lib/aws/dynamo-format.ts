@@ -84,6 +84,15 @@ function formatConditions(conditions: readonly Condition[], placeholders: Placeh
   return conditions.map((condition) => formatCondition(condition, placeholders));
 }
 
+const operators = {
+  equals: '=',
+  differs: '<>',
+  less: '<',
+  'at-most': '<=',
+  greater: '>',
+  'at-least': '>=',
+};
+
 function formatCondition(condition: Condition, placeholders: Placeholders): string {
   if (condition.kind === 'any') return formatAlternatives(condition.alternatives, placeholders);
   const { field } = condition;
@@ -94,11 +103,12 @@ function formatCondition(condition: Condition, placeholders: Placeholders): stri
     case 'present':
       return `attribute_exists(${name})`;
     case 'equals':
-      return `${name} = ${placeholders.addValue(condition.value)}`;
+    case 'differs':
     case 'less':
-      return `${name} < ${placeholders.addValue(condition.value)}`;
+    case 'at-most':
     case 'greater':
-      return `${name} > ${placeholders.addValue(condition.value)}`;
+    case 'at-least':
+      return `${name} ${operators[condition.kind]} ${placeholders.addValue(condition.value)}`;
     default:
       return assertNever(condition);
   }
@@ -157,22 +167,31 @@ function formatUpdate(
 export function buildQueryInput(query: RowQuery, TableName: string): QueryCommandInput {
   const { pk, index, descending } = query;
   const indexKey = jobIndexes.find((known) => known.index === index)?.key;
-  const keyFields = indexKey ?? { pk: 'pk', sk: 'sk' };
+  const keyFields = indexKey ?? query.keyNames ?? { pk: 'pk', sk: 'sk' };
   const bound = findSortKeyBound(query);
   return {
     TableName,
     // A global secondary index can't be read consistently (DynamoDB Developer Guide, "Read consistency").
     ...(index === undefined ? { ConsistentRead: true } : { IndexName: index }),
     ...(descending && { ScanIndexForward: false }),
-    KeyConditionExpression: bound ? `#pk = :pk AND #sk ${bound.operator} :bound` : '#pk = :pk',
+    KeyConditionExpression: bound ? `#pk = :pk AND ${bound.expression}` : '#pk = :pk',
     ExpressionAttributeNames: { '#pk': keyFields.pk, ...(bound && { '#sk': keyFields.sk }) },
-    ExpressionAttributeValues: toItem({ ':pk': pk, ...(bound && { ':bound': bound.value }) }),
+    ExpressionAttributeValues: toItem({ ':pk': pk, ...bound?.values }),
   };
 }
 
-function findSortKeyBound({ startAt = '', endAt }: RowQuery) {
-  if (endAt !== undefined) return { operator: '<=', value: endAt };
-  return startAt === '' ? undefined : { operator: '>=', value: startAt };
+function findSortKeyBound({ startAt = '', endAt, prefix }: RowQuery) {
+  if (prefix !== undefined)
+    return { expression: 'begins_with(#sk, :bound)', values: { ':bound': prefix } };
+  if (endAt === undefined)
+    return startAt === ''
+      ? undefined
+      : { expression: '#sk >= :bound', values: { ':bound': startAt } };
+  if (startAt === '') return { expression: '#sk <= :bound', values: { ':bound': endAt } };
+  return {
+    expression: '#sk BETWEEN :bound AND :end',
+    values: { ':bound': startAt, ':end': endAt },
+  };
 }
 
 export function toItem(row: Row): Item {

@@ -9,7 +9,9 @@ import type { Duration } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
 import type { Write } from '../ports/store.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
-import { checkUses, type Usable } from '../tables/uses.ts';
+import type { Tables } from '../tables/reader.ts';
+import { checkUses, type Usable, type User } from '../tables/uses.ts';
+import type { Writes } from '../tables/writes.ts';
 import {
   checkCodeVersion,
   checkNotifications,
@@ -217,7 +219,7 @@ export interface JobIdentity {
 }
 
 /** The argument of a job's `run`. Its methods change nothing once the attempt has ended or lost the job. */
-export interface Attempt<In, _Used = never, Notifications = unknown>
+export interface Attempt<In, in Used = never, Notifications = unknown>
   extends JobIdentity,
     HandlerContext,
     Steps<Notifications>,
@@ -227,6 +229,17 @@ export interface Attempt<In, _Used = never, Notifications = unknown>
   readonly codeVersion: number;
   /** The same in every attempt of the job. Pass it to systems that take an idempotency key. */
   readonly idempotencyKey: string;
+  /** Reads the tables in `uses`. */
+  readonly tables: Tables<Used>;
+  /**
+   * A step that commits up to 99 writes, all or none. It is saved in the same transaction, so the writes take effect
+   * exactly once, and never after the attempt has lost the job. They stay if the job later fails or is cancelled.
+   *
+   * @throws Failure `condition-failed` if a `when` doesn't hold, with the `index` and `table` of that write as facts.
+   * `run` can catch it, like the permanent error of any step. Mistakes in the list give `write-invalid`, `item-invalid`,
+   * `writes-too-many`, `writes-collide`, `not-in-uses` or `job-key-conflict`.
+   */
+  commit<const T extends readonly Usable[]>(name: string, writes: Writes<T, Used>): Promise<void>;
   /**
    * Uploads an object to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory.
    * If `run` doesn't await the upload, the job does so before it ends, and an error counts as one of `run`.
@@ -282,6 +295,11 @@ export function getDefinition(job: Job): JobDefinition {
   if (typeof definition?.run === 'function' && definition.input?.['~standard'] !== undefined)
     return definition;
   throw permanent('job-not-defined', `a job must be created by defineJob(…), got ${typeof job}`);
+}
+
+/** Returns what the code of a job may use. */
+export function getUser(job: JobDefinition): User {
+  return { owner: `job "${job.name}"`, uses: [job, ...job.uses] };
 }
 
 /** Returns a copy of a job whose `run` is called inside `wrapper`. The local environment injects faults this way. */

@@ -282,7 +282,7 @@ export function generationIs(generation: number): Condition {
   return { kind: 'equals', field: 'generation', value: generation, guard: 'generation' };
 }
 
-function versionIs(version: number): Condition {
+export function versionIs(version: number): Condition {
   return { kind: 'equals', field: 'version', value: version, guard: 'version' };
 }
 

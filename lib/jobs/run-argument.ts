@@ -1,8 +1,9 @@
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkContentType } from '../ports/bucket.ts';
+import { createTables } from '../tables/reader.ts';
 import type { AttemptState } from './attempt.ts';
 import { createChildSteps } from './children/child-steps.ts';
-import { type Attempt, getDefinition, type JobDefinition } from './define-job.ts';
+import { type Attempt, getDefinition, getUser, type JobDefinition } from './define-job.ts';
 import { checkRequest, isOwnJob } from './job-request.ts';
 import { requireNextJob } from './next-jobs.ts';
 import { ProgressWriter } from './progress.ts';
@@ -10,6 +11,7 @@ import { checkCandidateName } from './result-objects.ts';
 import type { Steps } from './steps/api.ts';
 import type { StepRunner } from './steps/step-runner.ts';
 import { buildSubmitWrites, createDraft } from './submit.ts';
+import { prepareJobWrites } from './user-writes.ts';
 
 /** Creates the argument of the job's `run` function. */
 export function createRunArgument(
@@ -42,6 +44,13 @@ export function createRunArgument(
     },
     progress: (note) => steps.sendNote(() => progress.save(note)),
     step: steps.step.bind(steps) as Steps['step'],
+    commit: (name: string, writes: unknown, ...rest: unknown[]) =>
+      steps.commit(
+        name,
+        () => prepareJobWrites(attempt, definition, 'job.commit', writes),
+        rest,
+      ) as Promise<void>,
+    tables: createTables(backend, getUser(definition)),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),

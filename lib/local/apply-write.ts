@@ -2,7 +2,6 @@ import { assertNever } from '../core/assert-never.ts';
 import { checkNestingDepth, type RowValue } from '../core/dynamodb-json.ts';
 import {
   addDecimals,
-  compareDecimals,
   formatNumber,
   isNumeric,
   isStorableNumber,
@@ -13,10 +12,11 @@ import {
 import { type Failure, permanent } from '../core/failure.ts';
 import { isBytes, mapValues } from '../core/json.ts';
 import type { Condition, Row, Write } from '../ports/store.ts';
+import { compareKeyValues } from '../ports/table.ts';
 
 type FieldValue = Row[string];
 
-/** Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false. */
+/** Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for `differs`. */
 export function evaluateCondition(condition: Condition, row: Row | undefined): boolean {
   switch (condition.kind) {
     case 'absent':
@@ -26,6 +26,12 @@ export function evaluateCondition(condition: Condition, row: Row | undefined): b
     }
     case 'equals':
       return compareValues(row?.[condition.field], condition.value) === 0;
+    case 'differs':
+      return compareValues(row?.[condition.field], condition.value) !== 0;
+    case 'at-most':
+      return Number(compareValues(row?.[condition.field], condition.value)) <= 0;
+    case 'at-least':
+      return Number(compareValues(row?.[condition.field], condition.value)) >= 0;
     case 'less':
       return compareValues(row?.[condition.field], condition.value) === -1;
     case 'greater':
@@ -40,20 +46,13 @@ export function evaluateCondition(condition: Condition, row: Row | undefined): b
 }
 
 /** Returns -1, 0 or 1, or `undefined` if the types differ. */
-function compareValues(actual: FieldValue, expected: string | number): number | undefined {
-  if (typeof expected === 'string')
-    return typeof actual === 'string' ? compareUtf8(actual, expected) : undefined;
-  if (typeof actual === 'number') return Number(actual > expected) - Number(actual < expected);
-  return isNumeric(actual) ? compareDecimals(actual, expected) : undefined;
-}
-
-const surrogate = /[\ud800-\udfff]/;
-
-/** DynamoDB and S3 sort strings by their UTF-8 bytes, unlike JavaScript. */
-export function compareUtf8(a: string, b: string): number {
-  // Only surrogates sort differently, and encoding would slow down each query of a large partition.
-  if (!surrogate.test(a) && !surrogate.test(b)) return Number(a > b) - Number(a < b);
-  return Buffer.compare(Buffer.from(a), Buffer.from(b));
+function compareValues(actual: FieldValue, expected: RowValue): number | undefined {
+  if (actual === expected) return 0;
+  const isComparable =
+    (typeof actual === 'string' && typeof expected === 'string') ||
+    (isNumeric(actual) && isNumeric(expected)) ||
+    (isBytes(actual) && isBytes(expected));
+  return isComparable ? compareKeyValues(actual, expected) : undefined;
 }
 
 /**

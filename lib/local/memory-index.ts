@@ -1,9 +1,9 @@
 import { countRowBytes } from '../core/dynamodb-json.ts';
-import { compareDecimals, isNumeric } from '../core/dynamodb-number.ts';
+import { isNumeric } from '../core/dynamodb-number.ts';
 import { permanent } from '../core/failure.ts';
 import type { IndexDefinition } from '../core/resources.ts';
 import type { Row, RowQuery } from '../ports/store.ts';
-import { compareUtf8 } from './apply-write.ts';
+import { compareKeyValues, formatKeyValue } from '../ports/table.ts';
 import { SortedList } from './sorted-list.ts';
 
 /** A row in an index. `id` is its serialized key, which orders rows with the same sort key. */
@@ -21,7 +21,7 @@ export class MemoryIndex {
   readonly #key: IndexDefinition['key'];
   readonly #projectedFields: readonly string[] | undefined;
   readonly #entries = new Map<string, Entry>();
-  readonly #partitions = new Map<unknown, SortedList<Entry>>();
+  readonly #partitions = new Map<string, SortedList<Entry>>();
 
   /** Without `projects`, it is the table itself: it has all fields, and needs no sort key. */
   constructor(key: IndexDefinition['key'], projects?: readonly string[]) {
@@ -40,9 +40,10 @@ export class MemoryIndex {
     if (old !== undefined) this.#remove(old);
     if (row?.[pk] === undefined || (this.#projectedFields && row[sk] === undefined)) return;
     const entry = { id, sortKey: row[sk], row };
-    const partition = this.#partitions.get(row[pk]) ?? new SortedList(compareEntries);
+    const partition =
+      this.#partitions.get(toPartitionId(row[pk])) ?? new SortedList(compareEntries);
     partition.add(entry);
-    this.#partitions.set(row[pk], partition);
+    this.#partitions.set(toPartitionId(row[pk]), partition);
     this.#entries.set(id, entry);
   }
 
@@ -70,7 +71,7 @@ export class MemoryIndex {
   }
 
   #remove(entry: Entry): void {
-    const pk = entry.row[this.#key.pk];
+    const pk = toPartitionId(entry.row[this.#key.pk]);
     const partition = this.#partitions.get(pk);
     partition?.delete(entry);
     if (partition?.size === 0) this.#partitions.delete(pk);
@@ -90,12 +91,15 @@ export class MemoryIndex {
     return { rows };
   }
 
-  *#selectEntries({ pk, startAt, endAt, descending }: RowQuery, after?: Entry): Generator<Entry> {
+  *#selectEntries(query: RowQuery, after?: Entry): Generator<Entry> {
+    const { pk, prefix, startAt = prefix, endAt, descending } = query;
     const isTooLow = ({ sortKey }: Entry) =>
-      startAt !== undefined && compareSortKeys(sortKey, startAt) < 0;
+      startAt !== undefined && compareKeyValues(sortKey, startAt) < 0;
     const isTooHigh = ({ sortKey }: Entry) =>
-      endAt !== undefined && compareSortKeys(sortKey, endAt) > 0;
-    const partition = this.#partitions.get(pk);
+      prefix === undefined
+        ? endAt !== undefined && compareKeyValues(sortKey, endAt) > 0
+        : compareKeyValues(sortKey, prefix) > 0 && !hasPrefix(sortKey, prefix);
+    const partition = this.#partitions.get(toPartitionId(pk));
     const entries = descending
       ? partition?.descend((entry) =>
           after ? compareEntries(entry, after) >= 0 : isTooHigh(entry),
@@ -115,13 +119,16 @@ export class MemoryIndex {
 }
 
 function compareEntries(a: Entry, b: Entry): number {
-  return compareSortKeys(a.sortKey, b.sortKey) || Number(a.id > b.id) - Number(a.id < b.id);
+  return compareKeyValues(a.sortKey, b.sortKey) || Number(a.id > b.id) - Number(a.id < b.id);
 }
 
-function compareSortKeys(a: unknown, b: unknown): number {
-  if (typeof a === 'number' && typeof b === 'number') return a - b;
-  if (isNumeric(a) && isNumeric(b)) return compareDecimals(a, b);
-  return compareUtf8(String(a ?? ''), String(b ?? ''));
+/** Equal binaries are different objects, and a number can equal a bigint, so partitions are found by text. */
+const toPartitionId = (value: unknown): string =>
+  typeof value === 'string' ? value : formatKeyValue(value);
+
+function hasPrefix(sortKey: unknown, prefix: string | Uint8Array): boolean {
+  if (typeof prefix === 'string') return String(sortKey).startsWith(prefix);
+  return compareKeyValues((sortKey as Uint8Array).subarray(0, prefix.length), prefix) === 0;
 }
 
 /** @throws Failure `write-invalid` if a key field of the index has another type, even if the other one is missing */

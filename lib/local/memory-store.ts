@@ -1,3 +1,4 @@
+import { compareUtf8 } from '../core/compare-utf8.ts';
 import { countRowBytes } from '../core/dynamodb-json.ts';
 import { permanent, unavailable } from '../core/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/invocation-scope.ts';
@@ -14,7 +15,7 @@ import {
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
-import { applyWrite, compareUtf8, copyRow, evaluateCondition } from './apply-write.ts';
+import { applyWrite, copyRow, evaluateCondition } from './apply-write.ts';
 import { type ChangeStream, hashPartitionKey, type RowChange } from './change-stream.ts';
 import { checkIndexKeys, MemoryIndex } from './memory-index.ts';
 import { type CommitHooks, type HeldRow, RowHeldError } from './open-transaction.ts';
@@ -72,7 +73,7 @@ export class MemoryStore implements Store {
         ...keys,
         name,
         rows: new Map(),
-        primaryIndex: new MemoryIndex({ pk: 'pk', sk: 'sk' }),
+        primaryIndex: new MemoryIndex({ pk: keys.partitionKey.name, sk: keys.sortKey?.name ?? '' }),
         secondaryIndexes: new Map(
           settings.indexes?.map(({ index, key, projects }) => [
             index,
@@ -132,10 +133,11 @@ export class MemoryStore implements Store {
   async *query(table: string, query: RowQuery): AsyncIterable<Row> {
     const { primaryIndex, partitionKey, sortKey } = this.#getTable(table);
     checkKey(table, { pk: query.pk });
-    if (partitionKey.name !== 'pk' || (sortKey?.name ?? 'sk') !== 'sk')
+    const { pk, sk } = query.keyNames ?? { pk: 'pk', sk: 'sk' };
+    if (partitionKey.name !== pk || (sortKey?.name ?? sk) !== sk)
       throw unavailable(
         'key-mismatched',
-        `store.query needs the keys pk and sk. Query the table "${table}" with the AWS SDK`,
+        `the keys of table "${table}" are not named ${pk} and ${sk}. Give their names as keyNames`,
       );
     const index = query.index === undefined ? primaryIndex : this.#getIndex(table, query.index);
     for (const row of index.query(query)) yield copyRow(row);

@@ -159,6 +159,7 @@ export function recordSteps(
   return {
     ...attempt,
     step: step as Steps['step'],
+    commit: (name, writes) => watch('step', name, attempt.commit(name, writes)),
     sleep: (name, until) => watch('wait', name, attempt.sleep(name, until)),
     waitFor: (name, settings) =>
       watch('wait', settings?.as ?? name, attempt.waitFor(name, settings)),

@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
@@ -16,6 +17,7 @@ import type { PrimaryKey, TableReference } from '../ports/table.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
 import type { Faults, TriggeredFault } from './faults.ts';
 import { type LocalQueue, openLocalQueue } from './local-queue.ts';
+import { createLocalTables, type LocalTables } from './local-tables.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './rules.ts';
 import { createTestClock, isInSandbox } from './test-clock.ts';
@@ -90,6 +92,7 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
   extends AsyncDisposable {
   readonly backend: Backend;
   readonly jobs: JobClient;
+  readonly tables: LocalTables;
   readonly faults: Faults;
   readonly clock: ClockKind extends 'manual' ? ManualClock : Clock;
   /** Returns one of your own queues. @throws Failure `queue-unknown` */
@@ -154,6 +157,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
   return {
     backend,
     jobs: createLocalJobs(backend, driver),
+    tables: createLocalTables(backend),
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
     queue: (name) => openLocalQueue(parts, name),

@@ -78,7 +78,7 @@ function countConditions(conditions: readonly Condition[], invalid: CreateFailur
   for (const condition of conditions as readonly Condition[]) {
     if (!isCondition(condition))
       throw invalid(
-        "has an invalid condition. 'absent' and 'present' may have a field, 'equals', 'less' and 'greater' need a field and a value, and 'any' needs alternatives",
+        "has an invalid condition. 'absent' and 'present' may have a field, comparisons need a field and a value, and 'any' needs alternatives",
       );
     if (condition.kind !== 'any') count += 1;
     else for (const inner of condition.alternatives) count += countConditions(inner, invalid);
@@ -94,10 +94,10 @@ function isCondition(condition: unknown): boolean {
   if (kind === 'absent' || kind === 'present')
     return hasOnly() || (hasOnly('field') && isFieldName(rest.field));
   return (
-    ['equals', 'less', 'greater'].includes(kind) &&
+    ['equals', 'differs', 'less', 'at-most', 'greater', 'at-least'].includes(kind) &&
     hasOnly('field', 'value') &&
     isFieldName(rest.field) &&
-    (typeof rest.value === 'string' || isNumeric(rest.value))
+    rest.value !== undefined
   );
 }
 

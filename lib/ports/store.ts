@@ -5,7 +5,7 @@ import { ownOutage } from '../core/own-errors.ts';
 import { type Duration, milliseconds, multiply } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
 import type { Random } from './clock.ts';
-import type { PrimaryKey } from './table.ts';
+import type { KeyValue, PrimaryKey } from './table.ts';
 
 /**
  * Reads and writes rows: DynamoDB on AWS. A `table` is a logical name such as `jobs`.
@@ -59,11 +59,16 @@ export type Condition = { readonly guard: string } & (
       /** @default the row itself */
       readonly field?: string;
     }
-  /** A comparison with a missing field doesn't hold. */
+  /** With a missing field, only `differs` holds. */
   | {
-      readonly kind: 'equals' | 'less' | 'greater';
+      readonly kind: 'less' | 'at-most' | 'greater' | 'at-least';
       readonly field: string;
-      readonly value: string | number;
+      readonly value: string | number | RowScalar;
+    }
+  | {
+      readonly kind: 'equals' | 'differs';
+      readonly field: string;
+      readonly value: string | number | RowScalar | boolean | null;
     }
   /** Holds if all conditions of at least one alternative hold. */
   | { readonly kind: 'any'; readonly alternatives: readonly (readonly Condition[])[] }
@@ -166,14 +171,19 @@ export function contentionFailure(
 export const isContentionFailure = (error: unknown): boolean =>
   isFailure(error) && ['write-conflict', 'write-throttled'].includes(error.code);
 
-/** Selects the rows of {@link Store.query}. The table's keys must be named `pk` and `sk`. */
+/** Selects the rows of {@link Store.query}. */
 export interface RowQuery {
-  readonly pk: string;
+  /** The value of the partition key. */
+  readonly pk: KeyValue;
   readonly index?: string;
+  /** The names of the table's keys. @default `pk` and `sk`, or those of the index */
+  readonly keyNames?: { readonly pk: string; readonly sk: string };
   /** The lowest sort key to return. */
-  readonly startAt?: string;
-  /** The highest sort key to return, for an index whose sort keys are numbers. It can't be combined with `startAt`. */
-  readonly endAt?: number;
+  readonly startAt?: KeyValue | undefined;
+  /** The highest sort key to return. It must not be below `startAt`. */
+  readonly endAt?: KeyValue | undefined;
+  /** How the sort keys begin. It can't be combined with `startAt` or `endAt`. */
+  readonly prefix?: string | Uint8Array | undefined;
   /** Returns the highest sort key first. @default false */
   readonly descending?: boolean;
   /** @default all rows */

@@ -1,4 +1,5 @@
-import { formatNumber, isNumeric } from '../core/dynamodb-number.ts';
+import { compareUtf8 } from '../core/compare-utf8.ts';
+import { compareDecimals, formatNumber, isNumeric } from '../core/dynamodb-number.ts';
 import { permanent } from '../core/failure.ts';
 import { countBytes, isBytes } from '../core/json.ts';
 import { tables } from '../core/resources.ts';
@@ -31,7 +32,10 @@ export interface KeyTypes {
 export type TableReference = string | TableDefinition;
 
 /** A row's key attributes under their names in DynamoDB, such as `{ orderId: 7 }` or `{ PK: 'a', SK: 'b' }`. */
-export type PrimaryKey = Readonly<Record<string, KeyTypes[keyof KeyTypes]>>;
+export type PrimaryKey = Readonly<Record<string, KeyValue>>;
+
+/** The value of a partition key or a sort key. */
+export type KeyValue = KeyTypes[keyof KeyTypes];
 
 export function isBuiltInTable(name: string): boolean {
   return Object.values<string>(tables).includes(name);
@@ -55,6 +59,20 @@ export function resolveTable(table: TableReference): ResolvedTable {
 /** The partition key comes first. */
 export function listKeyAttributes({ partitionKey, sortKey }: KeySchema): readonly KeyAttribute[] {
   return sortKey === undefined ? [partitionKey] : [partitionKey, sortKey];
+}
+
+export function pickKey(table: KeySchema, row: Readonly<Record<string, unknown>>): PrimaryKey {
+  return Object.fromEntries(
+    listKeyAttributes(table).map(({ name }) => [name, row[name] as KeyValue]),
+  );
+}
+
+/** Orders two values of the same type as DynamoDB does: numbers by size, and strings and binaries by their bytes. */
+export function compareKeyValues(a: unknown, b: unknown): number {
+  if (typeof a === 'number' && typeof b === 'number') return Number(a > b) - Number(a < b);
+  if (isNumeric(a) && isNumeric(b)) return compareDecimals(a, b);
+  if (isBytes(a) && isBytes(b)) return Buffer.compare(a, b);
+  return compareUtf8(String(a ?? ''), String(b ?? ''));
 }
 
 /**
@@ -140,7 +158,7 @@ export function listKeyValues(key: PrimaryKey): readonly string[] {
     .map((name) => formatKeyValue(key[name]));
 }
 
-function formatKeyValue(value: PrimaryKey[string] | undefined): string {
+export function formatKeyValue(value: unknown): string {
   if (isBytes(value)) return Buffer.from(value).toString('base64');
   return isNumeric(value) ? formatNumber(value) : String(value);
 }

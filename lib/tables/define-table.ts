@@ -32,7 +32,7 @@ export function defineTable<
   Item,
   PK extends keyof Stored & string,
   SK extends keyof Stored & string = never,
->(settings: TableSettings<Name, Stored, Item, PK, SK>): Table<Name, Stored, Item, PK, SK> {
+>(settings: TableSettings<Name, Stored, Item, PK, SK>): NoInfer<Table<Name, Stored, Item, PK, SK>> {
   const { name, item, partitionKey, sortKey, timeToLiveAttribute = 'ttl' } = settings;
   if (!isText(name) || isBuiltInTable(name))
     throw settingFailure(

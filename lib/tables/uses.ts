@@ -50,9 +50,15 @@ export function checkUses(owner: string, uses: readonly unknown[] = []): readonl
 /**
  * Refuses what IAM would refuse on AWS. Tables and jobs are compared by name, as their permissions are.
  *
+ * @param user - `undefined` for code that has no `uses`, such as a test
  * @throws Failure `not-in-uses`
  */
-export function requireUse(user: User, used: Usable, access: Table['access'] = 'read'): void {
+export function requireUse(
+  user: User | undefined,
+  used: Usable,
+  access: Table['access'] = 'read',
+): void {
+  if (user === undefined) return;
   const listed = user.uses.filter(({ kind, name }) => kind === used.kind && name === used.name);
   if (listed.length === 0) throw notInUses(user, used, 'use', 'Add it to uses');
   if (access === 'write' && listed.every((table) => isTable(table) && table.access === 'read'))

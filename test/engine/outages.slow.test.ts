@@ -13,7 +13,6 @@ import {
 import { crashWorker } from '../../lib/local/index.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/start-local.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
 import {
   byCustomer,
   print,
@@ -29,7 +28,7 @@ const plain = defineJob({ name: 'plain', input: task, run: async () => complete(
 
 const notifications = { approval: task };
 
-type Trouble = (job: Attempt<Task, Usable, typeof notifications>) => Promise<unknown>;
+type Trouble = (job: Attempt<Task, never, typeof notifications>) => Promise<unknown>;
 
 const troubles: readonly Trouble[] = [
   async () => {},

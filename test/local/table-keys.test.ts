@@ -121,10 +121,10 @@ describe('a table with its own keys', () => {
     });
   });
 
-  it('refuses a query, as DynamoDB would', async () => {
+  it('refuses a query with the names of other keys, as DynamoDB would', async () => {
     const rows = createBackend().store.query('shop', { pk: 'a' });
 
-    await expect(rows[Symbol.asyncIterator]().next()).rejects.toThrow('with the AWS SDK');
+    await expect(rows[Symbol.asyncIterator]().next()).rejects.toThrow('not named pk and sk');
   });
 
   it('holds no inbox if its partition key is a number', () => {

@@ -4,6 +4,7 @@ import { Pace } from '../../batch/pace.ts';
 import { createFailureText, type FailureText } from '../../core/failure-text.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { elapsed, zero } from '../../core/time.ts';
+import type { PreparedWrite } from '../../tables/prepare-writes.ts';
 import { type AttemptState, noTimeFailure } from '../attempt.ts';
 import type { JobDefinition } from '../define-job.ts';
 import { type EndingPolicy, findFinalFailure } from '../end-attempt.ts';
@@ -16,9 +17,9 @@ import {
   createCall,
   rejectWith,
   resolveWith,
-  restoreFailure,
   type Settle,
 } from './call.ts';
+import { FailedSteps } from './failed-steps.ts';
 import { getNotificationSchema } from './notifications.ts';
 import { OpenWaits, type WaitCall } from './open-waits.ts';
 import { Patience } from './patience.ts';
@@ -41,8 +42,9 @@ import { WorkBetweenSteps } from './work-between-steps.ts';
 export type RunEnd = { readonly kind: 'returned'; readonly answer: unknown } | WaitingEnding;
 
 type StepFunction = (step: StepContext) => unknown;
-type StepCall = Call & { readonly name: string; readonly run: StepFunction };
-type FailedStep = StepCall & { readonly rank: number; readonly failure: FailureText };
+/** The function of a commit returns its writes instead of a value. */
+type Step = { readonly name: string; readonly run: StepFunction; readonly isCommit?: true };
+type StepCall = Call & Step;
 
 /** Which part of the job's code is running: `run` outside its steps, or a step. For lanekeeper's code it is `undefined`. */
 type Caller = { readonly kind: 'run' } | { readonly kind: 'step'; readonly name: string };
@@ -77,8 +79,7 @@ export class StepRunner {
   readonly #newSteps: (() => Promise<void>)[] = [];
   /** The running steps, and the saves and loads of results. */
   readonly #tasks = new Set<Promise<void>>();
-  /** Steps without a retry left. Their errors are saved only if the code catches one and goes on. */
-  readonly #failedSteps: FailedStep[] = [];
+  readonly #failedSteps = new FailedSteps();
   #end: RunEnd | { readonly kind: 'threw'; readonly error: unknown } | undefined;
 
   /** Whether any of the above has changed since `#advance` last began. */
@@ -134,8 +135,7 @@ export class StepRunner {
     const hasReturned = this.#end?.kind === 'returned';
     if (hasReturned) await this.#requests.waitForDropped();
     this.#requests.throwDroppedError();
-    const [failed] = this.#failedSteps;
-    if (hasReturned && failed && !this.#hasCaughtFailure()) throw restoreFailure(failed.failure);
+    if (hasReturned) this.#failedSteps.throwDroppedError();
   }
 
   close(): void {
@@ -145,13 +145,21 @@ export class StepRunner {
   }
 
   step(name: string, run: StepFunction, ...rest: unknown[]): Promise<unknown> {
+    return this.#acceptStep({ name, run }, rest);
+  }
+
+  commit(name: string, run: () => Promise<readonly PreparedWrite[]>, rest: unknown[]) {
+    return this.#acceptStep({ name, run, isCommit: true }, rest);
+  }
+
+  #acceptStep({ name, ...step }: Step, rest: unknown[]): Promise<unknown> {
     return this.#acceptCall('step', name, (call) => {
-      checkNoMoreArguments('job.step', rest);
+      checkNoMoreArguments(step.isCommit ? 'job.commit' : 'job.step', rest);
       const saved = findRecord(this.#attempt.job, 'step', name);
       if (saved !== undefined)
         return this.#results.add(saved.rank, () => this.#load(call, name, saved));
       this.#store.reserveStep(name);
-      this.#newSteps.push(AsyncResource.bind(() => this.#runStep({ ...call, name, run })));
+      this.#newSteps.push(AsyncResource.bind(() => this.#runStep({ ...call, ...step, name })));
     });
   }
 
@@ -288,23 +296,10 @@ export class StepRunner {
    * While results are queued, it does neither: one of them may be an error that the code has not seen, and won't catch.
    */
   async #goOn(work: () => Promise<void>): Promise<void> {
-    if (!this.#hasCaughtFailure()) await work();
+    if (!this.#failedSteps.hasCaught()) await work();
     else if (this.#hasResults()) return;
-    else await this.#saveFailures();
+    else await this.#failedSteps.save(this.#store);
     this.#markChanged();
-  }
-
-  /** Call this only if the code has gone on: an error that it awaited was then caught. */
-  #hasCaughtFailure(): boolean {
-    return this.#failedSteps.some(({ promise }) => promise.isAwaited);
-  }
-
-  /** The code acts on an error, for example with a refund, so the failed steps must not succeed in a later run. */
-  async #saveFailures(): Promise<void> {
-    const steps = this.#failedSteps.splice(0);
-    await Promise.all(
-      steps.map(({ name, rank, failure }) => this.#store.saveFailure(name, rank, failure)),
-    );
   }
 
   /** Saves the open waits first. A step that fails ends the attempt, and their time must not start again in the next one. */
@@ -336,16 +331,20 @@ export class StepRunner {
       emitFailedStep(this.#attempt.backend, job, name, final);
       return this.#failStep(step, createFailureText(final));
     }
-    this.#endStep(name, async (rank) =>
-      resolveWith(step, await this.#store.saveValue(name, rank, value)),
-    );
+    this.#endStep(name, (rank) => this.#saveStep(step, rank, value));
+  }
+
+  async #saveStep(step: StepCall, rank: number, value: unknown): Promise<Settle> {
+    const { name, isCommit } = step;
+    if (!isCommit) return resolveWith(step, await this.#store.saveValue(name, rank, value));
+    const failure = await this.#store.commitWrites(name, rank, value as PreparedWrite[]);
+    return failure
+      ? this.#failedSteps.add({ ...step, rank, failure })
+      : resolveWith(step, undefined);
   }
 
   #failStep(step: StepCall, failure: FailureText): void {
-    this.#endStep(step.name, async (rank) => {
-      this.#failedSteps.push({ ...step, rank, failure });
-      return rejectWith(step, failure);
-    });
+    this.#endStep(step.name, async (rank) => this.#failedSteps.add({ ...step, rank, failure }));
   }
 
   #endStep(name: string, prepare: (rank: number) => Promise<Settle>): void {

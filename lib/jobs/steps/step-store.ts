@@ -1,15 +1,17 @@
 import { countRowBytes } from '../../core/dynamodb-json.ts';
 import { type Failure, permanent } from '../../core/failure.ts';
-import type { FailureText } from '../../core/failure-text.ts';
+import { createFailureText, type FailureText } from '../../core/failure-text.ts';
 import { countBytes } from '../../core/json.ts';
 import { sizeLimits } from '../../core/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Row, Write } from '../../ports/store.ts';
 import { commitWithRetry, outageError } from '../../queue/commit.ts';
+import type { PreparedWrite } from '../../tables/prepare-writes.ts';
 import type { AttemptState } from '../attempt.ts';
 import { stepValueName } from '../result-objects.ts';
-import { emitSavedStep } from '../telemetry.ts';
+import { emitFailedStep, emitSavedStep } from '../telemetry.ts';
 import { interpretCommit } from '../write-results.ts';
+import { commitStep } from './commit-step.ts';
 import { findRecord, listRecords, recordField, type StepRecord } from './records.ts';
 import { buildSaveWrite } from './save-write.ts';
 import { formatStepValue, parseStepValue } from './step-json.ts';
@@ -24,6 +26,8 @@ const referenceBytes = 32;
 const stepRecordBytes = 106;
 /** The most that its outcome adds to the record of a wait. */
 const outcomeBytes = 108;
+
+type StepContent = Omit<StepRecord, 'time' | 'generation'>;
 
 /** Saves and loads the steps and waits of one attempt, and keeps them within the limits of the row. */
 export class StepStore {
@@ -58,6 +62,20 @@ export class StepStore {
     const place = await this.#placeValue(name, json);
     await this.#saveStep(name, { rank, ...place, ...(files.length > 0 && { files }) });
     return parseStepValue(json);
+  }
+
+  /** Saves a step together with the user's writes, or returns why they can't be committed. */
+  async commitWrites(
+    name: string,
+    rank: number,
+    writes: readonly PreparedWrite[],
+  ): Promise<FailureText | undefined> {
+    const attempt = this.#attempt;
+    const record = this.#createRecord(name, { rank });
+    const failure = await attempt.sendInTurn(() => commitStep(attempt, { name, record, writes }));
+    if (failure === undefined) emitSavedStep(attempt.backend, attempt.job, name);
+    else emitFailedStep(attempt.backend, attempt.job, name, failure);
+    return failure && createFailureText(failure);
   }
 
   saveFailure(name: string, rank: number, failure: FailureText): Promise<void> {
@@ -125,13 +143,18 @@ export class StepStore {
     return { uploadedBy: this.#attempt.job.attemptId };
   }
 
-  async #saveStep(name: string, content: Omit<StepRecord, 'time' | 'generation'>): Promise<void> {
-    const attempt = this.#attempt;
-    const { backend, job } = attempt;
+  #createRecord(name: string, content: StepContent): StepRecord {
+    const { backend, job } = this.#attempt;
     const times = { startedAt: this.#startTimes.get(name), time: backend.clock.now() };
     const record = { ...content, ...times, generation: job.generation };
     this.#resizeStep(name, measureStep(name, record));
-    this.#unsent.push([recordField('step', name), record]);
+    return record;
+  }
+
+  async #saveStep(name: string, content: StepContent): Promise<void> {
+    const attempt = this.#attempt;
+    const { backend, job } = attempt;
+    this.#unsent.push([recordField('step', name), this.#createRecord(name, content)]);
     await attempt.sendInTurn(async () => {
       const records = this.#unsent.splice(0, maxRecordsPerWrite);
       if (records.length > 0)

@@ -10,7 +10,6 @@ import {
 } from '../../../lib/index.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
 import type { CommitResult } from '../../../lib/ports/store.ts';
-import type { Usable } from '../../../lib/tables/uses.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
 import { advanceUntilSettled } from '../../support/count-job.ts';
@@ -19,7 +18,7 @@ import { advanceClock, deliverLastCommand, endWait, getFailedIds } from '../help
 const notifications = { vote: v.string(), other: v.string() };
 
 /** The code of a job. Any value but an answer becomes the data of its completion. */
-export type Code = (job: Attempt<null, Usable, typeof notifications>) => Promise<unknown>;
+export type Code = (job: Attempt<null, never, typeof notifications>) => Promise<unknown>;
 
 interface Settings extends AttemptSettings {
   readonly codeVersion?: number;

@@ -1,0 +1,106 @@
+/*
+ * `job.commit` saves a step in one transaction with the user's writes. So a later run finds the step if and only if the
+ * writes were committed.
+ *
+ * Unlike the save of another step, this transaction must not be applied twice. So it requires the job's version as it
+ * was read, and raises it. Whatever raises the version makes all sends that are still under way fail.
+ */
+import { type Failure, isFailure, permanent } from '../../core/failure.ts';
+import type { CommitResult, Write } from '../../ports/store.ts';
+import { commitWithRetry, outageError } from '../../queue/commit.ts';
+import { commitWithSubmissions } from '../../queue/submissions.ts';
+import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes.ts';
+import type { AttemptState } from '../attempt.ts';
+import { type RunningJob, sameOwnerConditions, versionIs } from '../job-row.ts';
+import { buildUpdate } from '../job-writes.ts';
+import type { ChangedFields } from '../transitions.ts';
+import { interpretRow } from '../write-results.ts';
+import { describeSave, findRecord, recordField, type StepRecord } from './records.ts';
+
+/** The step of a `job.commit`, with its writes. */
+export interface Commit {
+  readonly name: string;
+  readonly record: StepRecord;
+  readonly writes: readonly PreparedWrite[];
+}
+
+/** How often a commit is tried, because an operator can change the row before each try. */
+const maxTries = 4;
+
+/**
+ * Commits the step and its writes, or returns why they can never be committed.
+ *
+ * @throws Failure if the attempt is over, or an outage if DynamoDB's answer is unknown. The write that ends the attempt
+ * then raises the version, and the next attempt finds the step or doesn't.
+ */
+export async function commitStep(
+  attempt: AttemptState,
+  { name, record, writes }: Commit,
+): Promise<Failure | undefined> {
+  const fields = describeSave({ [recordField('step', name)]: record });
+  for (let tries = 0; tries < maxTries; tries++) {
+    const { job } = attempt;
+    const failure = await sendWrites(attempt, job, fields, writes);
+    // Raise the version before the code gets the error. Otherwise it could act on a failure that is none:
+    // 1. We send the withdrawal of 100. The response is lost, and the request is delayed.
+    // 2. We send it again. The balance is 0, so it is refused, and the code reports that nothing was paid.
+    // 3. Somebody deposits 100. The first request arrives, and withdraws them.
+    // The first send may also have emptied the balance itself. This write is then refused, and shows us the step.
+    if (failure && (await raiseVersion(attempt, job, {}, [])).kind === 'committed') return failure;
+    if (findRecord(attempt.job, 'step', name) !== undefined) return undefined;
+  }
+  throw outageError(`job ${attempt.job.id} kept changing while step "${name}" was committed`);
+}
+
+/** Returns a failure if the user's writes are to blame. After any other response, `attempt.job` is the new row. */
+async function sendWrites(
+  attempt: AttemptState,
+  job: RunningJob,
+  fields: ChangedFields,
+  prepared: readonly PreparedWrite[],
+): Promise<Failure | undefined> {
+  try {
+    const writes = prepared.map(({ write }) => write);
+    const commit = await raiseVersion(attempt, job, fields, writes);
+    if (commit.kind !== 'refused' || commit.index === 0) return undefined;
+    const { message, facts } = describeRefusal('job.commit', prepared[commit.index - 1]);
+    return permanent('condition-failed', message, { facts });
+  } catch (error) {
+    if (isFailure(error) && error.action === 'give-up') return error;
+    throw error;
+  }
+}
+
+/** Raises the job's version in one transaction with these fields and writes, and tells the attempt what it learns. */
+async function raiseVersion(
+  attempt: AttemptState,
+  job: RunningJob,
+  fields: ChangedFields,
+  userWrites: readonly Write[],
+): Promise<CommitResult> {
+  const { backend, context } = attempt;
+  const writes = [buildCommitWrite(job, fields), ...userWrites];
+  const commit = await attempt.saveWork(async () => {
+    await attempt.ensureHeld();
+    return commitWithSubmissions(writes, (all) => commitWithRetry(backend, all, attempt));
+  }, context.signal);
+  if (commit.kind === 'unconfirmed')
+    throw outageError(`DynamoDB did not confirm a commit of job ${job.id}`);
+  // After a transaction, DynamoDB returns no row.
+  if (commit.kind === 'committed')
+    attempt.onNewRow({ ...attempt.job, ...fields, version: job.version + 1 } as RunningJob);
+  else if (commit.index === 0) {
+    const result = interpretRow(job, 'running', commit.row);
+    attempt.onResponse(result, 'step');
+    if (result.kind === 'newer-schema')
+      throw outageError(`a newer version of lanekeeper changed job ${job.id}`);
+  }
+  attempt.ensureOpen();
+  return commit;
+}
+
+/** Builds the write to the job's row. It needs the fence and the version, so only one of its sends can succeed. */
+export function buildCommitWrite(job: RunningJob, fields: ChangedFields): Write {
+  const when = [...sameOwnerConditions(job), versionIs(job.version)];
+  return { ...buildUpdate(job, fields, when), add: { version: 1 } };
+}

@@ -1,0 +1,31 @@
+import { permanent } from '../core/failure.ts';
+import type { Backend } from '../ports/backend.ts';
+import { outageError } from '../queue/commit.ts';
+import { commitWithSubmissions } from '../queue/submissions.ts';
+import { describeRefusal, prepareWrites } from '../tables/prepare-writes.ts';
+import { createTables, type Tables } from '../tables/reader.ts';
+import type { Usable } from '../tables/uses.ts';
+import type { Writes } from '../tables/writes.ts';
+
+/** Lets a test fill and read every table, whatever the `uses` of its jobs allow them. */
+export interface LocalTables extends Tables {
+  /** Commits up to 100 writes, all or none. @throws Failure `condition-failed`, or as `job.commit` does */
+  commit<const T extends readonly Usable[]>(writes: Writes<T, Usable>): Promise<void>;
+}
+
+export function createLocalTables(backend: Backend): LocalTables {
+  const call = 'local.tables.commit';
+  return {
+    ...createTables(backend),
+    async commit(list: unknown) {
+      const prepared = await prepareWrites({ backend, call, maxWrites: 100 }, list);
+      const writes = prepared.map(({ write }) => write);
+      // Nothing would stop a second send from applying the writes again, so a lost response is an error.
+      const commit = await commitWithSubmissions(writes, (all) => backend.store.commit(all));
+      if (commit.kind === 'committed') return;
+      if (commit.kind === 'unconfirmed') throw outageError(`the response to ${call} was lost`);
+      const { message, facts } = describeRefusal(call, prepared[commit.index]);
+      throw permanent('condition-failed', message, { facts });
+    },
+  };
+}

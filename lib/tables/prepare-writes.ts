@@ -1,0 +1,163 @@
+// Every list of writes that a user hands to lanekeeper passes through this file.
+
+import type { TraceContext } from '../core/cloud-event.ts';
+import { rowFormat } from '../core/dynamodb-json.ts';
+import { permanent } from '../core/failure.ts';
+import type { InvocationScope } from '../core/invocation-scope.ts';
+import { checkRequestFields } from '../core/setting-names.ts';
+import { checkValue } from '../core/values.ts';
+import { getDefinition, type Job, type JobRequest } from '../jobs/define-job.ts';
+import { type CheckedRequest, checkRequest, isOwnJob } from '../jobs/job-request.ts';
+import type { JobRow } from '../jobs/job-row.ts';
+import { buildSubmissions, createDraft } from '../jobs/submit.ts';
+import type { Backend } from '../ports/backend.ts';
+import { checkWrites } from '../ports/check-writes.ts';
+import type { Row, Write } from '../ports/store.ts';
+import { pickKey } from '../ports/table.ts';
+import { convertCondition } from './conditions.ts';
+import { isTable, type Table } from './define-table.ts';
+import { parseItem } from './reader.ts';
+import { requireUse, type User } from './uses.ts';
+
+/** Who commits the writes. */
+export interface WriteContext {
+  readonly backend: Backend;
+  /** The call that got them, such as `job.commit`. */
+  readonly call: string;
+  /** How many of the 100 writes of a transaction lanekeeper leaves to the user. */
+  readonly maxWrites: number;
+  /** @default every table and job may be used */
+  readonly user?: User | undefined;
+  readonly scope?: InvocationScope;
+  readonly trace?: TraceContext | undefined;
+  /** The job whose code is running. */
+  readonly job?: JobRow;
+}
+
+/** A write of the store. `index` is its place in the user's list, where a submission has one place for two writes. */
+export interface PreparedWrite {
+  readonly index: number;
+  readonly write: Write;
+}
+
+/**
+ * Checks the user's writes, and turns them into writes of the store. Commit those with `commitWithSubmissions`.
+ *
+ * Once all are known to be valid, it uploads the large inputs of submissions and takes their tickets. Neither does harm
+ * if the writes are never committed.
+ *
+ * @throws Failure `write-invalid`, `item-invalid`, `writes-too-many`, `writes-collide`, `not-in-uses`,
+ * `setting-unknown`, or one of those of `jobs.submit`
+ */
+export async function prepareWrites(
+  context: WriteContext,
+  list: unknown,
+): Promise<readonly PreparedWrite[]> {
+  const { call, maxWrites } = context;
+  if (!Array.isArray(list))
+    throw permanent('write-invalid', `${call} needs an array of writes, got ${typeof list}`);
+  const rowWrites: PreparedWrite[] = [];
+  const requests = new Map<number, CheckedRequest>();
+  for (const [index, write] of [...list].entries()) {
+    const subject = `writes[${index}] of ${call}`;
+    if (findAction(subject, write) !== 'submit')
+      rowWrites.push({ index, write: await convertRowWrite(context, subject, write) });
+    else requests.set(index, await checkSubmission(context, subject, write));
+  }
+
+  const inLines = [...requests.values()].filter(({ group, limit }) => group ?? limit);
+  const count = list.length + inLines.length;
+  if (count > maxWrites)
+    throw permanent(
+      'writes-too-many',
+      `${call} takes at most ${maxWrites} writes, got ${count}. A job with a group or a limit counts twice. Split them over several transactions`,
+    );
+  if (rowWrites.length > 0) checkWrites(rowWrites.map(({ write }) => write));
+  const submissions = await buildJobWrites(context, requests);
+  return [...rowWrites, ...submissions].sort((a, b) => a.index - b.index);
+}
+
+/** Says which of the user's writes was refused. It leaves out the key, which may be personal data. */
+export function describeRefusal(call: string, refused: PreparedWrite | undefined) {
+  const { index, write } = refused ?? {};
+  return {
+    message: `the condition of writes[${index}] of ${call} on table "${write?.table}" doesn't hold, so none of the writes were committed`,
+    facts: { index, table: write?.table },
+  };
+}
+
+const fieldNames = {
+  put: { put: true, item: true, when: true },
+  update: { update: true, key: true, set: true, add: true, append: true, remove: true, when: true },
+  delete: { delete: true, key: true, when: true },
+  check: { check: true, key: true, when: true },
+  submit: { submit: true, key: true, input: true, startAt: true },
+} as const;
+
+type Action = keyof typeof fieldNames;
+
+/** A write as the user passed it. Without TypeScript it may hold anything. */
+type UncheckedWrite = Readonly<Record<string, unknown>>;
+
+function findAction(subject: string, write: unknown): Action {
+  const actions = Object.keys(fieldNames) as Action[];
+  const [action, second] = actions.filter((name) => Object(write)[name] !== undefined);
+  if (action !== undefined && second === undefined) return action;
+  throw permanent(
+    'write-invalid',
+    `${subject} needs exactly one of ${actions.join(', ')}, as in { delete: orders, key }`,
+  );
+}
+
+async function convertRowWrite(
+  { user }: WriteContext,
+  subject: string,
+  write: UncheckedWrite,
+): Promise<Write> {
+  const invalid = (problem: string) => permanent('write-invalid', `${subject} ${problem}`);
+  const kind = findAction(subject, write) as Write['kind'];
+  checkRequestFields<object>(subject, write, fieldNames[kind]);
+  const { [kind]: table, when: condition, ...parts } = write;
+  if (!isTable(table))
+    throw invalid(`needs the result of defineTable as ${kind}, got ${typeof table}`);
+  // DynamoDB's permission for a check is not among those for reading.
+  requireUse(user, table, 'write');
+  for (const [name, part] of Object.entries({ ...parts, when: condition }))
+    if (part !== undefined)
+      checkValue(part, { code: 'write-invalid', subject, name, format: rowFormat });
+  if (kind === 'check' && condition === undefined) throw invalid('needs a condition as when');
+
+  const when = convertCondition(condition, invalid);
+  const change = kind === 'put' ? await convertItem(table, subject, parts['item']) : parts;
+  return { ...change, kind, table: table.name, when } as Write;
+}
+
+/** A row that the schema refuses could never be read. */
+async function convertItem(table: Table, subject: string, item: unknown) {
+  await parseItem(table, item, `the item of ${subject}`);
+  return { key: pickKey(table, item as Row), fields: item };
+}
+
+function checkSubmission({ user }: WriteContext, subject: string, write: UncheckedWrite) {
+  checkRequestFields<object>(subject, write, fieldNames.submit);
+  const { submit, ...request } = write;
+  const job = getDefinition(submit as Job);
+  requireUse(user, job);
+  return checkRequest(job, request as unknown as JobRequest<unknown>);
+}
+
+async function buildJobWrites(
+  { backend, scope, trace, job }: WriteContext,
+  requests: ReadonlyMap<number, CheckedRequest>,
+): Promise<readonly PreparedWrite[]> {
+  const others = [...requests].filter(([, request]) => !(job && isOwnJob(job, request)));
+  if (others.length === 0) return [];
+  const drafts = await Promise.all(
+    others.map(([, request]) => createDraft(backend, request, { trace, ...(scope && { scope }) })),
+  );
+  const { store, clock, random, observe } = backend;
+  const submissions = await buildSubmissions({ store, clock, random, observe, scope }, drafts);
+  return others.flatMap(([index], place) =>
+    (submissions[place]?.writes ?? []).map((write) => ({ index, write })),
+  );
+}

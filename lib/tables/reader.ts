@@ -1,0 +1,132 @@
+import { type Cursor, createCursor } from '../core/cursor.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
+import { formatIssues } from '../core/schema.ts';
+import { checkNoMoreArguments, checkRequestFields } from '../core/setting-names.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Row, RowQuery } from '../ports/store.ts';
+import {
+  checkKey,
+  compareKeyValues,
+  findKeyMismatch,
+  isRecordKey,
+  type KeyValue,
+  type PrimaryKey,
+  pickKey,
+} from '../ports/table.ts';
+import { type ItemOf, isTable, type KeyOf, type Table } from './define-table.ts';
+import { type InUses, requireUse, type User } from './uses.ts';
+
+/**
+ * Strongly consistent reads of the tables in `uses`. In a job, put them in a step if later steps depend on what they
+ * return. For indexes and filters, use the AWS SDK.
+ *
+ * The table's schema parses each row. They throw the Failure `item-invalid` if it refuses one, `key-invalid` for a key
+ * that doesn't fit the table, and `not-in-uses`. Rows that an inbox or a projection keeps for itself are left out.
+ */
+export interface Tables<in Used = Table> {
+  /** Returns a row, or `undefined` if none has this key. */
+  get<T extends Table>(table: InUses<T, Used>, key: KeyOf<T>): Promise<ItemOf<T> | undefined>;
+  /** Reads the rows of a partition in the order of their sort keys, as in `{ sellerId, month: { gte: '2026-01' } }`. */
+  query<T extends Table>(
+    table: InUses<T, Used>,
+    key: KeyOf<T, 'pk'> & SortKeyRange<KeyOf<T, 'sk'>>,
+  ): Cursor<ItemOf<T>>;
+  /** Reads all rows, in no particular order. */
+  scan<T extends Table>(table: InUses<T, Used>): Cursor<ItemOf<T>>;
+}
+
+/** DynamoDB takes either bounds or a prefix. */
+type SortKeyRange<Key> = {
+  readonly [Field in keyof Key]?:
+    | { readonly gte?: Key[Field]; readonly lte?: Key[Field]; readonly beginsWith?: never }
+    | {
+        readonly beginsWith: Key[Field] extends string ? string : Extract<Key[Field], Uint8Array>;
+        readonly gte?: never;
+        readonly lte?: never;
+      };
+};
+
+/** Creates the reader. It needs the backend's store only once it reads. Without a `user`, it reads every table. */
+export function createTables(backend: Pick<Backend, 'store'>, user?: User): Tables {
+  function checkCall(call: string, table: unknown, rest: readonly unknown[]): void {
+    checkNoMoreArguments(call, rest);
+    if (!isTable(table))
+      throw settingFailure(`${call} needs the result of defineTable, got ${typeof table}`);
+    requireUse(user, table);
+  }
+
+  const reader = {
+    async get(table: Table, key: PrimaryKey, ...rest: unknown[]) {
+      checkCall('tables.get', table, rest);
+      requireKey(table, key);
+      const row = await backend.store.read(table.name, key);
+      return row && isUserRow(table, row) ? parseRow(table, row) : undefined;
+    },
+    query(table: Table, key: Readonly<Record<string, unknown>>, ...rest: unknown[]) {
+      checkCall('tables.query', table, rest);
+      const query = buildQuery(table, key);
+      return readItems(table, () => (isEmpty(query) ? [] : backend.store.query(table.name, query)));
+    },
+    scan(table: Table, ...rest: unknown[]) {
+      checkCall('tables.scan', table, rest);
+      const position = { segment: 0, totalSegments: 1 };
+      return readItems(table, () => backend.store.scan(table.name, position));
+    },
+  };
+  return reader as Tables;
+}
+
+function requireKey(table: Table, key: PrimaryKey): void {
+  const mismatch = findKeyMismatch(table, Object(key));
+  if (mismatch !== undefined) throw permanent('key-invalid', mismatch);
+  checkKey(table.name, key, table.sortKey?.name);
+}
+
+function buildQuery(table: Table, key: Readonly<Record<string, unknown>>): RowQuery {
+  const { partitionKey, sortKey } = table;
+  const call = `a query of table "${table.name}"`;
+  const names = sortKey && { [sortKey.name]: { gte: true, lte: true, beginsWith: true } };
+  checkRequestFields<object>(call, key, { [partitionKey.name]: true, ...names });
+  const pk = key[partitionKey.name] as KeyValue;
+  const { sortKey: _, ...partition } = table;
+  requireKey(partition, { [partitionKey.name]: pk });
+  if (sortKey === undefined) return { pk, keyNames: { pk: partitionKey.name, sk: '' } };
+
+  const { gte, lte, beginsWith } = Object(key[sortKey.name]);
+  if (beginsWith !== undefined && ((gte ?? lte) !== undefined || sortKey.type === 'number'))
+    throw settingFailure(`${call} can't use beginsWith with gte, with lte or on a number`);
+  for (const bound of [gte, lte, beginsWith].filter((value) => value !== undefined))
+    requireKey(table, { [partitionKey.name]: pk, [sortKey.name]: bound });
+  const keyNames = { pk: partitionKey.name, sk: sortKey.name };
+  return { pk, keyNames, startAt: gte, endAt: lte, prefix: beginsWith };
+}
+
+/** DynamoDB would reject such a range. */
+function isEmpty({ startAt, endAt }: RowQuery): boolean {
+  return startAt !== undefined && endAt !== undefined && compareKeyValues(startAt, endAt) > 0;
+}
+
+function readItems(table: Table, read: () => AsyncIterable<Row> | Iterable<Row>): Cursor<unknown> {
+  return createCursor(async function* () {
+    for await (const row of read()) if (isUserRow(table, row)) yield await parseRow(table, row);
+  });
+}
+
+/** Rules out an inbox entry, the cursor of a delta projection, and the tombstone of a snapshot projection. */
+function isUserRow(table: Table, row: Row): boolean {
+  if (row['_removed'] === true && '_job' in row) return false;
+  return !(('_processedAt' in row || '_sequence' in row) && isRecordKey(pickKey(table, row)));
+}
+
+const parseRow = (table: Table, row: Row) => parseItem(table, row, 'a stored row');
+
+/** @throws Failure `item-invalid` */
+export async function parseItem(table: Table, item: unknown, subject: string): Promise<unknown> {
+  const result = await table.item['~standard'].validate(item);
+  if (result.issues === undefined) return result.value;
+  throw permanent(
+    'item-invalid',
+    `${subject} doesn't match the schema of table "${table.name}": ${formatIssues(result.issues)}. Correct the row or the schema`,
+    { facts: { table: table.name } },
+  );
+}

@@ -1,0 +1,103 @@
+// The types of the user's writes. prepare-writes.ts turns them into the writes of the store.
+
+import type { RowScalar } from '../core/dynamodb-json.ts';
+import type { Job, JobRequest } from '../jobs/define-job.ts';
+import type { KeyOf, StoredOf, Table } from './define-table.ts';
+import type { InUses } from './uses.ts';
+
+/**
+ * One item of a transaction, named as in DynamoDB's `TransactWriteItems`. It is data: `job.commit`, `job.complete` and
+ * `done` commit a list of them, all or none. Each must concern another row.
+ *
+ * - `put` replaces a row. The table's schema must accept the `item`.
+ * - `update` changes a row, and creates a missing one unless `when` prevents that.
+ * - `delete` deletes a row, and `check` only tests it.
+ * - `submit` creates a job. One that exists with the same key and input stays as it is. With a group or a limit, it
+ *   counts as two writes. The jobs of a group run in the order of the list.
+ *
+ * `T` is the table or job, and `Used` is what the code may use.
+ */
+export type Write<T, Used = T> =
+  | {
+      readonly put: Writable<T, Used>;
+      readonly item: StoredOf<T>;
+      readonly when?: Condition<StoredOf<T>>;
+    }
+  | {
+      readonly update: Writable<T, Used>;
+      readonly key: KeyOf<T>;
+      readonly set?: Partial<StoredOf<T>>;
+      /** Adds to numbers. A missing attribute counts as 0. */
+      readonly add?: FieldsOfType<StoredOf<T>, number | bigint>;
+      /** Appends to lists. A missing attribute counts as empty. */
+      readonly append?: FieldsOfType<StoredOf<T>, readonly unknown[]>;
+      /** Removes attributes that the schema doesn't require. */
+      readonly remove?: readonly OptionalField<StoredOf<T>>[];
+      readonly when?: Condition<StoredOf<T>>;
+    }
+  | {
+      readonly delete: Writable<T, Used>;
+      readonly key: KeyOf<T>;
+      readonly when?: Condition<StoredOf<T>>;
+    }
+  | {
+      readonly check: Writable<T, Used>;
+      readonly key: KeyOf<T>;
+      readonly when: Condition<StoredOf<T>>;
+    }
+  | ({ readonly submit: InUses<T, Used> } & JobRequest<InputOf<T>>);
+
+/** A list of writes, whose tables and jobs the compiler infers as `T`. See {@link InUses} for the test for `any`. */
+export type Writes<T, Used> = 0 extends 1 & T
+  ? // biome-ignore lint/suspicious/noExplicitAny: see above.
+    any
+  : { readonly [Index in keyof T]: Write<T[Index], Used> };
+
+/**
+ * What must be true of a row as it is stored, before the write: that it exists, that it is absent, or comparisons such
+ * as `{ balance: { gte: 100 } }`. All comparisons of an object must hold. Of a list, one object must.
+ *
+ * If the row or the attribute is missing, only `ne` and `exists: false` hold.
+ */
+export type Condition<Stored> =
+  | 'exists'
+  | 'absent'
+  | Comparisons<Stored>
+  | readonly Comparisons<Stored>[];
+
+type Comparisons<Stored> = { readonly [Field in keyof Stored]?: Comparison<Stored[Field]> };
+
+type Comparison<Value> = { readonly exists?: boolean } & {
+  readonly [Operator in 'eq' | 'ne']?: Narrow<Value, Sortable | boolean | null>;
+} & { readonly [Operator in 'lt' | 'lte' | 'gt' | 'gte']?: Narrow<Value, Sortable> };
+
+type Sortable = string | number | RowScalar;
+
+type Narrow<Value, Allowed> = unknown extends Value ? Allowed : Extract<Value, Allowed>;
+
+type FieldsOfType<Stored, Allowed> = Stored extends unknown
+  ? {
+      readonly [Field in keyof Stored as [Narrow<Stored[Field], Allowed>] extends [never]
+        ? never
+        : Field]?: Narrow<Stored[Field], Allowed>;
+    }
+  : never;
+
+type OptionalField<Stored> = Stored extends unknown
+  ? keyof { [Field in keyof Stored as undefined extends Stored[Field] ? Field : never]: true } &
+      string
+  : never;
+
+type InputOf<T> = T extends Job<string, infer In> ? In : never;
+
+type Writable<T, Used> = T extends Table
+  ? T['name'] extends WritableName<Used>
+    ? T
+    : `add ${T['name']} to uses, without readOnly`
+  : never;
+
+type WritableName<Used> = Used extends Table
+  ? 'write' extends Used['access']
+    ? Used['name']
+    : never
+  : never;
