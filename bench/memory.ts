@@ -1,7 +1,7 @@
 // `npm run bench:memory`: measures how much memory a job needs to write a large result.
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Context } from 'aws-lambda';
-import { type Backend, complete, createJobs, defineJob, jobHandler } from 'lanekeeper';
+import { type Backend, createJobs, defineJob, jobHandler } from 'lanekeeper';
 import * as v from 'valibot';
 import { setup } from '../test/aws/emulator.ts';
 import { readCommandRecord } from '../test/aws/support/command-record.ts';
@@ -24,8 +24,8 @@ const job = defineJob({
   input: v.object({ mebibytes: v.number() }),
   async run(attempt) {
     const chunks = generateChunks(attempt.input.mebibytes);
-    const result = await attempt.write('result', chunks, { contentType: 'text/plain' });
-    return complete({ result });
+    const result = await attempt.writeFile('result', chunks, { contentType: 'text/plain' });
+    return attempt.complete({ file: result });
   },
 });
 

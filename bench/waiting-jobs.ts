@@ -4,7 +4,7 @@
 // itself, as often as their rules do on AWS.
 import assert from 'node:assert/strict';
 import type { Context } from 'aws-lambda';
-import { complete, days, defineJob, hours, minutes } from 'lanekeeper';
+import { days, defineJob, hours, minutes } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import * as v from 'valibot';
 import { sweepHandler } from '../lib/jobs/sweeper.ts';
@@ -20,7 +20,6 @@ const order = defineJob({
   async run(job) {
     runs += 1;
     await job.waitFor('approval', { timeout: days(2) });
-    return complete();
   },
 });
 

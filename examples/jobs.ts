@@ -1,4 +1,4 @@
-import { complete, days, defineJob } from 'lanekeeper';
+import { days, defineJob } from 'lanekeeper';
 import * as z from 'zod';
 
 export const greet = defineJob({
@@ -8,6 +8,8 @@ export const greet = defineJob({
   retention: days(30),
   async run(job) {
     const text = `Hello ${job.input.name}`;
-    return complete({ result: await job.write('hello.txt', text, { contentType: 'text/plain' }) });
+    return job.complete({
+      file: await job.writeFile('hello.txt', text, { contentType: 'text/plain' }),
+    });
   },
 });

@@ -1,4 +1,4 @@
-import { complete, defineJob } from 'lanekeeper';
+import { defineJob } from 'lanekeeper';
 import * as v from 'valibot';
 
 /** A job that writes a small file, if its input asks for one. */
@@ -6,8 +6,10 @@ export const greet = defineJob({
   name: 'greet',
   input: v.object({ name: v.string(), hasFile: v.boolean() }),
   async run(job) {
-    if (!job.input.hasFile) return complete();
+    if (!job.input.hasFile) return undefined;
     const text = `Hello ${job.input.name}`;
-    return complete({ result: await job.write('hello.txt', text, { contentType: 'text/plain' }) });
+    return job.complete({
+      file: await job.writeFile('hello.txt', text, { contentType: 'text/plain' }),
+    });
   },
 });

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { DynamoDBClient, GetItemCommand } from '@aws-sdk/client-dynamodb';
 import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { Context, DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import { complete, createJobs, defineJob, jobHandler } from 'lanekeeper';
+import { createJobs, defineJob, jobHandler } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { relayHandler } from '../../lib/outbox/relay.ts';
@@ -41,8 +41,8 @@ const reportJob = defineJob({
   input: v.object({ name: v.string() }),
   async run(job) {
     const { text, data } = createReport(job.input.name);
-    const result = await job.write('report.txt', text, { contentType: 'text/plain' });
-    return complete({ result, data });
+    const result = await job.writeFile('report.txt', text, { contentType: 'text/plain' });
+    return job.complete({ file: result, output: data });
   },
 });
 

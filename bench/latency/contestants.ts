@@ -5,7 +5,6 @@ import { on } from 'node:events';
 import { DynamoDBClient, PutItemCommand, UpdateItemCommand } from '@aws-sdk/client-dynamodb';
 import { SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';
 import {
-  complete,
   createJobs,
   defineJob,
   done,
@@ -54,7 +53,6 @@ export async function startLanekeeper(
     async run({ id, key }) {
       keys.set(id, key);
       timeline.end('claim', key);
-      return complete();
     },
   });
   const observe: Observer = (event) => {

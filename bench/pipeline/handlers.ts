@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import type { DynamoDBRecord, SQSRecord } from 'aws-lambda';
-import { type Backend, complete, createJobs, defineJob, jobHandler } from 'lanekeeper';
+import { type Backend, createJobs, defineJob, jobHandler } from 'lanekeeper';
 import * as v from 'valibot';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import {
@@ -13,7 +13,7 @@ import { roundTo } from '../measure.ts';
 import { needsRelay } from '../relay-filter.ts';
 
 export const input = v.object({ n: v.number() });
-export const idleJob = defineJob({ name: 'idle', input, run: async () => complete() });
+export const idleJob = defineJob({ name: 'idle', input, run: async () => {} });
 
 const jobsPerRound = 100;
 const warmUpJobs = 3_000;

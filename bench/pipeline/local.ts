@@ -1,4 +1,4 @@
-import { complete, defineJob, type Job, seconds } from 'lanekeeper';
+import { defineJob, type Job, seconds } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { measureDuration, median, roundTo, showProgress } from '../measure.ts';
 import { idleJob, input, measureHeap } from './handlers.ts';
@@ -20,8 +20,10 @@ const writingJob = defineJob({
   name: 'writing',
   input,
   async run(job) {
-    const result = await job.write('result.txt', '.'.repeat(1_024), { contentType: 'text/plain' });
-    return complete({ result, data: { bytes: result.size } });
+    const result = await job.writeFile('result.txt', '.'.repeat(1_024), {
+      contentType: 'text/plain',
+    });
+    return job.complete({ file: result, output: { bytes: result.size } });
   },
 });
 
@@ -30,7 +32,7 @@ const defineGroupedJob = (groupCount: number) =>
     name: `groups-${groupCount}`,
     input,
     group: ({ n }) => `${n % groupCount}`,
-    run: async () => complete(),
+    run: async () => {},
   });
 
 /** Prints the time, requests and memory per job in `startLocal`, which also holds the data of the simulated services. */

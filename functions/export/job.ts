@@ -1,6 +1,6 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { complete, defineJob } from 'lanekeeper';
+import { defineJob } from 'lanekeeper';
 import * as v from 'valibot';
 import { formatRows, type Summary } from './format-rows.ts';
 import { exportInput } from './input.ts';
@@ -17,16 +17,18 @@ export function createExportJob(folder: string) {
     group: ({ groupId, dataset }) => groupId ?? dataset,
     async run(job) {
       // If the worker dies after this step, the next one gets the same file without exporting it again.
-      const { result, summary } = await job.step('export', async () => {
+      const { file, summary } = await job.step('export', async () => {
         const { dataset, format, compress } = job.input;
         const summary: Summary = { rows: 0, columns: 0, omittedColumns: [] };
         const bytes = formatRows(readDataset(folder, dataset, job), job.input, summary);
-        const result = compress
-          ? await job.write(`export.${format}.gz`, gzip(bytes), { contentType: 'application/gzip' })
-          : await job.write(`export.${format}`, bytes, { contentType: contentTypes[format] });
-        return { result, summary };
+        const file = compress
+          ? await job.writeFile(`export.${format}.gz`, gzip(bytes), {
+              contentType: 'application/gzip',
+            })
+          : await job.writeFile(`export.${format}`, bytes, { contentType: contentTypes[format] });
+        return { file, summary };
       });
-      return complete({ result, data: { ...summary, bytes: result.size } });
+      return job.complete({ file, output: { ...summary, bytes: file.size } });
     },
   });
 }

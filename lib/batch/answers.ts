@@ -1,9 +1,8 @@
-import { type Failure, type FailureDetails, permanent, settingFailure } from '../core/failure.ts';
+import { type Failure, permanent, settingFailure } from '../core/failure.ts';
 import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
-import type { Jsonable } from '../core/values.ts';
 import type { JsonableWrite, Write } from '../ports/store.ts';
 import type { Outcome } from './run-batch.ts';
 
@@ -29,8 +28,16 @@ export type BatchPromise<A> = HandlerPromise<
   Exclude<A, DoneWithWritesAnswer> | readonly (A | Error)[]
 >;
 
-/** The return value of a job: `complete(…)`, `fail(…)` or `retryLater(…)`. */
-export type JobAnswer<Data> = CompleteAnswer<Data> | FailAnswer | RetryLaterAnswer;
+/** What a job's `run` may return: its output, `job.complete(…)` or `job.retryLater(…)`. */
+export type JobAnswer<Output> = Output | CompleteAnswer<Output> | RetryLaterAnswer;
+
+/** The output of a job whose `run` returns `Returned`. */
+export type OutputOf<Returned> =
+  Returned extends CompleteAnswer<infer Output>
+    ? Output
+    : Returned extends RetryLaterAnswer
+      ? never
+      : Returned;
 
 /** A return value of your code. Only functions such as {@link done} create one, so no other value is taken for it. */
 export interface Answer<Kind extends string> {
@@ -49,19 +56,14 @@ export interface RetryLaterAnswer extends Answer<'retry-later'> {
   readonly reason?: string;
 }
 
-/** The return value of {@link complete}. */
-export interface CompleteAnswer<Data> extends Answer<'complete'> {
-  readonly data: Data;
-  readonly result?: Candidate;
+/** The return value of `job.complete`. */
+export interface CompleteAnswer<Output> extends Answer<'complete'> {
+  readonly output: Output;
+  readonly file?: Candidate;
   readonly writes?: readonly Write[];
 }
 
-/** The return value of {@link fail}. */
-export interface FailAnswer extends Answer<'fail'> {
-  readonly failure: Failure;
-}
-
-/** An object that `job.write(…)` uploaded to S3. Pass it to {@link complete} to make it the job's result. */
+/** A file that `job.writeFile(…)` has uploaded to S3. Pass it to `job.complete` to make it the job's file. */
 export interface Candidate {
   readonly key: string;
   readonly size: number;
@@ -94,8 +96,6 @@ export function done(settings?: {
 /**
  * Makes SQS redeliver the message after a delay. Its group waits behind it, and no failure is counted.
  *
- * A job can do this any number of times. It is `waiting` for at least a second, and keeps the turn of its group.
- *
  * SQS counts its limit of 12 hours from the receive, so a delay near that limit ends up to 30 minutes early.
  *
  * @throws Failure `retry-too-late` if `after` is more than 12 hours, and `setting-invalid` if it is not a duration
@@ -119,20 +119,14 @@ export function retryLater(settings: {
   );
 }
 
-/** Says that the job succeeded. Its new status, `result`, `data` and `writes` are committed in one transaction. */
-export function complete<Data = undefined, Writes extends readonly Write[] = readonly Write[]>(
-  completion: {
-    /** The object from `job.write(…)` that becomes the job's result. @default none */
-    readonly result?: Candidate;
-    /** Published in the job's event. At most 64 KB as JSON. @default none */
-    readonly data?: Data & Jsonable<Data>;
-    /** Up to 99 writes of your own. @default none */
-    readonly writes?: Writes & readonly JsonableWrite<Writes[number]>[];
-  } = {},
-): CompleteAnswer<Data> {
-  const names = { result: true, data: true, writes: true } as const;
-  checkRequestFields<object>('complete', completion, names);
-  if (completion.writes !== undefined) checkWriteList('complete({ writes })', completion.writes);
+/** Creates the answer of `job.complete`. @throws Failure `setting-unknown`, `setting-invalid` or `writes-invalid` */
+export function createCompletion(completion: {
+  readonly writes?: unknown;
+}): CompleteAnswer<unknown> {
+  const names = { output: true, file: true, writes: true } as const;
+  checkRequestFields<object>('job.complete', completion, names);
+  if (completion.writes !== undefined)
+    checkWriteList('job.complete({ writes })', completion.writes);
   return createAnswer({ ...completion, kind: 'complete' });
 }
 
@@ -150,15 +144,6 @@ function checkWriteList(call: string, writes: unknown): void {
       'writes-invalid',
       `writes[${index}] of ${call} is not a write with a table. job.next and jobs.submitWrites return a promise of a list: await it and spread it`,
     );
-}
-
-/** Says that the job failed and must not be retried. Throwing {@link permanent} has the same effect. */
-export function fail<Facts extends object>(
-  code: string,
-  message: string,
-  details: FailureDetails<Facts> = {},
-): FailAnswer {
-  return createAnswer({ kind: 'fail', failure: permanent(code, message, details) });
 }
 
 /** Marks an answer. The symbol is the same in every copy of this library, but a copy of an answer loses it. */

@@ -15,7 +15,7 @@ export type ClassifyError = (error: unknown) => Failure | 'outage' | undefined;
 /**
  * Decides what an error of the user's code means. The first rule that applies wins. Never throws.
  *
- * 1. If the error or a cause is an outage of lanekeeper's own request, such as that of `job.write`, the work waits
+ * 1. If the error or a cause is an outage of lanekeeper's own request, such as that of `job.writeFile`, the work waits
  *    without a limit. This doesn't apply if the code has wrapped it in `permanent(…)`, and so has chosen to give up.
  * 2. The user's `classify` decides.
  * 3. A {@link Failure} is kept as it is.

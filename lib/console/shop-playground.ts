@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { complete, done, fail } from '../batch/answers.ts';
+import { done } from '../batch/answers.ts';
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
 import { deltaProjection } from '../consumers/delta-projection.ts';
 import { eventHandler } from '../consumers/event-handler.ts';
@@ -72,11 +72,11 @@ function defineInvoiceJob(parser: AmountParser) {
     input: chargeSchema,
     group: ({ shop }) => shop,
     schedules: { nightly: { cron: '30 2 * * *', input: createCharge(0) } },
-    async run({ input, generation, write }) {
+    async run({ input, generation, writeFile, complete }) {
       const cents = parser.parseCents(input.amount);
       const text = `${input.shop} owes ${input.amount}. Written by generation ${generation}.\n`;
-      const result = await write('invoice.txt', text, { contentType: 'text/plain' });
-      return complete({ result, data: { cents } });
+      const file = await writeFile('invoice.txt', text, { contentType: 'text/plain' });
+      return complete({ file, output: { cents } });
     },
   });
 }
@@ -92,10 +92,9 @@ function defineOrderJob(parser: AmountParser) {
       const approval = await job.waitFor('approval', { timeout: days(2) });
       if (approval === undefined) {
         await job.step('refund', () => cents);
-        return fail('not-approved', 'the order was not approved within 2 days');
+        throw permanent('not-approved', 'the order was not approved within 2 days');
       }
       await job.step('ship', () => `parcel-${job.key}`);
-      return complete();
     },
   });
 }

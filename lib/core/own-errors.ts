@@ -1,6 +1,6 @@
 /*
  * An *own* error comes from a request that lanekeeper itself sends to AWS. It can pass through the user's code, as that
- * of `job.write` does, and then looks like an error of the user's SDK client. But only an outage of our requests may
+ * of `job.writeFile` does, and then looks like an error of the user's SDK client. But only an outage of our requests may
  * delay work without a limit, so we mark their errors.
  */
 import { type Failure, type FailureDetails, transient } from './failure.ts';

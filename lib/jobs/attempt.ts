@@ -1,3 +1,4 @@
+import { AnswerTracker } from '../batch/answer-tracker.ts';
 import type { Candidate } from '../batch/answers.ts';
 import type { MessageContext } from '../batch/handler-context.ts';
 import { Failure } from '../core/failure.ts';
@@ -47,6 +48,7 @@ export class AttemptState implements InvocationScope {
   readonly context: MessageContext;
   /** `undefined` on Lambda, where a lease is never renewed. */
   readonly lease: Lease | undefined;
+  readonly answers = new AnswerTracker();
   /** The steps that have begun, and have neither a value nor a final error. */
   readonly unfinishedSteps = new Set<string>();
   /** Called when the job's row shows a notification that is new to this attempt. */

@@ -38,8 +38,11 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 };
 
 /** Checks the names and types of the settings, for callers without TypeScript. */
-export function checkSettings<In, Out, Notifications, Used>(
-  settings: JobSettings<string, In, Out, unknown, Notifications, Used>,
+export function checkSettings(
+  settings: Pick<JobSettings<string, unknown, unknown, unknown>, 'name' | 'schedules'> & {
+    readonly input: unknown;
+    readonly run: unknown;
+  },
 ): void {
   const { name, input, run } = settings;
   checkName(name);

@@ -1,4 +1,10 @@
-import type { Candidate, JobAnswer } from '../batch/answers.ts';
+import type {
+  Candidate,
+  CompleteAnswer,
+  JobAnswer,
+  OutputOf,
+  RetryLaterAnswer,
+} from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
 import { permanent } from '../core/failure.ts';
 import { type FunctionSettings, resolveFunctionSettings } from '../core/function-settings.ts';
@@ -7,7 +13,7 @@ import type { Json } from '../core/json.ts';
 import type { Schema } from '../core/schema.ts';
 import type { Duration } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
-import type { Write } from '../ports/store.ts';
+import type { JsonableWrite, Write } from '../ports/store.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
 import type { Tables } from '../tables/reader.ts';
 import { checkUses, type Usable, type User } from '../tables/uses.ts';
@@ -42,8 +48,8 @@ import type { NotificationSchemas, Steps } from './steps/api.ts';
  *   name: 'greet',
  *   input: z.object({ name: z.string() }),
  *   async run(job) {
- *     const file = await job.write('hello.txt', `hello ${job.input.name}`, { contentType: 'text/plain' });
- *     return complete({ result: file, data: { letters: job.input.name.length } });
+ *     const file = await job.writeFile('hello.txt', `hello ${job.input.name}`, { contentType: 'text/plain' });
+ *     return job.complete({ file, output: { letters: job.input.name.length } });
  *   },
  * });
  */
@@ -51,12 +57,12 @@ export function defineJob<
   const Name extends string,
   In,
   Out,
-  Data,
+  Returned,
   Notifications = unknown,
   const Used extends Usable = never,
 >(
-  settings: JobSettings<Name, In, Out, Data, Notifications, Used>,
-): Job<Name, In, Data, Notifications> {
+  settings: JobSettings<Name, In, Out, Returned, Notifications, Used>,
+): Job<Name, In, OutputOf<Returned>, Notifications> {
   const { name, input, run } = settings;
   checkSettings(settings);
   const codeVersion = checkCodeVersion(name, settings.codeVersion);
@@ -78,7 +84,7 @@ export function defineJob<
     schedules: settings.schedules ?? {},
     run: run.bind(settings),
   };
-  return Object.freeze(job) as unknown as Job<Name, In, Data, Notifications>;
+  return Object.freeze(job) as unknown as Job<Name, In, OutputOf<Returned>, Notifications>;
 }
 
 /** Options of {@link defineJob}. */
@@ -86,7 +92,7 @@ export interface JobSettings<
   Name extends string,
   In,
   Out,
-  Data,
+  Returned,
   Notifications = unknown,
   Used = Usable,
 > extends FunctionSettings {
@@ -154,7 +160,7 @@ export interface JobSettings<
   readonly retention?: Duration;
   /**
    * How often `run` may throw an error or run too long, and the delays between attempts. The count starts from zero again
-   * after each saved step or wait. `retryLater(…)` doesn't count, nor does running out of time after other jobs have
+   * after each saved step or wait. `job.retryLater(…)` doesn't count, nor does running out of time after other jobs have
    * used up the invocation.
    *
    * Crashes and interruptions are counted separately. The job also fails after 5 crashes that span more than an hour,
@@ -164,13 +170,26 @@ export interface JobSettings<
    */
   readonly retry?: RetrySettings;
   /**
-   * The job's code, which runs once per attempt. An error that it throws counts as a failure, unless the abort signal
+   * The job's code, which runs once per attempt. What it returns is the job's output: nothing, or up to 64 KB of JSON.
+   * It may also return `job.complete(…)` or `job.retryLater(…)`.
+   *
+   * To fail the job at once, throw `permanent(…)`. Any other error counts as a failed attempt, unless the abort signal
    * has fired or the error shows an outage, as `unavailable(…)` does. `retry.maxUnavailable` limits such a wait.
    */
-  run(
-    job: Attempt<Out, NoInfer<Used> | Job<NoInfer<Name>>, NoInfer<Notifications>>,
-  ): Promise<JobAnswer<Data>>;
+  readonly run: Run<
+    Attempt<NoInfer<Out>, NoInfer<Used> | Job<NoInfer<Name>>, NoInfer<Notifications>>,
+    Returned
+  >;
 }
+
+type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
+  (
+    | ([OutputOf<Returned>] extends [Jsonable<OutputOf<Returned>>]
+        ? unknown
+        : 'the output of a job must survive JSON')
+    // In generic code, the compiler never resolves that condition.
+    | ((job: Argument) => Promise<JobAnswer<Json | undefined>>)
+  );
 
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
@@ -241,13 +260,13 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    */
   commit<const T extends readonly Usable[]>(name: string, writes: Writes<T, Used>): Promise<void>;
   /**
-   * Uploads an object to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory.
+   * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory.
    * If `run` doesn't await the upload, the job does so before it ends, and an error counts as one of `run`.
    *
    * @param name - any text of up to 1,024 bytes. Use each name once per attempt.
    * @throws Failure `superseded`, `cancelled`, `lease-expired` or `attempt-closed` if the attempt is over
    */
-  write(
+  writeFile(
     name: string,
     data: Bytes | AsyncIterable<Bytes>,
     options: { readonly contentType: string },
@@ -259,7 +278,26 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    */
   progress<Note>(note: Note & Jsonable<Note>): Promise<void>;
   /**
-   * Returns the writes that submit another job. Pass them to `complete({ writes })`: the next job then exists if and
+   * Return this to succeed with a file or with writes. They are committed in one transaction with the job's new status.
+   * If `run` calls it and doesn't return it, the job fails with `answer-not-returned`.
+   */
+  complete<Output = undefined, Writes extends readonly Write[] = readonly Write[]>(completion: {
+    /** What `run` would otherwise return. @default none */
+    readonly output?: Output;
+    /** A file of `job.writeFile(…)`, from this attempt or from a saved step. @default none */
+    readonly file?: Candidate;
+    /** Up to 99 writes of your own. @default none */
+    readonly writes?: Writes & readonly JsonableWrite<Writes[number]>[];
+  }): CompleteAnswer<Output>;
+  /**
+   * Return this to run again after a delay, any number of times. No failure is counted. The job is `waiting` for at
+   * least a second, and keeps the turn of its group. If `run` doesn't return it, the job fails with `answer-not-returned`.
+   *
+   * @throws Failure `retry-too-late` if `after` is more than 12 hours. Use `job.sleep` for that
+   */
+  retryLater(settings: { readonly after: Duration; readonly reason?: string }): RetryLaterAnswer;
+  /**
+   * Returns the writes that submit another job. Pass them to `job.complete({ writes })`: the next job then exists if and
    * only if this one succeeds. The jobs of one group start in the order of their writes.
    *
    * If the next job exists already, it stays as it is, and the other writes are committed. If it has another input,

@@ -1,10 +1,4 @@
-import {
-  type CompleteAnswer,
-  invalidAnswerFailure,
-  isAnswer,
-  type JobAnswer,
-  type RetryLaterAnswer,
-} from '../batch/answers.ts';
+import { type CompleteAnswer, isAnswer, type RetryLaterAnswer } from '../batch/answers.ts';
 import { classifyError } from '../batch/classify-error.ts';
 import { findOwnFailure } from '../batch/classify-own-error.ts';
 import { findHandBackReason, hasTimeLeft, type RunResult } from '../batch/handler-context.ts';
@@ -103,20 +97,10 @@ function giveUpSteps(ending: Ending, { job, unfinishedSteps }: AttemptState): En
 }
 
 function decideByAnswer(answer: unknown, attempt: AttemptState): Ending {
-  if (!isAnswer<JobAnswer<unknown>>(answer, ['complete', 'fail', 'retry-later'])) {
-    const expected = 'a job must return complete(…), fail(…) or retryLater(…)';
-    return { kind: 'failed', failure: invalidAnswerFailure(expected, answer) };
-  }
-  switch (answer.kind) {
-    case 'complete':
-      return decideCompletion(answer, attempt);
-    case 'fail':
-      return { kind: 'failed', failure: answer.failure };
-    case 'retry-later':
-      return { kind: 'retry', cause: 'request', failure: retryLaterFailure(answer) };
-    default:
-      return assertNever(answer);
-  }
+  if (isAnswer<RetryLaterAnswer>(answer, ['retry-later']))
+    return { kind: 'retry', cause: 'request', failure: retryLaterFailure(answer) };
+  const isCompletion = isAnswer<CompleteAnswer<unknown>>(answer, ['complete']);
+  return decideCompletion(isCompletion ? answer : { output: answer }, attempt);
 }
 
 function decideByError(error: unknown, attempt: AttemptState, policy: EndingPolicy): Ending {
@@ -162,38 +146,38 @@ function hasWaitedTooLong(
   );
 }
 
-/** Checks the arguments of `complete`, whose `result` must come from `job.write`. A mistake fails the job. */
+/** Checks what the job succeeds with. Its `file` must come from `job.writeFile`. A mistake fails the job. */
 function decideCompletion(
-  { result, data, writes = [] }: CompleteAnswer<unknown>,
+  { output, file, writes = [] }: Pick<CompleteAnswer<unknown>, 'output' | 'file' | 'writes'>,
   attempt: AttemptState,
 ): Ending {
   if (writes.length > maxUserWrites)
     return failPermanently(
       'too-many-writes',
-      `complete({ writes }) accepts at most ${maxUserWrites} writes, got ${writes.length}: commit the others before the job completes`,
+      `job.complete({ writes }) accepts at most ${maxUserWrites} writes, got ${writes.length}: commit the others before the job completes`,
     );
-  const object = result && attempt.findObject(result.key);
-  if (result !== undefined && !object)
+  const object = file && attempt.findObject(file.key);
+  if (file !== undefined && !object)
     return failPermanently(
       'candidate-of-another-attempt',
-      `complete({ result }) needs an object that job.write(…) returned in this attempt or in a saved step, got ${result?.key ?? result}`,
+      `job.complete({ file }) needs a file that job.writeFile(…) returned in this attempt or in a saved step, got ${file?.key ?? file}`,
     );
-  const json = toJson(data);
+  const json = toJson(output);
   if (isFailure(json)) return { kind: 'failed', failure: json };
   if (!fitsInEvent(json))
     return failPermanently(
       'event-too-large',
-      `complete({ data }) accepts at most ${sizeLimits.event} bytes of JSON, got ${countJsonBytes(json)}: write the data to an object with job.write(…)`,
+      `a job's output may have at most ${sizeLimits.event} bytes of JSON, got ${countJsonBytes(json)}: write it to a file with job.writeFile(…)`,
     );
   return { kind: 'succeeded', data: json, result: object, writes };
 }
 
-/** Returns a copy of the data, which the job's code can no longer change, or the reason why it can't be stored. */
-function toJson(data: unknown): Json | undefined | Failure {
-  if (data === undefined) return undefined;
-  const origin = { code: 'data-not-json', subject: 'the data of complete(…)', name: 'data' };
+/** Returns a copy of the output, which the job's code can no longer change, or the reason why it can't be stored. */
+function toJson(output: unknown): Json | undefined | Failure {
+  if (output === undefined) return undefined;
+  const origin = { code: 'output-not-json', subject: "the job's output", name: 'output' };
   try {
-    return JSON.parse(JSON.stringify(checkValue(data, origin))) as Json;
+    return JSON.parse(JSON.stringify(checkValue(output, origin))) as Json;
   } catch (error) {
     return error as Failure;
   }
@@ -349,7 +333,7 @@ const actionNames: Readonly<Record<Ending['kind'], AttemptAction>> = {
 function userWriteFailure(index: number): Failure {
   return transient(
     'user-write-refused',
-    `the condition of writes[${index}] of complete({ writes }) failed, so the job was not completed`,
+    `the condition of writes[${index}] of job.complete({ writes }) failed, so the job was not completed`,
     { facts: { index } },
   );
 }

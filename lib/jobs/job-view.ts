@@ -49,7 +49,7 @@ export function createJobView<Data>(job: JobRow): JobView<Data> {
       return { ...identity, status: 'waiting', reason, wakeAt, waitsFor };
     }
     case 'succeeded': {
-      // The row holds the data of `complete(…)` only in the event.
+      // The row holds the output only in the event.
       const data = job.events.at(-1)?.data as Data;
       return { ...identity, status: 'succeeded', data, result: job.result };
     }

@@ -184,6 +184,6 @@ function nameTakenFailure(key: string): Failure {
 function notBytesFailure(value: unknown): Failure {
   return permanent(
     'candidate-not-bytes',
-    `job.write(…) accepts a string, a Uint8Array or an iterable of these, got ${value === null ? 'null' : typeof value}`,
+    `job.writeFile(…) accepts a string, a Uint8Array or an iterable of these, got ${value === null ? 'null' : typeof value}`,
   );
 }

@@ -1,3 +1,4 @@
+import { createCompletion, retryLater } from '../batch/answers.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkContentType } from '../ports/bucket.ts';
 import { createTables } from '../tables/reader.ts';
@@ -34,15 +35,21 @@ export function createRunArgument(
     remaining: () => messageContext.remaining(),
     // The context that Lambda passed to the function.
     context: messageContext.context,
-    write(name, data, options) {
+    writeFile(name, data, options) {
       const upload = async () => {
         const contentType = checkContentType(options?.contentType);
-        checkRequestFields('job.write', options, { contentType: true });
+        checkRequestFields('job.writeFile', options, { contentType: true });
         return attempt.upload(checkCandidateName(name), data, contentType);
       };
       return steps.sendRequest(upload, { hasStream: Symbol.asyncIterator in Object(data) });
     },
     progress: (note) => steps.sendNote(() => progress.save(note)),
+    complete: ((completion) =>
+      attempt.answers.track(
+        'job.complete(…)',
+        createCompletion(completion),
+      )) as Attempt<unknown>['complete'],
+    retryLater: (settings) => attempt.answers.track('job.retryLater(…)', retryLater(settings)),
     step: steps.step.bind(steps) as Steps['step'],
     commit: (name: string, writes: unknown, ...rest: unknown[]) =>
       steps.commit(
@@ -54,7 +61,7 @@ export function createRunArgument(
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),
-    // Submits nothing yet: the next job exists once `complete({ writes })` has committed these writes.
+    // Submits nothing yet: the next job exists once `job.complete({ writes })` has committed these writes.
     next: (nextJob, request) =>
       steps.sendRequest(async () => {
         attempt.ensureOpen();

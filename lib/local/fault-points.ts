@@ -11,7 +11,7 @@ import type { Row, Write } from '../ports/store.ts';
  * - `grant`: the commit that gives a waiting job the turn of its group, or a slot of its limit
  * - `mark`: the commit that records that a job's events are published and its slots are passed on
  * - `handle`: the job's own code
- * - `write`, `sweep`: the upload to S3 by `job.write`, and the deletion of an object
+ * - `write`, `sweep`: the upload to S3 by `job.writeFile`, and the deletion of an object
  * - `publish`: a request that sends messages
  * - `expire`: the commit with which the sweeper begins to delete a job after its `retention`
  */

@@ -1,5 +1,4 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
-import { complete } from '../batch/answers.ts';
 import type { MessageContext } from '../batch/handler-context.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { createSqsHandler, type Handler, type ProcessMessage } from '../batch/sqs-handler.ts';
@@ -29,7 +28,7 @@ export const canaryJob: Job = defineJob({
   input: {
     '~standard': { version: 1, vendor: 'lanekeeper', validate: (value: unknown) => ({ value }) },
   },
-  run: async () => complete(),
+  run: async () => {},
 });
 
 /**

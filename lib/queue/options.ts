@@ -54,7 +54,7 @@ export interface RetrySettings {
   /**
    * How long a message waits for a system that is down: while the handler throws `unavailable(…)` or can't reach a
    * server, a database or AWS. After that, each try is a failed attempt. Only lanekeeper's own requests, such as those of
-   * `job.write` and `jobs.submit`, wait without this limit.
+   * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
    * It counts from the first such error, but not from before the third receive, and starts anew after `retryLater`.
    * Without the table `messages`, and in the release of a parked group, it counts from the first receive.

@@ -1,6 +1,6 @@
 import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { complete, defineJob } from 'lanekeeper';
+import { defineJob } from 'lanekeeper';
 import {
   Lanekeeper,
   type LanekeeperProps,
@@ -14,7 +14,7 @@ import { jobUsage, perMillion } from './prices.ts';
 export const pagePath = 'docs/reference/costs.md';
 
 const entry = 'functions/export/worker.ts';
-const empty = { input: v.null(), run: async () => complete() };
+const empty = { input: v.null(), run: async () => {} };
 const createJob = (name: string) => ({ job: defineJob({ ...empty, name }), entry });
 const [first, second, third] = [createJob('first'), createJob('second'), createJob('third')];
 const eventBus = { eventBusArn: 'arn:aws:events:us-east-1:123456789012:event-bus/default' };

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import { complete, createJobs, defineJob, jobHandler, minutes } from '../../lib/index.ts';
+import { createJobs, defineJob, jobHandler, minutes } from '../../lib/index.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { unpackRow } from '../support/job-rows.ts';
 import { readCommandRecord } from './support/command-record.ts';
@@ -65,8 +65,8 @@ const successorJob = defineJob({
   name: 'count',
   input: v.object({ size: v.number() }),
   async run(job) {
-    const result = await job.write('file', 'successor', { contentType: 'text/plain' });
-    return complete({ result, data: { winner: 'successor' } });
+    const result = await job.writeFile('file', 'successor', { contentType: 'text/plain' });
+    return job.complete({ file: result, output: { winner: 'successor' } });
   },
 });
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, defineJob, hours, minutes, retryLater } from '../../lib/index.ts';
+import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
 import { stopClock } from './support/clocks.ts';
 import { createJobStack } from './support/job-stack.ts';
 import { countMessages } from './support/queues.ts';
@@ -12,7 +12,8 @@ async function delayGroup() {
     name: 'count',
     input: v.null(),
     group: () => 'G',
-    run: async ({ key }) => (runs.push(key) === 1 ? retryLater({ after: hours(6) }) : complete()),
+    run: async ({ key, retryLater }) =>
+      runs.push(key) === 1 ? retryLater({ after: hours(6) }) : undefined,
   });
   const stack = await createJobStack([job]);
   const jobs = createJobs(stopClock(stack.backend));

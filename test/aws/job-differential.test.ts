@@ -4,14 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { assertNever } from '../../lib/core/assert-never.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { addDuration, hours, minutes, seconds } from '../../lib/core/time.ts';
-import {
-  type Backend,
-  complete,
-  createJobs,
-  defineJob,
-  isFailure,
-  permanent,
-} from '../../lib/index.ts';
+import { type Backend, createJobs, defineJob, isFailure, permanent } from '../../lib/index.ts';
 import { claimJob } from '../../lib/jobs/claim.ts';
 import { createEngine } from '../../lib/jobs/early-send.ts';
 import { applyCancelRequest, type Ending } from '../../lib/jobs/end-attempt.ts';
@@ -32,7 +25,7 @@ import { createTestResources, type TestResources } from './support/resources.ts'
 const count = defineJob({
   name: 'count',
   input: v.object({ n: v.number() }),
-  run: async () => complete(),
+  run: async () => {},
 });
 const failure = permanent('test', 'a test', { facts: { n: 0.1 } });
 const endings = {

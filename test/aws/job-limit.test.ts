@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
+import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
 import { stopClock } from './support/clocks.ts';
 import { createJobStack } from './support/job-stack.ts';
 
@@ -13,7 +13,6 @@ it('passes a slot through a group with two keys on DynamoDB', async () => {
     limit: { concurrency: 1, key: ({ customer }) => customer },
     async run({ key }) {
       runs.push(key);
-      return complete();
     },
   });
   const { backend, runCommands, runTimer } = await createJobStack([report]);
@@ -35,7 +34,7 @@ it('gives the jobs of a rate evenly spaced start times on DynamoDB', async () =>
     name: 'report',
     input: v.null(),
     limit: { rate: { count: 1, per: hours(1) } },
-    run: async () => complete(),
+    run: async () => {},
   });
   const { backend, runTimer } = await createJobStack([report]);
   const jobs = createJobs(stopClock(backend));

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { complete, createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import { stopClock } from './support/clocks.ts';
 import { startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
@@ -9,7 +9,7 @@ const orderedJob = defineJob({
   name: 'count',
   input: v.string(),
   group: (group) => group,
-  run: async () => complete(),
+  run: async () => {},
 });
 
 describe('the jobs of a group on AWS', () => {

@@ -1,13 +1,6 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  complete,
-  createJobs,
-  defineJob,
-  jobHandler,
-  minutes,
-} from '../../lib/index.ts';
+import { type Backend, createJobs, defineJob, jobHandler, minutes } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { stopClock } from './support/clocks.ts';
@@ -20,8 +13,8 @@ const countJob = defineJob({
   name: 'count',
   input: v.object({ n: v.number() }),
   async run(job) {
-    const result = await job.write('n.txt', String(job.input.n), { contentType: 'text/plain' });
-    return complete({ result, data: { n: job.input.n } });
+    const result = await job.writeFile('n.txt', String(job.input.n), { contentType: 'text/plain' });
+    return job.complete({ file: result, output: { n: job.input.n } });
   },
 });
 
@@ -120,7 +113,6 @@ describe('a job on AWS', () => {
       async run() {
         runs += 1;
         await othersFinished;
-        return complete();
       },
     });
 

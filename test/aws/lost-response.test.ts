@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, complete, createJobs, defineJob, jobHandler } from '../../lib/index.ts';
+import { type Backend, createJobs, defineJob, jobHandler } from '../../lib/index.ts';
 import { type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { candidateKey } from '../../lib/jobs/result-objects.ts';
 import { createSqsEvent } from '../support/backend.ts';
@@ -44,7 +44,7 @@ describe('a job that uploads its result', () => {
           await beforeUpload(candidateKey(location, 'file'), attemptId);
           yield* mebibytes(size, 0);
         })();
-        return complete({ result: await attempt.write('file', source, { contentType }) });
+        return attempt.complete({ file: await attempt.writeFile('file', source, { contentType }) });
       },
     });
     const jobKey = `${performance.now()}`;

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { type Backend, complete, createJobs, defineJob } from '../../lib/index.ts';
+import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { mebibyte, mebibytes } from './support/fixtures.ts';
 import { startProxy } from './support/proxy.ts';
@@ -12,7 +12,7 @@ import { createTestResources, type TestResources } from './support/resources.ts'
 const mailJob = defineJob({
   name: 'mail',
   input: v.object({ text: v.string() }),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 const metadata = { contentType: 'application/octet-stream', uploadId: 'test' };

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { beforeAll, describe, it } from 'vitest';
-import { complete, createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { type DynamoError, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
@@ -9,7 +9,7 @@ const orderedJob = defineJob({
   name: 'count',
   input: v.object({}),
   group: () => 'G',
-  run: async () => complete(),
+  run: async () => {},
 });
 
 const create = (pk: string): Write => ({

@@ -3,7 +3,6 @@ import middy from '@middy/core';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import {
-  complete,
   createJobs,
   defineJob,
   done,
@@ -101,7 +100,6 @@ it('runs the schema of a notification and retry.classify in the async context of
     async run(attempt) {
       await tenant.run('wait', () => attempt.waitFor('vote', { timeout: hours(1) }));
       await tenant.run('step', () => attempt.step('a', () => Promise.reject(new Error('broken'))));
-      return complete();
     },
   });
   const jobs = createJobs(backend);

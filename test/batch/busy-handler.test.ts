@@ -2,7 +2,6 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import {
-  complete,
   createJobs,
   defineJob,
   done,
@@ -49,7 +48,7 @@ describe('a handler that blocks the event loop for 5 seconds per message', () =>
 
   it('runs no job within the margin, so the finished jobs are saved', async () => {
     const backend = { ...createTestBackend(), clock: systemClock };
-    const run = () => settings.handle().then(() => complete());
+    const run = () => settings.handle().then(() => {});
     const render = defineJob({ name: 'render', input: z.null(), run });
     const keys = [...'abcd'];
     for (const key of keys) await createJobs(backend).submit(render, { key, input: null });

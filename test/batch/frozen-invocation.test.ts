@@ -4,7 +4,6 @@ import type { Clock, Store } from '../../lib/backend/index.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
   fifoHandler,
@@ -70,12 +69,11 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     const job = countJob(async (attempt) => {
       freeze(minutes(2));
       for (const request of [
-        attempt.write('n', 'x', textMetadata),
+        attempt.writeFile('n', 'x', textMetadata),
         attempt.progress({ percent: 1 }),
         attempt.next(job, { key: 'next', input: { n: 2 } }),
       ])
         await request.catch((error: unknown) => refusals.push(errorCode(error)));
-      return complete();
     });
     const [record] = await submitCommands(base, job, 'A1');
     const response = await jobHandler(job, backend)(
@@ -121,7 +119,6 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     const { base, backend, freeze } = createFreezableBackend();
     const job = countJob(async (attempt) => {
       await attempt.progress({ percent: 1 });
-      return complete();
     });
     const [record] = await submitCommands(base, job, 'A1');
     let commits = 0;
@@ -149,10 +146,9 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     const job = countJob(
       async (attempt) => {
         freeze(seconds(30));
-        await attempt.write('n', 'x', textMetadata).catch((error: unknown) => {
+        await attempt.writeFile('n', 'x', textMetadata).catch((error: unknown) => {
           refusal = errorCode(error);
         });
-        return complete();
       },
       { timeout: seconds(10) },
     );
@@ -184,7 +180,7 @@ describe('an attempt that ends while it uploads the large input of its next job'
     const large = defineJob({
       name: 'large',
       input: v.string(),
-      run: async () => complete(),
+      run: async () => {},
     });
     const job = countJob(async (attempt) => {
       await attempt
@@ -192,7 +188,6 @@ describe('an attempt that ends while it uploads the large input of its next job'
         .catch((error: unknown) => {
           refusal = errorCode(error);
         });
-      return complete();
     });
     const [record] = await submitCommands(base, job, 'A1');
 
@@ -257,8 +252,7 @@ describe('an invocation that has responded', () => {
         yield* bytes('begun ');
         await resumed;
       })();
-      leftover = attempt.write('late', slow, textMetadata).catch(errorCode);
-      return complete();
+      leftover = attempt.writeFile('late', slow, textMetadata).catch(errorCode);
     });
     const [record] = await submitCommands(backend, job, 'A1');
 
@@ -312,9 +306,8 @@ describe('a sweep that resumes after its timeout', () => {
       }),
     }));
     const job = countJob(async (attempt) => {
-      await attempt.write('a', 'x', textMetadata);
-      await attempt.write('b', 'x', textMetadata);
-      return complete();
+      await attempt.writeFile('a', 'x', textMetadata);
+      await attempt.writeFile('b', 'x', textMetadata);
     });
     const [record] = await submitCommands(base, job, 'A1');
     await jobHandler(job, base)(createSqsEvent(record ?? createRecord('A1')), createContext(base));

@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
 import {
-  complete,
   createJobs,
   defineJob,
   eventHandler,
@@ -32,7 +31,7 @@ const withNormalizer = <Event, Response>(handler: Handler<Event, Response>) =>
 const schema = z.object({ cents: z.number() });
 const text = '{"cents":85}';
 const eventWithBody = (body: string) => ({ Records: [sqsRecord('A1', { body })] });
-const stamp = defineJob({ name: 'stamp', input: z.null(), run: async () => complete() });
+const stamp = defineJob({ name: 'stamp', input: z.null(), run: async () => {} });
 
 describe('behind middleware that parses bodies', () => {
   it.each<[string, BodyParser<unknown>, string]>([

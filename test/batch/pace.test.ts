@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import {
   type Backend,
-  complete,
   type Duration,
   defineJob,
   done,
@@ -99,15 +98,14 @@ async function startExports(part: Duration, parts: number, limits: AttemptSettin
     input: z.object({}),
     group: () => 'customer-7',
     ...limits,
-    async run({ key, step, write }) {
+    async run({ key, step, writeFile }) {
       async function work(name: string) {
         starts.push(`${key} ${name}`);
         local.faults.slow('write', part);
-        await write(name, 'rows', { contentType: 'text/plain' });
+        await writeFile(name, 'rows', { contentType: 'text/plain' });
       }
       if (parts === 1) await work('all');
       else for (const index of countTo(parts)) await step(`${index}`, () => work(`${index}`));
-      return complete();
     },
   });
   const local: LocalEnvironment = await startLocal({ jobs: [job] });
@@ -155,7 +153,6 @@ describe('jobs and steps that take a large part of the timeout', () => {
         await local.clock.sleep(seconds(36));
         await step('publish', async () => {});
         await preview.catch(() => {});
-        return complete();
       },
     });
     await using local: LocalEnvironment = await startLocal({ jobs: [job] });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, fail, hours, jobHandler } from '../../lib/index.ts';
+import { createJobs, defineJob, hours, jobHandler, permanent } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import {
   createContext,
@@ -14,8 +14,8 @@ const job = defineJob({
   name: 'quiet',
   input: v.object({}),
   async run(attempt) {
-    await attempt.write('one', 'x', { contentType: 'text/plain' });
-    return fail('expected', 'this job always fails');
+    await attempt.writeFile('one', 'x', { contentType: 'text/plain' });
+    throw permanent('expected', 'this job always fails');
   },
 });
 

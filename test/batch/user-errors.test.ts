@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
   type Attempt,
-  complete,
   createJobs,
   days,
   defineJob,
@@ -32,7 +31,6 @@ async function startJob(
     async run(attempt) {
       runs += 1;
       await run(attempt);
-      return complete();
     },
   });
   const local = await startLocal({ jobs: [job] });
@@ -140,12 +138,13 @@ describe("an error of the user's code", () => {
 });
 
 describe("an outage of lanekeeper's own request in the user's code", () => {
-  const write = (job: Attempt<string>) => job.write('a.txt', 'text', { contentType: 'text/plain' });
+  const write = (job: Attempt<string>) =>
+    job.writeFile('a.txt', 'text', { contentType: 'text/plain' });
   const wrap = (create: (cause: unknown) => Error) => (job: Attempt<string>) =>
     write(job).catch((cause) => Promise.reject(create(cause)));
 
   it.each<[string, (job: Attempt<string>) => Promise<unknown>, RetrySettings?]>([
-    ['job.write', write],
+    ['job.writeFile', write],
     ['the save of a large step', (job) => job.step('read', () => 'x'.repeat(50_000))],
     ['a cause of another error', wrap((cause) => new Error('no report', { cause }))],
     ['a cause of a transient failure', wrap((cause) => transient('no-report', '', { cause }))],
@@ -161,7 +160,7 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
   });
 
   it('uses up no attempts if a submission stays unconfirmed', async () => {
-    const job = defineJob({ name: 'work', input: v.string(), run: async () => complete() });
+    const job = defineJob({ name: 'work', input: v.string(), run: async () => {} });
     let lostResponses = 40;
     await using local = await startLocal({
       jobs: [job],
@@ -182,14 +181,14 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     expect(await local.jobs.get(job, 'a')).toMatchObject({ status: 'succeeded' });
   });
 
-  it("is not taken for an error of the user's stream that job.write reads", async () => {
+  it("is not taken for an error of the user's stream that job.writeFile reads", async () => {
     const stream = {
       [Symbol.asyncIterator]: () => ({
         next: () => Promise.reject(sdkError('InternalError', 500)),
       }),
     };
     await using local = await startJob((job) =>
-      job.write('a', stream, { contentType: 'text/csv' }),
+      job.writeFile('a', stream, { contentType: 'text/csv' }),
     );
 
     await local.clock.advance(hours(2));

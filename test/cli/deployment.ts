@@ -4,12 +4,11 @@ import type { JobId } from '../../lib/core/ids.ts';
 import { addDuration, subtractDuration } from '../../lib/core/time.ts';
 import {
   type Backend,
-  complete,
   createJobs,
-  fail,
   type JobView,
   jobHandler,
   minutes,
+  permanent,
 } from '../../lib/index.ts';
 import { createEngine } from '../../lib/jobs/early-send.ts';
 import { followUp } from '../../lib/jobs/follow-up.ts';
@@ -39,8 +38,8 @@ export const context = {
 } as Context;
 
 const writeNumber: CountRun = async (job) => {
-  const result = await job.write('n.txt', String(job.input.n), { contentType: 'text/plain' });
-  return complete({ result, data: { n: job.input.n } });
+  const result = await job.writeFile('n.txt', String(job.input.n), { contentType: 'text/plain' });
+  return job.complete({ file: result, output: { n: job.input.n } });
 };
 
 export const testJob = countJob(writeNumber);
@@ -54,7 +53,9 @@ export async function createSucceededJob(backend: Backend, key: string): Promise
 }
 
 export async function createFailedJob(backend: Backend, key: string): Promise<JobId> {
-  return runAttempt(backend, await submit(backend, key), async () => fail('bad', 'bad input'));
+  return runAttempt(backend, await submit(backend, key), async () => {
+    throw permanent('bad', 'bad input');
+  });
 }
 
 /** Submits an order, which is charged and then waits for its approval. */
@@ -87,10 +88,10 @@ export async function createTakenOverJob(backend: Backend, key: string): Promise
   const job = await submit(backend, key);
   const steps = new EventEmitter();
   const staleAttempt = runAttempt(withLateClock(backend), job, async (attempt) => {
-    const result = await attempt.write('n.txt', 'stale', { contentType: 'text/plain' });
+    const result = await attempt.writeFile('n.txt', 'stale', { contentType: 'text/plain' });
     steps.emit('frozen');
     await once(steps, 'thaw');
-    return complete({ result, data: attempt.input });
+    return attempt.complete({ file: result, output: attempt.input });
   });
   await once(steps, 'frozen');
   await runAttempt(backend, job, writeNumber);

@@ -277,9 +277,9 @@ function configWithQueues(...names: readonly string[]): string {
 
 function configWithJobs(...names: readonly string[]): string {
   return `
-    import { complete, defineConfig, defineJob } from 'lanekeeper';
+    import { defineConfig, defineJob } from 'lanekeeper';
     import * as v from 'valibot';
-    const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => complete() });
+    const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => {} });
     export default defineConfig({ jobs: ${JSON.stringify(names)}.map(job) });`;
 }
 

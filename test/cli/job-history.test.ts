@@ -7,7 +7,7 @@ import {
   readJobHistory,
 } from '../../lib/cli/job-history.ts';
 import { describeEntry, formatHistory } from '../../lib/cli/jobs-show.ts';
-import { complete, defineJob, minutes, seconds } from '../../lib/index.ts';
+import { defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { countJob } from '../support/count-job.ts';
@@ -51,11 +51,11 @@ describe('the timeline of a job', () => {
   });
 
   it('shows a takeover after a saved step has reset the crashes, but none for a retry', async () => {
-    const job = countJob(async ({ input, generation, step, write }) => {
-      await write('n.txt', 'n', { contentType: 'text/plain' });
+    const job = countJob(async ({ input, generation, step, writeFile }) => {
+      await writeFile('n.txt', 'n', { contentType: 'text/plain' });
       await step('count', () => input.n);
       if (generation === 2) throw new Error('try again');
-      return complete({ data: input });
+      return input;
     });
     await using local = await startLocal({ jobs: [job] });
     local.faults.crash({ at: 'write', when: 'after' });
@@ -71,7 +71,7 @@ describe('the timeline of a job', () => {
   it('shows the failure and the stack trace of each attempt', async () => {
     const job = countJob(async function countAgain({ input, generation }) {
       if (generation < 3) throw new Error(`try ${generation}`);
-      return complete({ data: input });
+      return input;
     });
     await using local = await startLocal({ jobs: [job] });
     await local.jobs.submit(job, { key: 'a', input: { n: 1 } });
@@ -145,7 +145,6 @@ describe('a job that waits for other jobs', () => {
     group: () => 'ada',
     async run(job) {
       await job.sleep('pause', minutes(1));
-      return complete();
     },
   });
 
@@ -162,7 +161,7 @@ describe('a job that waits for other jobs', () => {
 
   it('is shown with the jobs that have the slots of its limit', async () => {
     const limit = { concurrency: 1, rate: { count: 1, per: minutes(1) } };
-    const call = defineJob({ name: 'call', input: v.null(), limit, run: async () => complete() });
+    const call = defineJob({ name: 'call', input: v.null(), limit, run: async () => {} });
     await using local = await startLocal({ jobs: [call] });
     for (const key of ['a', 'b', 'c']) {
       await local.jobs.submit(call, { key, input: null });
@@ -186,7 +185,6 @@ describe('a job that waits for other jobs', () => {
           pay,
           ['a', 'b'].map((key) => ({ key, input: null })),
         );
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [month, pay] });

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { describeChange, formatErasure } from '../../lib/cli/jobs-change.ts';
 import { formatJobs, parseJobFilter } from '../../lib/cli/jobs-list.ts';
-import { complete, createJobs, defineJob, fail, jobHandler } from '../../lib/index.ts';
+import { createJobs, defineJob, jobHandler, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { readCommandRecord } from '../aws/support/command-record.ts';
 import { createStack } from '../aws/support/deployment.ts';
@@ -33,7 +33,7 @@ describe('lanekeeper jobs list', () => {
       name: 'payout',
       input: v.string(),
       group: { key: (customer) => customer, name: 'account' },
-      run: async () => complete(),
+      run: async () => {},
     });
     for (const key of ['ada', 'bob']) await createJobs(backend).submit(payout, { key, input: key });
 
@@ -212,7 +212,9 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       name: 'hold',
       input: v.null(),
       group: { key: () => 'ada', onFailure: 'hold' },
-      run: async () => fail('bad', 'bad input'),
+      run: async () => {
+        throw permanent('bad', 'bad input');
+      },
     });
     const id = createJobId('hold', 'a');
     await createJobs(backend).submit(job, { key: 'a', input: null });

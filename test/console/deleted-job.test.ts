@@ -2,14 +2,14 @@ import * as v from 'valibot';
 import { expect, it, onTestFinished } from 'vitest';
 import { createProjectPlayground } from '../../lib/console/playground.ts';
 import { ConsoleSession } from '../../lib/console/session.ts';
-import { complete, days, defineJob } from '../../lib/index.ts';
+import { days, defineJob } from '../../lib/index.ts';
 
 it('removes a job and its events from the console after its retention', async () => {
   const job = defineJob({
     name: 'a',
     input: v.null(),
     retention: days(1),
-    run: async () => complete(),
+    run: async () => {},
   });
   const session = new ConsoleSession(() => createProjectPlayground({ jobs: [job] }, 'a'), 1);
   onTestFinished(() => session.close());

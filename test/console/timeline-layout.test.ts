@@ -4,7 +4,7 @@ import { summarizeJob } from '../../lib/console/job-model.ts';
 import { formatClockTime, formatDuration } from '../../lib/console/page/format.ts';
 import { layOutTimeline } from '../../lib/console/page/timeline-layout.ts';
 import type { AttemptModel, JobModel } from '../../lib/console/view-model.ts';
-import { complete, createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import type { JobRow } from '../../lib/jobs/job-row.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
@@ -45,7 +45,7 @@ describe("a job's timeline", () => {
     const later = defineJob({
       name: 'count',
       input: z.null(),
-      run: async () => complete(),
+      run: async () => {},
     });
     const backend = createTestBackend();
     await createJobs(backend).submit(later, {

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
   type Backend,
-  complete,
   defineJob,
   deltaProjection,
   done,
@@ -17,7 +16,7 @@ const countJob = defineJob({
   input: v.object({ n: v.number() }),
   group: ({ n }) => `g${n % 2}`,
   async run(job) {
-    return complete({ data: { n: job.input.n } });
+    return { n: job.input.n };
   },
 });
 

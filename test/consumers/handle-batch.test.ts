@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
-import { complete, defineJob, eventHandler, fail, type SqsHandler } from '../../lib/index.ts';
+import { defineJob, eventHandler, permanent, type SqsHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   contextWithoutDeadline,
@@ -14,7 +14,7 @@ async function publishEvents(inputs: readonly number[]): Promise<readonly string
   const job = defineJob({
     name: 'count',
     input: z.number(),
-    run: async ({ input }) => (input === 0 ? fail('zero', 'no') : complete({ data: input })),
+    run: async ({ input }) => (input === 0 ? Promise.reject(permanent('zero', 'no')) : input),
   });
   const bodies: string[] = [];
   const collect =

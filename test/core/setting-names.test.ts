@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
 import {
-  complete,
   defineJob,
   deltaProjection,
   eventHandler,
@@ -19,7 +18,7 @@ import { tracingObserver } from '../../lib/opentelemetry/index.ts';
 import { logObserver, metricsObserver } from '../../lib/telemetry/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 
-const basics = { name: 'export', input: v.null(), run: async () => complete() };
+const basics = { name: 'export', input: v.null(), run: async () => {} };
 const backend = onAws();
 
 describe('defineJob', () => {
@@ -46,7 +45,7 @@ describe('defineJob', () => {
 
   it('refuses a number in place of nested settings', () => {
     expect(() => defineJob({ ...basics, retry: 3 as never })).toThrow(
-      'retry of job "export" must be an object, got number. Its fields are baseDelay, classify, maxDelay, maxUnavailable',
+      'retry of job "export" must be an object, got number. Its fields are baseDelay, classify, maxAttempts, maxDelay, maxUnavailable',
     );
   });
 

@@ -21,8 +21,8 @@ const copyJobSource = `
     async run(job) {
       log('run ' + job.input.text + ' ' + job.generation);
       if (job.input.text === 'slow' && job.generation === 1) await setTimeout(100_000, 0, { signal: job.signal });
-      const result = await job.write('copy.txt', job.input.text, { contentType: 'text/plain' });
-      return complete({ result });
+      const result = await job.writeFile('copy.txt', job.input.text, { contentType: 'text/plain' });
+      return job.complete({ file: result });
     },
   });`;
 
@@ -246,7 +246,7 @@ describe('a reload', () => {
   });
 
   it('happens when a missing file is created, and lets the relay reach a new job', async () => {
-    const other = `${copyJobSource} const other = defineJob({ name: 'other', input: v.null(), run: async () => complete() });`;
+    const other = `${copyJobSource} const other = defineJob({ name: 'other', input: v.null(), run: async () => {} });`;
     await using project = await startProject(`${other} export default { jobs: [other] };`);
     project.writeConfig(`import './late.mjs'; ${other} export default { jobs: [other, copy] };`);
     await project.reload();

@@ -21,7 +21,7 @@ export async function startProject(source: string, settings: Partial<typeof defa
   const logFile = join(folder, 'log');
   const preamble = `
     import { appendFileSync } from 'node:fs';
-    import { complete, defineConfig, defineJob, done, fifoHandler } from 'lanekeeper';
+    import { defineConfig, defineJob, done, fifoHandler } from 'lanekeeper';
     const log = (line) => appendFileSync(${JSON.stringify(logFile)}, line + '\\n');`;
   const writeConfig = (text: string) => writeFileSync(config, `${preamble}\n${text}`);
   writeFileSync(logFile, '');

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import { formatDevEvent } from '../../lib/dev/events.ts';
-import { complete, createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import { startProject, waitUntil } from './project.ts';
 
 it('says how jobs and messages have ended, and counts only successes as done', async () => {
@@ -14,13 +14,12 @@ it('says how jobs and messages have ended, and counts only successes as done', a
     async function run(job) {
       await handle({ body: job.key });
       if (job.key === 'slow') await job.sleep('pause', days(1));
-      return complete();
     }
     export default {
       jobs: [defineJob({ name: 'order', input: v.null(), run })],
       queues: { 'own.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
     };`);
-  const job = defineJob({ name: 'order', input: v.null(), run: async () => complete() });
+  const job = defineJob({ name: 'order', input: v.null(), run: async () => {} });
 
   for (const key of ['bad', 'good', 'slow'])
     await createJobs(project.backend).submit(job, { key, input: null });

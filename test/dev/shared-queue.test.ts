@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import { startProject, waitUntil } from './project.ts';
 
 describe('a dev server', () => {
@@ -8,11 +8,11 @@ describe('a dev server', () => {
     await using project = await startProject(`
       import * as v from 'valibot';
       const define = (name) =>
-        defineJob({ name, sharedQueue: 'mail', input: v.null(), run: async () => { log(name); return complete(); } });
+        defineJob({ name, sharedQueue: 'mail', input: v.null(), run: async () => { log(name); } });
       export default defineConfig({ jobs: [define('welcome'), define('remind')] });`);
 
     for (const name of ['welcome', 'remind']) {
-      const job = defineJob({ name, input: v.null(), run: async () => complete() });
+      const job = defineJob({ name, input: v.null(), run: async () => {} });
       await createJobs(project.backend).submit(job, { key: 'one', input: null });
     }
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, createJobs, days, defineJob } from '../../lib/index.ts';
+import { createJobs, days, defineJob } from '../../lib/index.ts';
 import { scheduleRowKey } from '../../lib/timer/submit-ticks.ts';
 import { startProject, waitUntil } from './project.ts';
 
@@ -8,7 +8,7 @@ import { startProject, waitUntil } from './project.ts';
 const remind = defineJob({
   name: 'remind',
   input: v.null(),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 const config = `
@@ -19,7 +19,6 @@ const config = `
     schedules: { yearly: { cron: '0 0 1 1 *', input: null, catchUp: ${days(400)} } },
     async run(job) {
       log(job.key);
-      return complete();
     },
   });
   export default defineConfig({ jobs: [remind] });`;

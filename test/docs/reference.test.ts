@@ -11,7 +11,7 @@ describe('docs/reference/limits.md', () => {
   it.each([
     ["A job's input", `${sizeLimits.input / 2 ** 20} MiB`],
     ["An input that is stored in the job's row", `${sizeLimits.inlineInput / 1_024} KiB`],
-    ['`data` of `complete`', `${sizeLimits.event / 1_024} KiB`],
+    ['The output of a job', `${sizeLimits.event / 1_024} KiB`],
     ['A progress note', `${sizeLimits.progress / 1_024} KiB`],
     ['An SQS message', `${sizeLimits.sqsMessage / 2 ** 20} MiB`],
     ['Messages in a parked group', maxParkedMessages.toLocaleString('en')],

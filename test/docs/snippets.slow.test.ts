@@ -55,7 +55,7 @@ declare const shop: import('aws-cdk-lib').aws_lambda.Function;
 declare const exportJob: lk.Job<'export', { dataset: string }, { rows: number }>;
 `;
 const greet = `
-const greet = defineJob({ name: 'greet', input: z.object({ name: z.string() }), run: async () => complete() });
+const greet = defineJob({ name: 'greet', input: z.object({ name: z.string() }), run: async () => {} });
 `;
 
 const docstringSnippets: readonly Snippet[] = sources.flatMap((file) => {

@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import {
   type Attempt,
-  complete,
   type Duration,
   days,
   defineJob,
-  fail,
   hours,
   type JobSettings,
   type Json,
   minutes,
+  permanent,
   seconds,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
@@ -21,9 +20,9 @@ const double = defineJob({
   input: task,
   async run(job) {
     const { customer, n } = job.input;
-    if (customer === 'broken' && job.generation === 1) return fail('no-luck', 'oh no');
+    if (customer === 'broken' && job.generation === 1) throw permanent('no-luck', 'oh no');
     if (customer === 'slow') await job.sleep('pause', days(1));
-    return complete({ data: n * 2 });
+    return n * 2;
   },
 });
 
@@ -35,7 +34,7 @@ function defineParent(
     name: 'parent',
     input: task,
     nextJobs: ['double', 'grouped'],
-    run: async (job) => complete({ data: ((await code(job)) ?? null) as Json }),
+    run: async (job) => ((await code(job)) ?? null) as Json,
     ...settings,
   });
 }
@@ -147,9 +146,9 @@ describe('a parent', () => {
       name: 'grouped',
       input: task,
       async run(job) {
-        if (job.input.n === 1 && job.generation === 1) return fail('no-luck', 'oh no');
+        if (job.input.n === 1 && job.generation === 1) throw permanent('no-luck', 'oh no');
         await job.sleep('pause', days(1));
-        return complete({ data: null as Json });
+        return null as Json;
       },
     });
     const parent = defineParent(async (job) => {
@@ -217,7 +216,7 @@ describe('a parent', () => {
       async run(job) {
         await job.sleep('pause', minutes(1));
         order.push(job.input.n);
-        return complete({ data: null as Json });
+        return null as Json;
       },
     });
     const parent = defineParent(
@@ -237,7 +236,7 @@ describe('a parent', () => {
 
   it('may submit a job to its own group, but not wait for one there', async () => {
     const group = { name: 'customer', key: byCustomer };
-    const run = async () => complete({ data: null as Json });
+    const run = async () => null as Json;
     const grouped = defineJob({ name: 'grouped', input: task, group, run });
     const parent = defineParent(
       async (job) => {

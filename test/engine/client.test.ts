@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, fail, hours, minutes, seconds } from '../../lib/index.ts';
+import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
 import { byCustomer, range, request, startMetered, task } from './helpers.ts';
 
@@ -9,13 +9,13 @@ const report = defineJob({
   input: task,
   group: byCustomer,
   async run(job) {
-    if (job.input.customer === 'broken') return fail('no-data', 'nothing to report');
+    if (job.input.customer === 'broken') throw permanent('no-data', 'nothing to report');
     if (job.input.customer === 'slow') await job.sleep('pause', hours(1));
-    return complete({ data: job.input.n });
+    return job.input.n;
   },
 });
 
-const plain = defineJob({ name: 'plain', input: task, run: async () => complete() });
+const plain = defineJob({ name: 'plain', input: task, run: async () => {} });
 
 describe('jobs.submitMany', () => {
   it('sends the commands of its jobs without the relay', async () => {

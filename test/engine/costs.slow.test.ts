@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
-import { complete, defineJob, hours, type JobSettings, seconds } from '../../lib/index.ts';
+import { defineJob, hours, type JobSettings, seconds } from '../../lib/index.ts';
 import {
   byCustomer,
   print,
@@ -15,7 +15,7 @@ import {
 type Settings = Partial<JobSettings<string, Task, Task, undefined>>;
 
 const defineWork = (settings: Settings) =>
-  defineJob({ name: 'payout', input: task, run: async () => complete(), ...settings });
+  defineJob({ name: 'payout', input: task, run: async () => {}, ...settings });
 
 /** Every request takes 10 ms, and the stream is polled four times a second, as on AWS. */
 const hooks = { latency: () => milliseconds(10) };
@@ -83,7 +83,6 @@ describe('a job', () => {
     const job = defineWork({
       async run(attempt) {
         await attempt.sleep('pause', seconds(20));
-        return complete();
       },
     });
     await using local = startMetered({ jobs: [job] }, hooks);

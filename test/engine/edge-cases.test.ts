@@ -1,13 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type Attempt,
-  complete,
-  days,
-  defineJob,
-  hours,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Attempt, days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { batchKey, toStepKey } from '../../lib/jobs/children/batches.ts';
 import { createJobId, type JobRow, readJobRow } from '../../lib/jobs/job-row.ts';
 import { groupCounterKey, takeTickets } from '../../lib/jobs/lines/counter.ts';
@@ -17,7 +9,6 @@ import { request, type Task, task } from './helpers.ts';
 
 async function sleepBriefly(job: Attempt<Task>) {
   await job.sleep('work', seconds(5));
-  return complete();
 }
 
 const work = defineJob({ name: 'work', input: task, run: sleepBriefly });
@@ -66,7 +57,6 @@ describe('a row that is deleted while it is in use', () => {
       nextJobs: ['work'],
       async run(job) {
         await job.call('part', work, request('ada', 1));
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [parent, work] });
@@ -91,8 +81,7 @@ describe('work that is due', () => {
       name: 'draft',
       input: task,
       async run(job) {
-        await job.write('draft.txt', 'text', { contentType: 'text/plain' });
-        return complete();
+        await job.writeFile('draft.txt', 'text', { contentType: 'text/plain' });
       },
     });
     await using local = await startLocal({ jobs: [draft] });

@@ -1,15 +1,14 @@
 import { describe, expect, it } from 'vitest';
+import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { tables } from '../../lib/core/resources.ts';
 import {
   type Attempt,
-  complete,
   days,
   defineJob,
-  fail,
   type GroupSettings,
   hours,
-  type JobAnswer,
   minutes,
+  permanent,
   seconds,
   transient,
 } from '../../lib/index.ts';
@@ -39,14 +38,16 @@ function defineOrdered(code: Code = async () => {}, group: Partial<GroupSettings
       const answer = await code(job);
       if (answer) return answer as JobAnswer<undefined>;
       ended.push(job.input.n);
-      return complete();
+      return undefined;
     },
   });
   return { payout, ended };
 }
 
 const failFirstAttemptOfFirst: Code = async ({ input, generation }) =>
-  input.n === 0 && generation === 1 ? fail('refused', 'the bank said no') : undefined;
+  input.n === 0 && generation === 1
+    ? Promise.reject(permanent('refused', 'the bank said no'))
+    : undefined;
 
 describe('the jobs of a group', () => {
   it.each([seconds(10), seconds(11), days(3)])(
@@ -117,7 +118,7 @@ describe('the jobs of a group', () => {
       nextJobs: ['payout'],
       async run(job) {
         const writes = await Promise.all(range(4).map((n) => job.next(payout, request('ada', n))));
-        return complete({ writes: writes.reverse().flat() });
+        return job.complete({ writes: writes.reverse().flat() });
       },
     });
     await using local = await startLocal({ jobs: [payout, planner] });
@@ -179,7 +180,7 @@ describe('the jobs of a group', () => {
   it('go on when a holder whose kind was removed from a shared queue is cancelled', async () => {
     const group = { name: 'seller', key: byCustomer };
     const { payout, ended } = defineOrdered(undefined, group);
-    const removed = defineJob({ name: 'removed', input: task, group, run: async () => complete() });
+    const removed = defineJob({ name: 'removed', input: task, group, run: async () => {} });
     await using local = await startLocal({ jobs: [payout] });
     await local.jobs.submit(removed, request('ada', 0));
     await local.jobs.submit(payout, request('ada', 1));
@@ -263,7 +264,7 @@ describe('the jobs of a group', () => {
   it('are refused if two kinds disagree about what a failure does', async () => {
     const { payout } = defineOrdered(undefined, { name: 'seller', onFailure: 'hold' });
     const group = { name: 'seller', key: byCustomer };
-    const refund = defineJob({ name: 'refund', input: task, group, run: async () => complete() });
+    const refund = defineJob({ name: 'refund', input: task, group, run: async () => {} });
 
     await expect(startLocal({ jobs: [payout, refund] })).rejects.toThrow(
       `the group "seller" has onFailure 'hold' in job "payout", but 'continue' in job "refund". Give both the same settings, or different names`,

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Attempt,
-  complete,
   days,
   defineJob,
   hours,
@@ -10,7 +9,6 @@ import {
   type JobSettings,
   type LimitSettings,
   minutes,
-  retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
@@ -25,10 +23,10 @@ import {
   task,
 } from './helpers.ts';
 
-type Settings = Partial<JobSettings<string, Task, Task, undefined>>;
+type Settings = Partial<JobSettings<string, Task, Task, void>>;
 
 function defineLimited(limit: LimitSettings<Task>, settings: Settings = {}) {
-  return defineJob({ name: 'call', input: task, limit, run: async () => complete(), ...settings });
+  return defineJob({ name: 'call', input: task, limit, run: async () => {}, ...settings });
 }
 
 /** Creates code that works for a second, and notes how many jobs do so at once. */
@@ -39,7 +37,6 @@ function createWork() {
     await job.sleep('work', seconds(1));
     seen.running -= 1;
     seen.ended += 1;
-    return complete();
   }
   return { seen, run };
 }
@@ -78,7 +75,6 @@ describe('a limit', () => {
         group: byCustomer,
         async run({ input }) {
           if (input.customer !== 'healthy') throw httpFailure(new Response(null, { status: 503 }));
-          return complete();
         },
       },
     );
@@ -95,7 +91,7 @@ describe('a limit', () => {
 
   it('gives no slot to a job that waits behind a polling job of its group in a shared queue', async () => {
     const shared = { sharedQueue: 'all', group: { name: 'customer', key: byCustomer } };
-    const run = async () => retryLater({ after: minutes(1) });
+    const run = async (job: Attempt<Task>) => job.retryLater({ after: minutes(1) });
     const poll = defineJob({ name: 'poll', input: task, ...shared, run });
     const call = defineLimited({ concurrency: 1 }, shared);
     await using local = await startLocal({ jobs: [poll, call] });
@@ -115,7 +111,6 @@ describe('a limit', () => {
       {
         async run(job) {
           if (job.input.n === 0) await job.sleep('pause', hours(1));
-          return complete();
         },
       },
     );
@@ -173,7 +168,6 @@ describe('a limit', () => {
         codeVersion: 2,
         async run({ codeVersion }) {
           versions.push(codeVersion);
-          return complete();
         },
       },
     );

@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
   type Attempt,
-  complete,
   defineJob,
   hours,
   type Job,
   minutes,
-  retryLater,
   seconds,
   transient,
 } from '../../lib/index.ts';
@@ -24,7 +22,7 @@ import {
   task,
 } from './helpers.ts';
 
-const plain = defineJob({ name: 'plain', input: task, run: async () => complete() });
+const plain = defineJob({ name: 'plain', input: task, run: async () => {} });
 
 const notifications = { approval: task };
 
@@ -48,7 +46,6 @@ function defineTroubled(name: string, plan: ReadonlyMap<string, Trouble>) {
     notifications,
     async run(job) {
       await plan.get(job.key)?.(job);
-      return complete();
     },
   });
 }
@@ -99,10 +96,10 @@ describe('ten jobs of a group that each poll 240 times', () => {
       name: 'poll',
       input: task,
       group: byCustomer,
-      async run({ generation, input }) {
+      async run({ generation, input, retryLater }) {
         if (generation <= 240) return retryLater({ after: seconds(5) });
         ended.push(input.n);
-        return complete();
+        return undefined;
       },
     });
     await using local = await startLocal({ jobs: [poll] });
@@ -129,7 +126,7 @@ async function measureEventDelay(local: LocalEnvironment, job: Job, duration: nu
 
 describe('with a dead stream', () => {
   it('each of 10,000 events arrives within 5 minutes, while 10,000 more jobs are queued', async () => {
-    const other = defineJob({ name: 'other', input: task, run: async () => complete() });
+    const other = defineJob({ name: 'other', input: task, run: async () => {} });
     await using local = startMetered({ jobs: [plain, other] });
     local.faults.outage('stream', hours(2));
     const backlog = local.parts.queueWorkers.get('commands-other.fifo');
@@ -155,7 +152,7 @@ describe('a target that is broken for 3 hours', () => {
     name: 'grouped',
     input: task,
     group: byCustomer,
-    run: async () => complete(),
+    run: async () => {},
   });
 
   it('delays no job or event of another kind, and gets its commands afterwards', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { complete, days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
+import { days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { print, range, request, startMetered, task } from './helpers.ts';
 
 /** `npm run test:scale` runs these tests with 100,000 jobs, which takes minutes. */
 const size = Number(process.env['LANEKEEPER_SCALE'] ?? 3_000);
 
-const plain = defineJob({ name: 'plain', input: task, run: async () => complete() });
+const plain = defineJob({ name: 'plain', input: task, run: async () => {} });
 
 describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
   it('a parent that crashes while it starts its children creates each once, and goes on once', async () => {
@@ -16,7 +16,6 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
       input: task,
       async run({ input: { n } }) {
         runs.set(n, (runs.get(n) ?? 0) + 1);
-        return complete();
       },
     });
     const parent = defineJob({
@@ -27,7 +26,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
         const requests = range(size).map((n) => ({ input: { customer: 'ada', n } }));
         const { succeeded } = await job.all('children', child, requests);
         resumptions += 1;
-        return complete({ data: succeeded });
+        return succeeded;
       },
     });
     await using local = startMetered({ jobs: [parent, child], workers: 10 });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, days, defineJob } from '../../lib/index.ts';
+import { days, defineJob } from '../../lib/index.ts';
 import type { LanekeeperProps } from '../../lib/infra/index.ts';
 import { entry, statefulWorkerStack, workerStack } from '../infra/stacks.ts';
 import { cdkFacts, listCdkFacts, synthesizeFacts } from './cdk.ts';
@@ -33,7 +33,7 @@ const sections: readonly (readonly [title: string, subjects: RegExp])[] = [
   ['The output for the command line', /^Outputs$/],
 ];
 
-const greet = { name: 'greet', input: v.null(), retention: days(30), run: async () => complete() };
+const greet = { name: 'greet', input: v.null(), retention: days(30), run: async () => {} };
 const schedules = { nightly: { cron: '0 2 * * *', timeZone: 'UTC', input: () => null } };
 
 const options: Readonly<Record<string, Partial<LanekeeperProps>>> = {

@@ -4,7 +4,7 @@ import type { Template } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { symptoms } from '../../lib/core/metrics.ts';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { OrderedWorker } from '../../lib/infra/index.ts';
 import { describeAlarms, listAlarms } from './alarms.ts';
 import { formatValue } from './permissions.ts';
@@ -30,7 +30,7 @@ const orMissing = 'no data is breaching';
 
 const scheduleStack = memoize(() => {
   const schedules = { nightly: { cron: '0 2 * * *', input: null, overlap: 'skip' } } as const;
-  const job = defineJob({ name: 'copy', input: v.null(), schedules, run: async () => complete() });
+  const job = defineJob({ name: 'copy', input: v.null(), schedules, run: async () => {} });
   const props = { jobs: [{ job, entry }], consumers: {}, functions: { schedules: { entry } } };
   return { template: toTemplate(Stack.of(createLanekeeper(props))) };
 });

@@ -2,7 +2,7 @@ import { Duration } from 'aws-cdk-lib';
 import { Match, type Template } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
 import { basicStack, createLanekeeper, defaultStack, entry, unmonitoredStack } from './stacks.ts';
 
@@ -120,7 +120,7 @@ describe('the canary construct', () => {
     const job = defineJob({
       name: 'lanekeeper-canary',
       input: v.null(),
-      run: async () => complete(),
+      run: async () => {},
     });
 
     expect(() => createLanekeeper({ jobs: [{ job, entry }] })).toThrow(

@@ -10,7 +10,7 @@ import {
 import { Match } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { Lanekeeper, type LanekeeperProps, OrderedWorker } from '../../lib/infra/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import {
@@ -38,7 +38,7 @@ const defineJobs = (prefix: string, length: number, settings = {}) =>
     defineJob({
       name: `${prefix}-${index}`,
       input: v.null(),
-      run: async () => complete(),
+      run: async () => {},
       ...settings,
     }),
   );

@@ -2,12 +2,12 @@ import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { complete, days, defineJob, seconds } from '../../lib/index.ts';
+import { days, defineJob, seconds } from '../../lib/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import { createLanekeeper, entry, toTemplate } from './stacks.ts';
 
-const empty = { input: v.null(), run: async () => complete() };
+const empty = { input: v.null(), run: async () => {} };
 
 describe('the jobs of a stack', () => {
   it('are known to the relay, the timer and the sweeper, even to one of your own', async () => {

@@ -1,13 +1,13 @@
 import { App, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, type Job } from '../../lib/index.ts';
+import { defineJob, type Job } from '../../lib/index.ts';
 import { Lanekeeper, type LanekeeperProps } from '../../lib/infra/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import { formatValue } from './permissions.ts';
 import { memoize } from './stacks.ts';
 
-const settings = { input: v.null(), run: async () => complete() };
+const settings = { input: v.null(), run: async () => {} };
 const quick = defineJob({ ...settings, name: 'quick' });
 const ordered = defineJob({ ...settings, name: 'ordered', group: () => 'all' });
 

@@ -2,7 +2,7 @@ import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { canaryKey } from '../../lib/core/table-keys.ts';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { groupKey } from '../../lib/queue/parked-group.ts';
@@ -84,7 +84,7 @@ describe('settings that widen a role', () => {
       name: 'ship',
       input: v.null(),
       nextJobs: ['bill'],
-      run: async () => complete(),
+      run: async () => {},
     });
 
     expect(() => createLanekeeper({ jobs: [{ job, entry }] })).toThrow(
@@ -99,7 +99,7 @@ describe('settings that widen a role', () => {
           name: `send-invoice-${index}`,
           input: v.null(),
           sharedQueue: 'small',
-          run: async () => complete(),
+          run: async () => {},
         }),
       );
       return toTemplate(Stack.of(createLanekeeper({ monitoring: false, jobs: [{ job, entry }] })));

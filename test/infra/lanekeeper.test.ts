@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { readFunctionLimits } from '../../lib/aws/settings.ts';
 import { relayStreamFilter } from '../../lib/core/resources.ts';
-import { complete, defineJob, minutes } from '../../lib/index.ts';
+import { defineJob, minutes } from '../../lib/index.ts';
 import {
   basicStack,
   copyJob,
@@ -319,7 +319,7 @@ describe('the Lanekeeper construct', () => {
           name: 'slow',
           input: v.object({}),
           timeout: minutes(5),
-          run: async () => complete(),
+          run: async () => {},
         });
         return createLanekeeper({ jobs: [{ job: slow, entry }] });
       },
@@ -334,7 +334,7 @@ describe('the Lanekeeper construct', () => {
       'a request for the worker of an unknown job',
       () =>
         basicStack().lanekeeper.worker(
-          defineJob({ name: 'other', input: v.object({}), run: async () => complete() }),
+          defineJob({ name: 'other', input: v.object({}), run: async () => {} }),
         ),
       /no worker for job "other", only for copy/,
     ],

@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
 import { basicStack, createLanekeeper, customStack, entry, toTemplate } from './stacks.ts';
 
@@ -174,7 +174,7 @@ describe('IAM permissions', () => {
       name: 'report',
       input: v.null(),
       schedules,
-      run: async () => complete(),
+      run: async () => {},
     });
     const props = { jobs: [{ job, entry }], functions: { schedules: { entry } } };
     const roles = listPermissions(toTemplate(Stack.of(createLanekeeper(props))));

@@ -11,7 +11,7 @@ import {
 } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, defineJob, seconds } from '../../lib/index.ts';
+import { defineJob, seconds } from '../../lib/index.ts';
 import { Lanekeeper, OrderedWorker } from '../../lib/infra/index.ts';
 import { env } from './company-stacks.ts';
 import { createApp, entry } from './stacks.ts';
@@ -77,7 +77,7 @@ it.each([
     };
     const worker = { entry, timeout, ...limit.function, ...limit.queue };
     const limits = { timeout: seconds(timeout.toSeconds()) };
-    const job = defineJob({ name, input: v.null(), ...limits, run: async () => complete() });
+    const job = defineJob({ name, input: v.null(), ...limits, run: async () => {} });
     const builtIn = { timeout, ...limit.function };
 
     new Lanekeeper(stack, 'Lanekeeper', {

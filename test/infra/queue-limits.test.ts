@@ -1,7 +1,7 @@
 import { Duration } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, days, defineJob, minutes, seconds } from '../../lib/index.ts';
+import { days, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { type QueueLimitSettings, resolveQueueLimits } from '../../lib/infra/queue-limits.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
 
@@ -9,7 +9,7 @@ const resolve = (settings: Partial<QueueLimitSettings> = {}) =>
   resolveQueueLimits({ label: 'job "copy"', ...settings });
 
 const withJobLimits = (limits: AttemptSettings) => ({
-  job: defineJob({ name: 'copy', input: v.null(), ...limits, run: async () => complete() }),
+  job: defineJob({ name: 'copy', input: v.null(), ...limits, run: async () => {} }),
 });
 
 describe('the limits of a queue and its function', () => {

@@ -1,14 +1,14 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, minutes } from '../../lib/index.ts';
+import { defineJob, minutes } from '../../lib/index.ts';
 import type { LanekeeperProps } from '../../lib/infra/index.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
 import { formatValue, listDataAccess } from './permissions.ts';
 import { copyJob, createLanekeeper, entry, memoize, toTemplate } from './stacks.ts';
 
 const define = (name: string, sharedQueue: string, limits: AttemptSettings = {}) =>
-  defineJob({ name, sharedQueue, ...limits, input: v.null(), run: async () => complete() });
+  defineJob({ name, sharedQueue, ...limits, input: v.null(), run: async () => {} });
 
 const welcome = define('welcome', 'mail');
 const remind = define('remind', 'mail');

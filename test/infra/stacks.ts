@@ -15,7 +15,7 @@ import {
 import { Template } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { vi } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import {
   Lanekeeper,
   type LanekeeperProps,
@@ -26,7 +26,7 @@ import {
 export const copyJob = defineJob({
   name: 'copy',
   input: v.object({ text: v.string() }),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 export const entry = 'functions/export/worker.ts';

@@ -2,7 +2,7 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { listDataAccess } from './permissions.ts';
 import { basicStack, copyJob, createLanekeeper, entry, toTemplate } from './stacks.ts';
 
@@ -15,7 +15,7 @@ function withSchedule(cron = '0 2 * * *') {
     name: 'report',
     input: v.null(),
     schedules,
-    run: async () => complete(),
+    run: async () => {},
   });
   return { monitoring: false, jobs: [job, copyJob].map((each) => ({ job: each, entry })) };
 }

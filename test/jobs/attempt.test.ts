@@ -2,14 +2,8 @@ import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Bucket } from '../../lib/backend/index.ts';
-import {
-  type Attempt,
-  complete,
-  createJobs,
-  defineJob,
-  type JobAnswer,
-  seconds,
-} from '../../lib/index.ts';
+import type { JobAnswer } from '../../lib/batch/answers.ts';
+import { type Attempt, createJobs, defineJob, seconds } from '../../lib/index.ts';
 import { encodeChunks } from '../../lib/jobs/result-objects.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
@@ -18,7 +12,7 @@ import { advanceClock, deliverLastCommand, endWait, listKeys } from './helpers.t
 const text = { contentType: 'text/plain' };
 
 /** Names the job of these tests in calls of the client. */
-const jobByName = defineJob({ name: 'count', input: v.object({}), run: async () => complete() });
+const jobByName = defineJob({ name: 'count', input: v.object({}), run: async () => {} });
 
 /** Submits a job with this handler and runs its first attempt. */
 async function runAttempt(
@@ -47,8 +41,8 @@ const unconfirmed = {
   failure: { code: 'candidate-unconfirmed' },
 };
 
-describe('job.write', () => {
-  it.each<[string, Parameters<Attempt<unknown>['write']>[1], string]>([
+describe('job.writeFile', () => {
+  it.each<[string, Parameters<Attempt<unknown>['writeFile']>[1], string]>([
     ['text', 'zwölf', 'zwölf'],
     ['bytes', new Uint8Array([65, 66]), 'AB'],
     ['a stream of both', createChunks('a', new Uint8Array([66]), '', 'ü'), 'aBü'],
@@ -57,8 +51,8 @@ describe('job.write', () => {
     const backend = createTestBackend();
 
     const { row } = await runAttempt(backend, async (job) => {
-      const result = await job.write('file', data, text);
-      return complete({ result, data: { size: result.size } });
+      const result = await job.writeFile('file', data, text);
+      return job.complete({ file: result, output: { size: result.size } });
     });
 
     const { key, size } = row['result'] as { key: string; size: number };
@@ -70,7 +64,7 @@ describe('job.write', () => {
     const backend = createTestBackend();
 
     const { row } = await runAttempt(backend, async (job) =>
-      complete({ result: await job.write('file', 'x', text) }),
+      job.complete({ file: await job.writeFile('file', 'x', text) }),
     );
 
     expect(row['result']).toMatchObject({
@@ -82,10 +76,10 @@ describe('job.write', () => {
     const backend = createTestBackend();
 
     const { row } = await runAttempt(backend, async (job) => {
-      const first = await job.write('file', 'x', text);
-      expect(await job.write('file', 'x', text)).toEqual(first);
-      await job.write('file', 'other', text);
-      return complete({ result: first });
+      const first = await job.writeFile('file', 'x', text);
+      expect(await job.writeFile('file', 'x', text)).toEqual(first);
+      await job.writeFile('file', 'other', text);
+      return job.complete({ file: first });
     });
 
     expect(row).toMatchObject({ status: 'failed', failure: { code: 'candidate-taken' } });
@@ -101,7 +95,7 @@ describe('job.write', () => {
     const backend = createTestBackend();
 
     const { row } = await runAttempt(backend, async (job) =>
-      complete({ result: await job.write('file', data as never, text) }),
+      job.complete({ file: await job.writeFile('file', data as never, text) }),
     );
 
     expect(row).toMatchObject({ status: 'failed', failure: { code: 'candidate-not-bytes' } });
@@ -110,7 +104,7 @@ describe('job.write', () => {
 
   it.each([undefined, {}, { contentType: null }])('refuses the options %j', async (options) => {
     const { row } = await runAttempt(createTestBackend(), async (job) =>
-      complete({ result: await job.write('a', 'x', options as never) }),
+      job.complete({ file: await job.writeFile('a', 'x', options as never) }),
     );
 
     expect(row).toMatchObject({ status: 'failed', failure: { code: 'content-type-invalid' } });
@@ -118,7 +112,7 @@ describe('job.write', () => {
 
   it.each(['', 'x'.repeat(1_025), 'half \ud83d'])('refuses the name %j', async (name) => {
     const { row } = await runAttempt(createTestBackend(), async (job) =>
-      complete({ result: await job.write(name, 'x', text) }),
+      job.complete({ file: await job.writeFile(name, 'x', text) }),
     );
 
     expect(row).toMatchObject({ failure: { code: 'candidate-name-invalid' } });
@@ -138,7 +132,7 @@ describe('job.write', () => {
     };
 
     const { row } = await runAttempt(backend, async (job) =>
-      complete({ result: await job.write('file', createChunks('abc', 'def'), text) }),
+      job.complete({ file: await job.writeFile('file', createChunks('abc', 'def'), text) }),
     );
 
     expect(row).toMatchObject(expected);
@@ -153,7 +147,7 @@ describe('job.write', () => {
     };
 
     const { row } = await runAttempt(backend, async (job) =>
-      complete({ result: await job.write('file', 'abc', text) }),
+      job.complete({ file: await job.writeFile('file', 'abc', text) }),
     );
 
     expect(row).toMatchObject(unconfirmed);
@@ -166,11 +160,13 @@ describe('job.write', () => {
 
     const { row } = await runAttempt(backend, async (job) => {
       backend.store.commit = async (writes) => {
-        for (const send of [() => job.write('late', 'x', text), () => job.progress({ late: true })])
+        for (const send of [
+          () => job.writeFile('late', 'x', text),
+          () => job.progress({ late: true }),
+        ])
           await send().catch((error) => seen.push(error.code));
         return commit(writes);
       };
-      return complete();
     });
 
     expect(row).toMatchObject({ status: 'succeeded' });
@@ -192,9 +188,8 @@ describe('job.write', () => {
         await resumed;
         yield 'b';
       })();
-      upload = job.write('file', source, text);
+      upload = job.writeFile('file', source, text);
       upload.catch(() => {});
-      return complete();
     });
     resume();
 
@@ -208,11 +203,11 @@ describe('job.write', () => {
 
     const { row } = await runAttempt(backend, async (job) => {
       const [one, two] = await Promise.all([
-        job.write('one', createChunks('1', '1'), text),
-        job.write('two', createChunks('2', '2'), text),
+        job.writeFile('one', createChunks('1', '1'), text),
+        job.writeFile('two', createChunks('2', '2'), text),
       ]);
       expect(two.size).toBe(2);
-      return complete({ result: one });
+      return job.complete({ file: one });
     });
 
     expect(row).toMatchObject({ status: 'succeeded', result: { size: 2 }, mayHaveOrphans: true });
@@ -223,8 +218,11 @@ describe('job.write', () => {
     const backend = createTestBackend();
 
     const { row } = await runAttempt(backend, async (job) => {
-      const [one] = await Promise.all([job.write('one', 'x', text), job.write('one', 'x', text)]);
-      return complete({ result: one });
+      const [one] = await Promise.all([
+        job.writeFile('one', 'x', text),
+        job.writeFile('one', 'x', text),
+      ]);
+      return job.complete({ file: one });
     });
 
     expect(row).toMatchObject({ status: 'succeeded' });
@@ -238,7 +236,7 @@ describe('job.write', () => {
         yield 'a';
         throw new TypeError('the disk went away');
       })();
-      return complete({ result: await job.write('file', source, text) });
+      return job.complete({ file: await job.writeFile('file', source, text) });
     });
 
     expect(row).toMatchObject({
@@ -256,7 +254,7 @@ describe('job.write', () => {
     };
 
     await runAttempt(backend, async (job) => {
-      await job.write('file', 'x', text);
+      await job.writeFile('file', 'x', text);
       throw new Error('after the candidate');
     });
 
@@ -279,10 +277,10 @@ describe('an attempt that no longer owns its job', () => {
         return create.apply(backend.bucket, args);
       };
       for (const send of [
-        () => job.write('file', 'x', text),
+        () => job.writeFile('file', 'x', text),
         () => job.progress({ n: 2 }),
         () =>
-          job.next(defineJob({ name: 'next', input: v.object({}), run: async () => complete() }), {
+          job.next(defineJob({ name: 'next', input: v.object({}), run: async () => {} }), {
             key: 'b',
             input: {},
           }),
@@ -291,7 +289,6 @@ describe('an attempt that no longer owns its job', () => {
           () => seen.push('sent'),
           (error) => seen.push(error.code),
         );
-      return complete();
     });
 
     expect(seen).toEqual(['superseded', 'superseded', 'superseded']);
@@ -319,8 +316,7 @@ describe('an attempt that no longer owns its job', () => {
         };
         return created;
       };
-      error = await job.write('file', 'x', text).catch((it) => it);
-      return complete();
+      error = await job.writeFile('file', 'x', text).catch((it) => it);
     });
 
     expect(error).toMatchObject({ code: 'superseded', action: 'retry-uncounted' });
@@ -347,7 +343,6 @@ describe('an attempt that no longer owns its job', () => {
       for (const respond of responses) respond();
       await Promise.all(notes);
       expect(responses).toHaveLength(1);
-      return complete();
     });
 
     expect(backend.kinds().filter((kind) => kind === 'write-refused')).toHaveLength(1);
@@ -369,7 +364,7 @@ describe('an attempt that no longer owns its job', () => {
           closed = true;
         }
       })();
-      return complete({ result: await job.write('file', source, text) });
+      return job.complete({ file: await job.writeFile('file', source, text) });
     });
 
     expect(closed).toBe(true);
@@ -401,7 +396,6 @@ describe('a progress note', () => {
     await runAttempt(backend, async (job) => {
       await job.progress({ done: 0.5 });
       view = await createJobs(backend).get(jobByName, 'a');
-      return complete();
     });
 
     expect(view).toMatchObject({ status: 'running', progress: { done: 0.5 } });
@@ -417,7 +411,6 @@ describe('an attempt', () => {
       keys.push(attempt.idempotencyKey);
       expect(attempt).toMatchObject({ key: 'a', generation: keys.length, input: { n: 1 } });
       if (keys.length === 1) throw new Error('once');
-      return complete();
     });
     await endWait(backend, 'count', 'a');
     await deliverLastCommand(backend, job);

@@ -1,15 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
-import {
-  complete,
-  createJobs,
-  defineJob,
-  fail,
-  jobHandler,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { createJobs, defineJob, jobHandler, minutes, permanent, seconds } from '../../lib/index.ts';
 import { getDefinition, wrapRun } from '../../lib/jobs/define-job.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import { advanceClock, deliverLastCommand } from './helpers.ts';
@@ -21,10 +13,10 @@ const exportJob = defineJob({
     padding: v.optional(v.string(), ''),
   }),
   async run(job) {
-    if (job.input.dataset === 'bad') return fail('no-dataset', 'there is none');
-    if (job.input.dataset === 'verbose') return fail('no-dataset', 'x'.repeat(4_000));
-    const result = await job.write('a.txt', 'abc', { contentType: 'text/plain' });
-    return complete({ result, data: { rows: 1 } });
+    if (job.input.dataset === 'bad') throw permanent('no-dataset', 'there is none');
+    if (job.input.dataset === 'verbose') throw permanent('no-dataset', 'x'.repeat(4_000));
+    const result = await job.writeFile('a.txt', 'abc', { contentType: 'text/plain' });
+    return job.complete({ file: result, output: { rows: 1 } });
   },
 });
 
@@ -95,7 +87,7 @@ describe('submitting a job', () => {
     const job = defineJob({
       name: 'export',
       input: { '~standard': { version: 1, vendor: 'own', validate } },
-      run: async () => complete(),
+      run: async () => {},
     });
 
     const submitting = createJobs(backend).submit(job, { key: 'a', input });
@@ -156,7 +148,7 @@ describe('submitting a job', () => {
       name: 'grouped',
       input: v.object({}),
       group: () => group as string,
-      run: async () => complete(),
+      run: async () => {},
     });
 
     const submitted = await createJobs(backend).submit(job, { key: 'a', input: {} });
@@ -450,7 +442,7 @@ describe('an operator', () => {
 });
 
 describe('defining a job', () => {
-  const settings = { input: v.object({}), run: async () => complete() };
+  const settings = { input: v.object({}), run: async () => {} };
 
   it.each(['', 'with space', 'ü', 'x'.repeat(65), 'a/b', undefined, 42])(
     'refuses the name %j',

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, fail } from '../../lib/index.ts';
+import { defineJob, permanent } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
@@ -11,7 +11,7 @@ const mail = defineJob({
   input: v.object({ user: v.string(), address: v.pipe(v.string(), v.nonEmpty()) }),
   group: ({ user }) => user,
   run: async ({ input: { address } }) =>
-    address.includes('@') ? complete({ data: address }) : fail('bad-address', 'it has no @'),
+    address.includes('@') ? address : Promise.reject(permanent('bad-address', 'it has no @')),
 });
 
 const large = 'x'.repeat(20_000);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { complete, defineJob, type JobSettings, minutes, seconds } from '../../lib/index.ts';
+import { defineJob, type JobSettings, minutes, seconds } from '../../lib/index.ts';
 import { crashWorker, type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 
 const input = z.string();
@@ -21,7 +21,6 @@ async function startResizing(
       if (job.input.endsWith('!')) await crashWorker(job);
       // A healthy job is still running when its neighbour crashes.
       local.faults.slow('complete', seconds(2));
-      return complete();
     },
   });
   const local: LocalEnvironment = await startLocal({ jobs: [resize], runOn });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, days, defineJob } from '../../lib/index.ts';
+import { createJobs, days, defineJob } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import type { Row } from '../../lib/ports/store.ts';
@@ -12,8 +12,8 @@ const report = defineJob({
   name: 'report',
   input: v.number(),
   async run(job) {
-    await job.write('draft', 'x', { contentType: 'text/plain' });
-    return complete({ result: await job.write('final', 'x', { contentType: 'text/plain' }) });
+    await job.writeFile('draft', 'x', { contentType: 'text/plain' });
+    return job.complete({ file: await job.writeFile('final', 'x', { contentType: 'text/plain' }) });
   },
 });
 

@@ -1,12 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
-  complete,
   days,
   defineJob,
   hours,
   minutes,
-  retryLater,
   seconds,
   transient,
   unavailable,
@@ -14,7 +12,7 @@ import {
 import { startLocal } from '../../lib/local/index.ts';
 import type { CountRun } from '../support/count-job.ts';
 
-const waitSixHours: CountRun = async () => retryLater({ after: hours(6) });
+const waitSixHours: CountRun = async ({ retryLater }) => retryLater({ after: hours(6) });
 
 const printJob = (run: CountRun) =>
   defineJob({ name: 'print', input: v.object({ n: v.number() }), group: () => 'printer', run });
@@ -23,7 +21,7 @@ const printJob = (run: CountRun) =>
 async function startGroup(keys: readonly string[], wait = waitSixHours) {
   const runs: string[] = [];
   const job = printJob(async (attempt) =>
-    runs.push(attempt.key) === 1 ? wait(attempt) : complete(),
+    runs.push(attempt.key) === 1 ? wait(attempt) : undefined,
   );
   const local = await startLocal({ jobs: [job], workers: 1 });
   const start = local.clock.now();
@@ -71,7 +69,7 @@ describe('a job whose next attempt is delayed', () => {
 
   it('frees its group if it is cancelled before its worker has responded to SQS', async () => {
     const job = printJob(async (attempt) =>
-      attempt.key === 'first' ? waitSixHours(attempt) : complete(),
+      attempt.key === 'first' ? waitSixHours(attempt) : undefined,
     );
     await using local = await startLocal({ jobs: [job] });
     const worker = local.faults.freeze({ at: 'wait', when: 'after' });

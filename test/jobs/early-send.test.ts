@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Sender } from '../../lib/backend/index.ts';
 import type { InvocationScope } from '../../lib/core/invocation-scope.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { complete, createJobs, defineJob, hours, minutes, retryLater } from '../../lib/index.ts';
+import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {
@@ -18,7 +18,7 @@ import { advanceTo } from '../support/sqs-events.ts';
 
 const job = countJob(completeWithInput);
 const request = (key: string) => ({ key, input: { n: 1 } });
-const other = { name: 'other', input: v.unknown(), run: async () => complete() };
+const other = { name: 'other', input: v.unknown(), run: async () => {} };
 
 function createClient(send: Sender['send'], knows = () => true) {
   const backend = createTestBackend();
@@ -69,7 +69,9 @@ describe('an early send', () => {
 
   it('neither repeats a job nor shortens its delay if the relay is over 5 minutes late', async () => {
     const delayed = countJob(async (attempt) =>
-      attempt.generation === 1 ? retryLater({ after: hours(1) }) : completeWithInput(attempt),
+      attempt.generation === 1
+        ? attempt.retryLater({ after: hours(1) })
+        : completeWithInput(attempt),
     );
     await using local = await startLocal({ jobs: [delayed] });
     const start = local.clock.now();

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, defineJob, fail, minutes } from '../../lib/index.ts';
+import { createJobs, defineJob, minutes, permanent } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
@@ -17,10 +17,10 @@ const twoFileJob = defineJob({
   name: 'two',
   input,
   async run(job) {
-    const one = await job.write('one', padding, { contentType: 'text/plain' });
-    await job.write('two', padding, { contentType: 'text/plain' });
-    if (job.input.end === 'fails') return fail('requested', 'a person’s name');
-    return complete({ result: one, data: { name: 'a person’s name' } });
+    const one = await job.writeFile('one', padding, { contentType: 'text/plain' });
+    await job.writeFile('two', padding, { contentType: 'text/plain' });
+    if (job.input.end === 'fails') throw permanent('requested', 'a person’s name');
+    return job.complete({ file: one, output: { name: 'a person’s name' } });
   },
 });
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 describe.each(['lambda', 'container'] as const)('finished work on %s', (runOn) => {
@@ -16,7 +16,7 @@ describe.each(['lambda', 'container'] as const)('finished work on %s', (runOn) =
       input: v.object({}),
       async run(job) {
         runs += 1;
-        return complete({ data: await job.step('send', () => 'sent') });
+        return await job.step('send', () => 'sent');
       },
     });
     await using local = await startLocal({ jobs: [mail], runOn });

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { rebuildProjections } from '../../lib/backend/index.ts';
-import { complete, createJobs, defineJob, snapshotProjection } from '../../lib/index.ts';
+import { createJobs, defineJob, snapshotProjection } from '../../lib/index.ts';
 import { isJobRow } from '../../lib/jobs/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 
@@ -9,7 +9,7 @@ const grouped = defineJob({
   name: 'grouped',
   input: v.object({ secret: v.string() }),
   group: () => 'G',
-  run: async () => complete(),
+  run: async () => {},
 });
 
 /** The first job gets the group's turn, and the second waits in its line. */

@@ -3,12 +3,10 @@ import { describe, expect, it } from 'vitest';
 import {
   type Attempt,
   type Backend,
-  complete,
   createJobs,
-  fail,
   jobHandler,
   minutes,
-  retryLater,
+  permanent,
   seconds,
   transient,
   type Write,
@@ -49,7 +47,7 @@ describe('a batch of commands', () => {
   it('continues after one of its jobs has failed', async () => {
     const backend = createTestBackend();
     const job = countJob(async (attempt) =>
-      attempt.input.n === 1 ? fail('no', 'no') : completeWithInput(attempt),
+      attempt.input.n === 1 ? Promise.reject(permanent('no', 'no')) : completeWithInput(attempt),
     );
 
     const failedIds = await deliver(
@@ -169,7 +167,7 @@ describe('a claim that gets no response', () => {
     const store = createUnreliableStore(backend.store, (writes) =>
       isEnd(writes) ? 'arrives' : fate,
     );
-    const job = countJob(async () => complete({ data: { n: 1 } }));
+    const job = countJob(async () => ({ n: 1 }));
     const records = await submitCommands(backend, job, 'A1');
 
     const delivery = deliver({ ...backend, store }, job, ...records);
@@ -186,7 +184,7 @@ describe('the end of an attempt', () => {
       isEnd(writes) ? 'response-lost' : 'arrives',
     );
     const job = countJob(async (attempt) =>
-      complete({ result: await attempt.write('file', 'x', text), data: { n: 1 } }),
+      attempt.complete({ file: await attempt.writeFile('file', 'x', text), output: { n: 1 } }),
     );
     const records = await submitCommands(backend, job, 'A1');
 
@@ -247,7 +245,7 @@ describe('the end of an attempt', () => {
       fields: {},
       when: [{ kind: 'absent', guard: 'the order is new' }],
     };
-    const job = countJob(async () => complete({ writes: [order] }));
+    const job = countJob(async ({ complete }) => complete({ writes: [order] }));
     const records = await submitCommands(backend, job, 'A1');
 
     const failedIds = await advanceUntilSettled(
@@ -267,7 +265,7 @@ describe('the end of an attempt', () => {
       isEnd(writes) ? 'response-lost' : 'arrives',
     );
     const slow: CountRun = async (attempt) => {
-      if (attempt.generation === 1) return retryLater({ after: seconds(5) });
+      if (attempt.generation === 1) return attempt.retryLater({ after: seconds(5) });
       return completeWithInput(attempt);
     };
     const job = countJob(slow);
@@ -332,7 +330,7 @@ describe('a job’s row', () => {
   it('numbers its events without a gap, whatever happens between them', async () => {
     const backend = createTestBackend();
     const job = countJob(async (attempt) =>
-      attempt.generation < 4 ? fail('no', 'no') : completeWithInput(attempt),
+      attempt.generation < 4 ? Promise.reject(permanent('no', 'no')) : completeWithInput(attempt),
     );
     const [first] = await submitCommands(backend, job, 'A1');
     await deliver(backend, job, first as SQSRecord);

@@ -3,14 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { Failure } from '../../lib/core/failure.ts';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
-  fail,
   jobHandler,
   minutes,
   permanent,
-  retryLater,
   seconds,
   transient,
   type Write,
@@ -110,7 +107,7 @@ describe('a worker', () => {
 
   it('acknowledges a duplicate command without shortening the delay of a retry', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () => retryLater({ after: minutes(7) }));
+    const job = countJob(async ({ retryLater }) => retryLater({ after: minutes(7) }));
     const record = await submitJob(backend, job);
     await deliver(backend, job, record);
 
@@ -151,7 +148,6 @@ describe('a worker', () => {
       countJob(async () => {
         const response = await deliver(backend, job, record);
         expect(getFailedIds(response)).toEqual(['A1']);
-        return complete();
       }),
       backend,
     );
@@ -178,7 +174,7 @@ describe('a worker', () => {
   it('defers the command of an unknown job without counting a failure', async () => {
     const backend = createTestBackend();
     const record = await submitJob(backend, countJob(completeWithInput));
-    const other = defineJob({ name: 'other', input: v.object({}), run: async () => complete() });
+    const other = defineJob({ name: 'other', input: v.object({}), run: async () => {} });
 
     const response = await jobHandler(other, backend)(
       createSqsEvent(record),
@@ -305,7 +301,6 @@ describe('a handler that does not complete its job', () => {
   });
 
   it.each<[string, CountRun, string]>([
-    ['fail(…)', async () => fail('no-data', 'there is none'), 'no-data'],
     [
       'permanent(…)',
       async () => {
@@ -313,40 +308,46 @@ describe('a handler that does not complete its job', () => {
       },
       'no-data',
     ],
-    ['no answer at all', async () => undefined as never, 'no-answer'],
     [
-      'something that only looks like an answer',
-      async () => ({ kind: 'done' }) as never,
-      'no-answer',
+      'a completion that it does not return',
+      async ({ complete }) => void complete({ writes: [] }),
+      'answer-not-returned',
+    ],
+    [
+      'a retryLater that it does not return',
+      async ({ retryLater, complete }) => retryLater({ after: seconds(5) }) && complete({}),
+      'answer-not-returned',
+    ],
+    [
+      'a completion inside its output',
+      async ({ complete }) => [complete({})] as never,
+      'answer-not-returned',
     ],
     [
       'a candidate that it did not write',
-      async () => complete({ result: { key: 'results/x', size: 1, checksum: '' } as never }),
+      async ({ complete }) =>
+        complete({ file: { key: 'results/x', size: 1, checksum: '' } as never }),
       'candidate-of-another-attempt',
     ],
     [
-      'false as its result',
-      async () => complete({ result: false as never }),
+      'false as its file',
+      async ({ complete }) => complete({ file: false as never }),
       'candidate-of-another-attempt',
     ],
     [
-      'null as its result',
-      async () => complete({ result: null as never }),
+      'null as its file',
+      async ({ complete }) => complete({ file: null as never }),
       'candidate-of-another-attempt',
     ],
-    [
-      'data that does not survive JSON',
-      async () => complete({ data: { n: Number.NaN } }),
-      'data-not-json',
-    ],
+    ['an output that does not survive JSON', async () => ({ n: Number.NaN }), 'output-not-json'],
     [
       'an event above 64 KB',
-      async () => complete({ data: { n: 1, more: 'x'.repeat(64 * 1024) } }),
+      async () => ({ n: 1, more: 'x'.repeat(64 * 1024) }),
       'event-too-large',
     ],
     [
       'more than 99 writes',
-      async () =>
+      async ({ complete }) =>
         complete({
           writes: Array.from({ length: 100 }, (_, i) => ({
             kind: 'put' as const,
@@ -360,7 +361,7 @@ describe('a handler that does not complete its job', () => {
     ],
     [
       'two writes to the same row',
-      async () =>
+      async ({ complete }) =>
         complete({
           writes: [1, 2].map(() => ({
             kind: 'put' as const,
@@ -398,11 +399,11 @@ describe('a handler that does not complete its job', () => {
 
   it('fails with its own code even if a fact can’t be stored', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () =>
-      fail('odd', 'odd facts', {
+    const job = countJob(async () => {
+      throw permanent('odd', 'odd facts', {
         facts: { ratio: Number.NaN, big: 1n as never, list: ['a'], ok: 1, is: true },
-      }),
-    );
+      });
+    });
 
     await deliver(backend, job, await submitJob(backend, job));
 
@@ -423,7 +424,6 @@ describe('a handler that does not complete its job', () => {
         commits += 1;
         throw permanent('row-too-large', 'a row has at most 400 KB');
       };
-      return complete();
     });
     const record = await submitJob(backend, job);
 
@@ -459,7 +459,7 @@ describe('a handler that does not complete its job', () => {
 
   it('waits as long as retryLater says, without counting towards a limit', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () => retryLater({ after: minutes(7) }));
+    const job = countJob(async ({ retryLater }) => retryLater({ after: minutes(7) }));
     const record = await submitJob(backend, job);
 
     await deliver(backend, job, record);
@@ -498,7 +498,6 @@ describe('a handler that does not complete its job', () => {
     const job = countJob(async (attempt) => {
       advanceClock(backend, seconds(58));
       attempt.signal.throwIfAborted();
-      return complete();
     });
     const record = await submitJob(backend, job);
 
@@ -523,13 +522,12 @@ describe('a handler that does not complete its job', () => {
             advanceClock(backend, seconds(1));
             late = new Promise((go) => setTimeout(go, 5)).then(() => {
               resolve();
-              return attempt.write('late', 'x', { contentType: 'text/plain' });
+              return attempt.writeFile('late', 'x', { contentType: 'text/plain' });
             });
             late.catch(() => {});
           });
           advanceClock(backend, seconds(10));
         });
-        return complete();
       },
       { timeout: seconds(10) },
     );
@@ -559,7 +557,7 @@ describe('the user’s own writes of a completion', () => {
 
   it('are committed with it', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () => complete({ writes: [userWrite] }));
+    const job = countJob(async ({ complete }) => complete({ writes: [userWrite] }));
 
     await deliver(backend, job, await submitJob(backend, job));
 
@@ -572,7 +570,7 @@ describe('the user’s own writes of a completion', () => {
   it('prevent it if their condition fails, which counts as a failure', async () => {
     const backend = createTestBackend();
     await backend.store.commit([{ ...userWrite, when: [] }]);
-    const job = countJob(async () => complete({ writes: [userWrite] }));
+    const job = countJob(async ({ complete }) => complete({ writes: [userWrite] }));
 
     const response = await deliver(backend, job, await submitJob(backend, job));
 
@@ -590,10 +588,10 @@ describe('the user’s own writes of a completion', () => {
     const next = defineJob({
       name: 'next',
       input: v.object({ m: v.number() }),
-      run: async () => complete(),
+      run: async () => {},
     });
     const job = countJob(async (attempt) =>
-      complete({ writes: await attempt.next(next, { key: 'b', input: { m: 2 } }) }),
+      attempt.complete({ writes: await attempt.next(next, { key: 'b', input: { m: 2 } }) }),
     );
 
     await deliver(backend, job, await submitJob(backend, job));
@@ -612,7 +610,6 @@ describe('cancelling a job', () => {
     const backend = createTestBackend();
     const job: CountJob = countJob(async () => {
       await cancel(backend, job);
-      return complete();
     });
 
     const response = await deliver(backend, job, await submitJob(backend, job));
@@ -628,8 +625,13 @@ describe('cancelling a job', () => {
         throw transient('busy', 'busy');
       },
     ],
-    ['retryLater(…)', async () => retryLater({ after: seconds(1) })],
-    ['a permanent failure', async () => fail('x', 'x')],
+    ['retryLater(…)', async ({ retryLater }) => retryLater({ after: seconds(1) })],
+    [
+      'a permanent failure',
+      async () => {
+        throw permanent('x', 'x');
+      },
+    ],
   ])('turns %s into a cancelled job with its event', async (_, run) => {
     const backend = createTestBackend();
     const job: CountJob = countJob(async (attempt) => {
@@ -652,7 +654,6 @@ describe('cancelling a job', () => {
       await cancel(backend, job);
       await attempt.progress({ done: 0.5 });
       attempt.signal.throwIfAborted();
-      return complete();
     });
 
     await deliver(backend, job, await submitJob(backend, job));
@@ -664,7 +665,6 @@ describe('cancelling a job', () => {
     const backend = createTestBackend();
     const job: CountJob = countJob(async () => {
       await cancel(backend, job, true);
-      return complete();
     });
 
     const response = await deliver(backend, job, await submitJob(backend, job));
@@ -701,7 +701,7 @@ describe('retrying a running job with force', () => {
     const job: CountJob = countJob(async () => {
       runs += 1;
       if (runs === 1) await createJobs(backend).retry(job, 'a', { force: true });
-      return complete({ data: { n: runs } });
+      return { n: runs };
     });
     const record = await submitJob(backend, job);
 

@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 const countJob = defineJob({
   name: 'count',
   input: v.object({ letters: v.number() }),
   async run(job) {
-    return complete({ data: { letters: job.input.letters } });
+    return { letters: job.input.letters };
   },
 });
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { complete, permanent, seconds } from '../../lib/index.ts';
+import { permanent, seconds } from '../../lib/index.ts';
 import { interpretRenewal } from '../../lib/jobs/lease.ts';
 import { runningJob, toRow } from '../support/job-rows.ts';
 import { LeasedJob, networks } from './leased-job.ts';
@@ -41,15 +41,14 @@ describe('a renewed lease', () => {
 
   it('refuses the requests of code that goes on after it has expired', async () => {
     let error: unknown;
-    await job.start(async ({ write }) => {
+    await job.start(async ({ writeFile }) => {
       async function* slowData() {
         await job.sleep(200);
         yield 'text';
       }
-      error = await write('a.txt', slowData(), { contentType: 'text/plain' }).catch(
+      error = await writeFile('a.txt', slowData(), { contentType: 'text/plain' }).catch(
         (cause) => cause,
       );
-      return complete();
     });
     await job.advance(200, networks.down);
 
@@ -65,7 +64,6 @@ describe('a renewed lease', () => {
       await job.sleep(61);
       job.frozenFor = 600;
       await step('charge', () => job.log.push('charged'));
-      return complete();
     });
     await job.advance(60, (send) => send().finally(() => job.sleep(2)));
     await job.advance(20, networks.down);

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { complete, defineJob, hours, minutes, seconds, transient } from '../../lib/index.ts';
+import { defineJob, hours, minutes, seconds, transient } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { type CountRun, completeWithInput } from '../support/count-job.ts';
 import { testTime } from '../support/job-rows.ts';
@@ -140,7 +140,6 @@ describe('a job in a container without DynamoDB', () => {
     await job.start(async ({ step }) => {
       await step('work', () => job.sleep(10));
       await job.sleep(1);
-      return complete();
     });
     await job.advance(604, networks.down);
     await job.advance(10, networks.up);
@@ -202,8 +201,11 @@ describe('a job in a container without DynamoDB', () => {
 describe('a job whose container was frozen for longer than its lease', () => {
   type Work = (attempt: Parameters<CountRun>[0], effects: string[]) => Promise<unknown>;
   const works: [string, Work][] = [
-    ['an upload', ({ write }) => write('a.txt', 'text', { contentType: 'text/plain' })],
-    ['an empty upload', ({ write }) => write('a.txt', [] as never, { contentType: 'text/plain' })],
+    ['an upload', ({ writeFile }) => writeFile('a.txt', 'text', { contentType: 'text/plain' })],
+    [
+      'an empty upload',
+      ({ writeFile }) => writeFile('a.txt', [] as never, { contentType: 'text/plain' }),
+    ],
     ['a step', ({ step }, effects) => step('charge', () => effects.push('charged'))],
     ['a progress note', ({ progress }) => progress('half')],
   ];
@@ -254,7 +256,7 @@ describe('a job whose container was frozen for longer than its lease', () => {
   it('does not start its code after a claim that is out of date', async () => {
     job.hiddenUntil = 180;
     job.network = delayResponse(600);
-    await job.start(async () => complete({ data: { n: job.log.push('started') } }));
+    await job.start(async () => ({ n: job.log.push('started') }));
     await job.retry(true);
     await job.advance(700, networks.up);
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../lib/backend/index.ts';
 import { type WorkerLink, withWorkerLink } from '../../lib/batch/worker-link.ts';
 import { hours, type Instant, minutes, seconds } from '../../lib/core/time.ts';
-import { complete, createJobs, jobHandler } from '../../lib/index.ts';
+import { createJobs, jobHandler } from '../../lib/index.ts';
 import { TimeDriver } from '../../lib/local/time-driver.ts';
 import type { CommitResult, Store } from '../../lib/ports/store.ts';
 import { outageError } from '../../lib/queue/commit.ts';
@@ -46,7 +46,7 @@ export class LeasedJob {
     alarm: (time, callback) =>
       this.backend.clock.alarm((time - seconds(this.frozenFor)) as Instant, callback),
   };
-  #job = countJob(async () => complete());
+  #job = countJob(async () => {});
 
   get row() {
     return this.backend.job('count', 'A1');
@@ -57,7 +57,6 @@ export class LeasedJob {
     return async ({ signal }) => {
       await this.sleep(count, signal);
       signal.throwIfAborted();
-      return complete();
     };
   }
 

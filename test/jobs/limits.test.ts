@@ -1,16 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { Failure } from '../../lib/core/failure.ts';
-import {
-  type Attempt,
-  complete,
-  defineJob,
-  hours,
-  type JobAnswer,
-  minutes,
-  seconds,
-  transient,
-} from '../../lib/index.ts';
+import { type Attempt, defineJob, hours, minutes, seconds, transient } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
@@ -109,7 +101,7 @@ describe('the limits of a job', () => {
   it('let it succeed if it stays just below all three', async () => {
     const run: Run = async (attempt, n) => {
       if (n <= 2) return throwTransient(attempt, n);
-      return n <= 101 ? interrupt(attempt, n) : complete({ data: n });
+      return n <= 101 ? interrupt(attempt, n) : n;
     };
 
     const limits = { retry: { maxAttempts: 3 } };
@@ -123,9 +115,7 @@ describe('the limits of a job', () => {
     ['an interruption is no failure', { retry: { maxAttempts: 1 } }, interrupt],
     ['a failure is no interruption', {}, throwTransient],
   ])('are counted separately: %s', async (_, limits, first) => {
-    const { row } = await runToEnd(limits, async (attempt, n) =>
-      n === 1 ? first(attempt, n) : complete({ data: n }),
-    );
+    const { row } = await runToEnd(limits, async (attempt, n) => (n === 1 ? first(attempt, n) : n));
 
     expect(row).toMatchObject({ status: 'succeeded', generation: 2 });
     expect(Number(row?.['failures']) + Number(row?.['interruptions'])).toBe(1);
@@ -133,7 +123,7 @@ describe('the limits of a job', () => {
 
   it('give it 15 minutes locally, less the margin, if its timeout says so', async () => {
     const { events } = await runToEnd({ timeout: minutes(15) }, async (attempt) =>
-      complete({ data: attempt.remaining() }),
+      attempt.remaining(),
     );
 
     expect(events).toMatchObject([{ data: minutes(15) - seconds(2) }]);
@@ -142,7 +132,7 @@ describe('the limits of a job', () => {
   it('allow any number of crashes within one hour', async () => {
     const { row, takeovers } = await runToEnd(
       { retry: { maxAttempts: 1 } },
-      async () => complete(),
+      async () => {},
       crashWorkers(6),
     );
 

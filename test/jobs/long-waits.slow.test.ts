@@ -1,15 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  complete,
-  days,
-  defineJob,
-  hours,
-  minutes,
-  retryLater,
-  seconds,
-  unavailable,
-} from '../../lib/index.ts';
+import { days, defineJob, hours, minutes, seconds, unavailable } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { type CountRun, completeWithInput, countJob } from '../support/count-job.ts';
 
@@ -26,8 +17,8 @@ describe('a job that polls with retryLater', () => {
     ['the queue’s retention', 33, hours(11)],
   ])('keeps its pace beyond %s', async (_, waits, after) => {
     const starts: number[] = [];
-    const job = countJob(async () =>
-      starts.push(local.clock.now()) > waits ? complete() : retryLater({ after }),
+    const job = countJob(async ({ retryLater }) =>
+      starts.push(local.clock.now()) > waits ? undefined : retryLater({ after }),
     );
     await using local: LocalEnvironment = await startLocal({ jobs: [job] });
 
@@ -42,8 +33,8 @@ describe('a job that polls with retryLater', () => {
   });
 
   it('keeps its place in its group for longer than SQS keeps a message', async () => {
-    const job = defineGrouped(async ({ key, generation }) =>
-      key === 'a' && generation <= 40 ? retryLater({ after: hours(12) }) : complete(),
+    const job = defineGrouped(async ({ key, generation, retryLater }) =>
+      key === 'a' && generation <= 40 ? retryLater({ after: hours(12) }) : undefined,
     );
     await using local = await startLocal({ jobs: [job] });
     for (const key of ['a', 'b', 'c']) await local.jobs.submit(job, { ...request, key });
@@ -59,7 +50,7 @@ describe('a job that polls with retryLater', () => {
 describe('a job whose partner is unavailable', () => {
   it('holds its group for 24 hours, then fails, and gets new time with a retry', async () => {
     const job = defineGrouped(async ({ key }) =>
-      key === 'a' ? Promise.reject(partnerIsDown()) : complete(),
+      key === 'a' ? Promise.reject(partnerIsDown()) : undefined,
     );
     await using local = await startLocal({ jobs: [job] });
     await local.jobs.submit(job, request);
@@ -82,9 +73,9 @@ describe('a job whose partner is unavailable', () => {
 
   it('counts the 24 hours anew after a poll that reached the partner', async () => {
     const job = countJob(
-      async ({ generation }) => {
+      async ({ generation, retryLater }) => {
         if (generation === 1 || generation === 5) throw partnerIsDown();
-        return generation < 5 ? retryLater({ after: hours(10) }) : complete();
+        return generation < 5 ? retryLater({ after: hours(10) }) : undefined;
       },
       { retry: { maxAttempts: 1 } },
     );
@@ -99,7 +90,7 @@ describe('a job whose partner is unavailable', () => {
 
 describe('a job whose input no worker accepts', () => {
   it('fails after a day', async () => {
-    const newJob = defineJob({ name: 'count', input: v.string(), run: async () => complete() });
+    const newJob = defineJob({ name: 'count', input: v.string(), run: async () => {} });
     await using local = await startLocal({ jobs: [countJob(completeWithInput)] });
     await local.jobs.submit(newJob, { key: 'a', input: 'auto' });
 

@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Attempt,
-  complete,
   createJobs,
   days,
   defineJob,
@@ -35,7 +34,7 @@ const defineWork = (run: (job: Attempt<string>) => Promise<unknown>) =>
   defineJob({
     name: 'work',
     input: v.string(),
-    run: (job) => run(job).then(() => complete()),
+    run: (job) => run(job).then(() => {}),
   });
 
 describe('an object that S3 does not find yet', () => {
@@ -70,7 +69,7 @@ describe('an object that S3 does not find yet', () => {
   });
 
   it('uses up no attempts if it is looked for after an upload without a response', async () => {
-    const job = defineWork(({ write }) => write('a.txt', 'text', text));
+    const job = defineWork(({ writeFile }) => writeFile('a.txt', 'text', text));
     await using local = await startLocal({ jobs: [job] });
     using _hidden = vi.spyOn(MemoryBucket.prototype, 'head').mockResolvedValue(undefined);
     for (let i = 0; i < 5; i++) local.faults.loseResponse('write');
@@ -85,7 +84,8 @@ describe('an object that S3 does not find yet', () => {
     const job = defineJob({
       name: 'work',
       input: v.string(),
-      run: async ({ write }) => complete({ result: await write('a.txt', 'text', text) }),
+      run: async ({ writeFile, complete }) =>
+        complete({ file: await writeFile('a.txt', 'text', text) }),
     });
     const chunks: Uint8Array[] = [];
     const reader: HandlerFactory = (backend) => {

@@ -1,16 +1,16 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 const request = { key: 'a', input: null };
-const invoice = defineJob({ name: 'invoice', input: v.null(), run: async () => complete() });
+const invoice = defineJob({ name: 'invoice', input: v.null(), run: async () => {} });
 const defineShipment = (nextJobs: readonly string[]) =>
   defineJob({
     name: 'ship',
     input: v.null(),
     nextJobs,
-    run: async (job) => complete({ writes: await job.next(invoice, request) }),
+    run: async (job) => job.complete({ writes: await job.next(invoice, request) }),
   });
 
 describe('nextJobs', () => {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, type Job, minutes, retryLater } from '../../lib/index.ts';
+import { defineJob, type Job, minutes } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import type { CountRun } from '../support/count-job.ts';
 
@@ -10,8 +10,8 @@ const defineAlbumJob = (run: CountRun) =>
 
 describe('a job that needs another job of its own group', () => {
   it('blocks that job while it polls for it', async () => {
-    const job: Job = defineAlbumJob(async ({ key }) => {
-      if (key === 'part') return complete();
+    const job: Job = defineAlbumJob(async ({ key, retryLater }) => {
+      if (key === 'part') return undefined;
       await local.jobs.submit(job, request('part'));
       return retryLater({ after: minutes(1) });
     });
@@ -31,7 +31,7 @@ describe('a job that needs another job of its own group', () => {
     const keys = ['whole', 'part', 'rest'];
     const job: Job = defineAlbumJob(async (attempt) => {
       const next = keys[keys.indexOf(attempt.key) + 1];
-      return complete({ writes: next ? await attempt.next(job, request(next)) : [] });
+      return attempt.complete({ writes: next ? await attempt.next(job, request(next)) : [] });
     });
     await using local = await startLocal({ jobs: [job] });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Attempt, complete, jobHandler, seconds, type Write } from '../../lib/index.ts';
+import { type Attempt, jobHandler, seconds, type Write } from '../../lib/index.ts';
 import {
   createContext,
   createSqsEvent,
@@ -17,7 +17,6 @@ async function runAndReadNote(
   const job = countJob(async (attempt) => {
     await work(attempt);
     note = backend.job('count', 'A1')['progress'];
-    return complete();
   });
   const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
   await advanceUntilSettled(backend, jobHandler(job, backend)(event, createContext(backend)));

@@ -2,12 +2,10 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
 import {
-  complete,
   createJobs,
   defineJob,
   jobHandler,
   minutes,
-  retryLater,
   seconds,
   type Write,
 } from '../../lib/index.ts';
@@ -58,7 +56,7 @@ async function runJob(backend: TestBackend, job: CountJob, store: Store = backen
 describe('a completion with the user’s own writes', () => {
   it('is sent again after a cancel request, and commits them once', async () => {
     const backend = createTestBackend();
-    const job: CountJob = countJob(async () => {
+    const job: CountJob = countJob(async ({ complete }) => {
       await createJobs(backend).cancel(job, 'A1');
       return complete({ writes: [order] });
     });
@@ -75,7 +73,7 @@ describe('a completion with the user’s own writes', () => {
   it('cancels the job if they are refused after a cancel request', async () => {
     const backend = createTestBackend();
     await backend.store.commit([order]);
-    const job: CountJob = countJob(async () => {
+    const job: CountJob = countJob(async ({ complete }) => {
       await createJobs(backend).cancel(job, 'A1', { reason: 'too late' });
       return complete({ writes: [order] });
     });
@@ -89,7 +87,7 @@ describe('a completion with the user’s own writes', () => {
 
   it('commits none of them if the worker has lost the job', async () => {
     const backend = createTestBackend();
-    const job: CountJob = countJob(async () => {
+    const job: CountJob = countJob(async ({ complete }) => {
       await createJobs(backend).retry(job, 'A1', { force: true });
       return complete({ writes: [order] });
     });
@@ -102,7 +100,7 @@ describe('a completion with the user’s own writes', () => {
 
   it('fails the job if one of them changes the job’s own row', async () => {
     const backend = createTestBackend();
-    const job = countJob(async ({ id }) => {
+    const job = countJob(async ({ id, complete }) => {
       const own: Write = { ...order, table: 'jobs', key: jobRowKey(id), when: [] };
       return complete({ writes: [own] });
     });
@@ -140,7 +138,7 @@ describe('a progress note whose response arrives after the attempt’s end', () 
       void attempt.progress({ half: true });
       await new Promise((resolve) => setImmediate(resolve));
       await createJobs(backend).cancel(job, 'A1');
-      return retryLater({ after: seconds(5) });
+      return attempt.retryLater({ after: seconds(5) });
     });
 
     const failedIds = await runJob(backend, job, store);
@@ -162,7 +160,7 @@ describe('an upload that is running at the deadline', () => {
         expect(attempt.signal.aborted).toBe(true);
         yield 'b';
       })();
-      return complete({ result: await attempt.write('file', source, text) });
+      return attempt.complete({ file: await attempt.writeFile('file', source, text) });
     });
 
     const failedIds = await runJob(backend, job);
@@ -181,8 +179,8 @@ describe('an upload that is running at the deadline', () => {
         advanceClock(backend, seconds(1));
         yield 'b';
       })();
-      late = attempt.write('file', source, text);
-      return complete({ result: (await late) as never });
+      late = attempt.writeFile('file', source, text);
+      return attempt.complete({ file: (await late) as never });
     });
 
     const failedIds = await runJob(backend, job);
@@ -229,7 +227,7 @@ describe('a command', () => {
       name: 'count',
       input: { '~standard': { version: 1, vendor: 'own', validate } },
       retry: { maxAttempts: 2, maxUnavailable: seconds(0) },
-      run: async () => complete(),
+      run: async () => {},
     });
 
     await deliverLastCommand(backend, broken);
@@ -278,7 +276,8 @@ describe('a lease', () => {
     const job = defineJob({
       name: 'count',
       input: v.object({ n: v.number() }),
-      run: async () => complete({ data: backend.job('count', 'A1')['leaseUntil'] as number }),
+      timeout: minutes(15),
+      run: async () => backend.job('count', 'A1')['leaseUntil'] as number,
     });
     await submitCommands(backend, job as never, 'A1');
 

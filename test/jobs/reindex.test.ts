@@ -1,14 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  complete,
-  type Duration,
-  days,
-  defineJob,
-  hours,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Duration, days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { reindexJobs } from '../../lib/jobs/reindex.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
@@ -23,7 +15,6 @@ const payout = defineJob({
   notifications: { go: v.null() },
   async run(job) {
     await job.waitFor('go', { timeout: days(30) });
-    return complete();
   },
 });
 
@@ -31,7 +22,7 @@ const note = defineJob({
   name: 'note',
   input: v.null(),
   retention: days(10),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 const keyOf = (kind: string, key: string) => jobRowKey(createJobId(kind, key));
@@ -150,7 +141,7 @@ describe('reindex after a restore', () => {
       name: 'call',
       input: v.null(),
       limit: { concurrency: 1, rate: { count: 1, per: hours(1) } },
-      run: async () => complete(),
+      run: async () => {},
     });
     await using local = await startLocal({ jobs: [call] });
     for (const key of ['a', 'b', 'c']) {
@@ -199,7 +190,6 @@ describe('reindex after a restore', () => {
       nextJobs: [payout.name],
       async run(job) {
         await job.all('pay', payout, [{ key: 'a', input: null }]);
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [parent, payout] });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { complete, days, defineJob, fail, hours } from '../../lib/index.ts';
+import { days, defineJob, hours, permanent } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
@@ -13,7 +13,8 @@ const note = defineJob({
   name: 'note',
   input: v.string(),
   retention: days(3),
-  run: async ({ input }) => (input === 'fails' ? fail('requested', 'as requested') : complete()),
+  run: async ({ input }) =>
+    input === 'fails' ? Promise.reject(permanent('requested', 'as requested')) : undefined,
 });
 
 async function listRows({ backend }: LocalEnvironment, prefix = ''): Promise<Row[]> {
@@ -106,9 +107,9 @@ describe('a family of jobs', () => {
     async run(job) {
       const requests = Array.from({ length: job.input.children }, () => ({ input: '' }));
       const children = await job.all('notes', note, requests);
-      if (job.input.ending === 'fails') return fail('requested', 'as requested');
+      if (job.input.ending === 'fails') throw permanent('requested', 'as requested');
       if (job.input.ending === 'sleeps') await job.sleep('pause', days(8));
-      return complete({ data: (await children.results().toArray()).map(({ status }) => status) });
+      return (await children.results().toArray()).map(({ status }) => status);
     },
   });
   const countChildren = async ({ jobs }: LocalEnvironment) =>

@@ -2,14 +2,13 @@ import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { readJobHistory } from '../../lib/cli/job-history.ts';
 import {
-  complete,
   createJobs,
   type Duration,
   days,
   defineJob,
-  fail,
   hours,
   type JobSettings,
+  permanent,
   seconds,
 } from '../../lib/index.ts';
 import { describeJobs } from '../../lib/jobs/deployment.ts';
@@ -32,11 +31,11 @@ const defineReport = (settings: Partial<JobSettings<string, string, string, unde
     async run(job) {
       if (job.input.startsWith('waits')) await job.sleep('pause', days(10));
       if (job.input !== 'fails')
-        return complete({
-          result: await job.write('a.txt', 'text', { contentType: 'text/plain' }),
+        return job.complete({
+          file: await job.writeFile('a.txt', 'text', { contentType: 'text/plain' }),
         });
       await job.step('large', async () => largeInput);
-      return fail('requested', 'the input requested a failure');
+      throw permanent('requested', 'the input requested a failure');
     },
     ...settings,
   });

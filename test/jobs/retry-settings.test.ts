@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, hours, permanent } from '../../lib/index.ts';
+import { defineJob, hours, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 describe('the retry settings of a job', () => {
@@ -24,7 +24,7 @@ describe('the retry settings of a job', () => {
   });
 
   it('are checked when the job is defined', () => {
-    const settings = { name: 'charge', input: v.null(), run: async () => complete() };
+    const settings = { name: 'charge', input: v.null(), run: async () => {} };
 
     expect(() => defineJob({ ...settings, retry: { maxDelay: hours(13) } })).toThrow(
       'retry.maxDelay must be at most 12 hours',

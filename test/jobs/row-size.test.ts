@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { countRowBytes } from '../../lib/core/dynamodb-json.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 import { getDefinition } from '../../lib/jobs/define-job.ts';
 import { createEngine } from '../../lib/jobs/early-send.ts';
 import { checkRequest } from '../../lib/jobs/job-request.ts';
@@ -28,10 +28,12 @@ async function measureRow({ hasFile, isTraced }: Features, inputBytes: number) {
     input: v.string(),
     async run(job) {
       const data = { invoiceId: uuid };
-      if (!hasFile) return complete({ data });
+      if (!hasFile) return data;
       const content = 'x'.repeat(123_456);
-      const result = await job.write('invoice.pdf', content, { contentType: 'application/pdf' });
-      return complete({ data, result });
+      const result = await job.writeFile('invoice.pdf', content, {
+        contentType: 'application/pdf',
+      });
+      return job.complete({ output: data, file: result });
     },
   });
   const backend = createTestBackend();

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, minutes, retryLater } from '../../lib/index.ts';
+import { defineJob, minutes } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 
 const define = (name: string, sharedQueue: string) =>
@@ -9,8 +9,8 @@ const define = (name: string, sharedQueue: string) =>
     sharedQueue,
     input: v.object({ user: v.string(), isDelayed: v.boolean() }),
     group: { name: 'users', key: ({ user }) => user },
-    run: async ({ input: { isDelayed }, generation }) =>
-      isDelayed && generation === 1 ? retryLater({ after: minutes(10) }) : complete(),
+    run: async ({ input: { isDelayed }, generation, retryLater }) =>
+      isDelayed && generation === 1 ? retryLater({ after: minutes(10) }) : undefined,
   });
 
 const welcome = define('welcome', 'mail');

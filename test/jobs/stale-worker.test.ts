@@ -1,16 +1,16 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type Backend, complete, defineJob, done, fifoHandler, minutes } from '../../lib/index.ts';
+import { type Backend, defineJob, done, fifoHandler, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 const exportJob = defineJob({
   name: 'export',
   input: v.object({ dataset: v.string() }),
   async run(job) {
-    const file = await job.write('export.csv', `${job.input.dataset}\n`, {
+    const file = await job.writeFile('export.csv', `${job.input.dataset}\n`, {
       contentType: 'text/csv',
     });
-    return complete({ result: file, data: { generation: job.generation } });
+    return job.complete({ file, output: { generation: job.generation } });
   },
 });
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { complete, createJobs, defineJob, hours, seconds } from '../../lib/index.ts';
+import { createJobs, defineJob, hours, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
@@ -12,8 +12,7 @@ const video = defineJob({
   input: v.number(),
   async run(job) {
     for (let i = 0; i < job.input; i++)
-      await job.write(`draft-${i}`, 'x', { contentType: 'text/plain' });
-    return complete();
+      await job.writeFile(`draft-${i}`, 'x', { contentType: 'text/plain' });
   },
 });
 

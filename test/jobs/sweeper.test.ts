@@ -1,14 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
-  complete,
   createJobs,
   days,
   defineJob,
-  fail,
   hours,
   jobHandler,
   minutes,
+  permanent,
   seconds,
   transient,
 } from '../../lib/index.ts';
@@ -62,13 +61,13 @@ const twoFileJob = defineJob({
   input: v.object({ end: v.string() }),
   async run(job) {
     const text = { contentType: 'text/plain' };
-    const one = await job.write('one', 'one', text);
+    const one = await job.writeFile('one', 'one', text);
     const end = job.input.end as End;
-    if (end === 'promotes it') return complete({ result: one });
-    await job.write('two', 'two', text);
-    if (end === 'fails') return fail('requested', 'the input requested a failure');
+    if (end === 'promotes it') return job.complete({ file: one });
+    await job.writeFile('two', 'two', text);
+    if (end === 'fails') throw permanent('requested', 'the input requested a failure');
     if (end === 'tries again' && job.generation === 1) throw transient('busy', 'once');
-    return complete({ result: one });
+    return job.complete({ file: one });
   },
 });
 
@@ -156,14 +155,15 @@ describe('a sweep', () => {
     const backend = createTestBackend();
     const swept: unknown[] = [];
     const slow = defineJob({
+      timeout: minutes(15),
       name: 'two',
       input: v.object({ end: v.string() }),
       async run(job) {
-        const file = await job.write('one', 'one', { contentType: 'text/plain' });
+        const file = await job.writeFile('one', 'one', { contentType: 'text/plain' });
         if (job.generation === 1) throw transient('busy', 'once');
         advanceClock(backend, minutes(7));
         swept.push(await sweep(backend));
-        return complete({ result: file });
+        return job.complete({ file });
       },
     });
     await createJobs(backend).submit(slow, { key: 'a', input: { end: '' } });
@@ -187,10 +187,10 @@ describe('a sweep', () => {
       name: 'two',
       input: v.object({ end: v.string() }),
       async run(attempt) {
-        const file = await attempt.write('one', 'one', { contentType: 'text/plain' });
+        const file = await attempt.writeFile('one', 'one', { contentType: 'text/plain' });
         return attempt.generation === 1
-          ? fail('requested', 'the first time')
-          : complete({ result: file });
+          ? Promise.reject(permanent('requested', 'the first time'))
+          : attempt.complete({ file });
       },
     });
     await createJobs(backend).submit(job, { key: 'a', input: { end: '' } });

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, jobHandler, retryLater, seconds } from '../../lib/index.ts';
+import { defineJob, jobHandler, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import {
@@ -14,9 +14,9 @@ import { deliverLastCommand, endWait, getFailedIds } from './helpers.ts';
 const uncounted = { status: 'waiting', reason: 'retry', failures: 0, crashes: 0, interruptions: 0 };
 
 describe.each([
-  ['ignores the signal', false, 'timed-out'],
-  ['stops at the signal', true, 'interrupted-too-often'],
-])('a job that runs out of time and %s', (_, obeysSignal, code) => {
+  ['ignores the signal', false, { status: 'failed', failure: { code: 'timed-out' } }],
+  ['stops at the signal', true, { status: 'waiting', failures: 0, interruptions: 1 }],
+])('a job that runs out of time and %s', (_, obeysSignal, counted) => {
   /** Runs one batch in an invocation of 60 s. The job `A40` needs 40 s. */
   async function runBatch(names: readonly string[], timeout = seconds(60)) {
     const backend = createTestBackend();
@@ -24,7 +24,6 @@ describe.each([
       async ({ input, signal }) => {
         await backend.clock.sleep(seconds(input.n), obeysSignal ? signal : undefined);
         signal.throwIfAborted();
-        return complete();
       },
       { retry: { maxAttempts: 1 }, timeout },
     );
@@ -38,13 +37,13 @@ describe.each([
   });
 
   it('is counted if it had the whole invocation', async () => {
-    expect(await runBatch(['A70'])).toMatchObject([{ status: 'failed', failure: { code } }]);
+    expect(await runBatch(['A70'])).toMatchObject([counted]);
   });
 
   it('is counted if it started late but had its whole timeout', async () => {
     const [, second] = await runBatch(['A20', 'A40'], seconds(25));
 
-    expect(second).toMatchObject({ status: 'failed', failure: { code } });
+    expect(second).toMatchObject(counted);
   });
 });
 
@@ -61,7 +60,7 @@ describe('a worker of an older deployment', () => {
   ])('leaves a job to a newer one if its schema %s the input', async (_, input) => {
     const backend = createTestBackend();
     const newJob = countJob(completeWithInput);
-    const oldJob = defineJob({ name: 'count', input, run: async () => complete() });
+    const oldJob = defineJob({ name: 'count', input, run: async () => {} });
     await submitCommands(backend, newJob, 'A1');
 
     await deliverLastCommand(backend, oldJob);
@@ -82,7 +81,7 @@ describe('a worker of an older deployment', () => {
 describe('the command of a job', () => {
   it('returns after a second if retryLater asks for no delay', async () => {
     const backend = createTestBackend();
-    const job = countJob(async () => retryLater({ after: seconds(0) }));
+    const job = countJob(async ({ retryLater }) => retryLater({ after: seconds(0) }));
     await submitCommands(backend, job, 'A1');
 
     await deliverLastCommand(backend, job);

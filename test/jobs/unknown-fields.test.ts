@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, days, done, minutes, retryLater } from '../../lib/index.ts';
+import { createJobs, days, done, minutes } from '../../lib/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {
   define,
@@ -34,10 +34,17 @@ describe('a field that a request does not have', () => {
 
   it('is ignored if it is undefined, since nothing is lost', async () => {
     const write = { ...put({} as never), set: undefined } as never;
-    const { view } = await runJob(async () => complete({ writes: [write] }));
+    const { view } = await runJob(async ({ complete }) => complete({ writes: [write] }));
     const submitted = await jobs.submit(job, { ...request, ...({ delay: undefined } as object) });
 
     expect([view?.status, submitted.kind]).toEqual(['succeeded', 'created']);
+  });
+
+  it.each<[string, Parameters<typeof runJob>[0]]>([
+    ['job.complete', async ({ complete }) => complete(extra)],
+    ['job.retryLater', async ({ retryLater }) => retryLater({ after: minutes(1), ...extra })],
+  ])('fails a job that passes it to %s', async (_, run) => {
+    expect((await runJob(run)).view).toMatchObject({ failure: { code: 'setting-unknown' } });
   });
 
   it.each<[string, () => unknown]>([
@@ -50,9 +57,7 @@ describe('a field that a request does not have', () => {
     ['list', () => jobs.list(job, extra)],
     ['retry', () => jobs.retry(job, 'a', extra)],
     ['result', () => jobs.result(job, 'a', extra)],
-    ['complete', () => complete(extra)],
     ['done', () => done({ writes: [], ...extra })],
-    ['retryLater', () => retryLater({ after: minutes(1), ...extra })],
     [
       'the send of a local queue',
       async () => {
@@ -69,12 +74,12 @@ describe('a field that a request does not have', () => {
     ['submit', (attempt) => attempt.submit('a', job, { input: null, ...extra })],
     ['call', (attempt) => attempt.call('a', job, { input: null, ...extra })],
     ['all', (attempt) => attempt.all('a', job, [], extra)],
-    ['write', (attempt) => attempt.write('a', 'a', { ...text, ...extra })],
+    ['write', (attempt) => attempt.writeFile('a', 'a', { ...text, ...extra })],
     ['waitFor', (attempt) => attempt.waitFor(name, { timeout: days(1), ...extra })],
     ['sleep', (attempt) => Reflect.apply(attempt.sleep, attempt, ['a', days(1), extra])],
     ['step', (attempt) => Reflect.apply(attempt.step, attempt, ['a', () => 1, extra])],
   ])('is refused by job.%s', async (_, call) => {
-    const failure = await findFailure((attempt) => call(attempt).then(() => complete()));
+    const failure = await findFailure((attempt) => call(attempt).then(() => {}));
 
     expect(failure).toMatchObject(unknownField);
   });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import {
-  complete,
   createJobs,
   days,
   defineJob,
@@ -11,7 +10,6 @@ import {
   type Job,
   type JobRequest,
   minutes,
-  retryLater,
   snapshotProjection,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
@@ -29,22 +27,25 @@ const places: Record<string, (value: never) => Promise<unknown>> = {
       .retry(define(), 'a', { input })
       .catch((error) => error),
   'input of job.next': (input) =>
-    findFailure(async (job) => complete({ writes: await job.next(define(), { key: 'b', input }) })),
+    findFailure(async (job) =>
+      job.complete({ writes: await job.next(define(), { key: 'b', input }) }),
+    ),
   'input of submitMany': (input) =>
     createJobs(createTestBackend())
       .submitMany(define(), [{ key: 'a', input }])
       .catch((error) => error),
   'input of a child': (input) =>
-    findFailure((job) => job.submit('a', define(), { input }).then(() => complete())),
+    findFailure((job) => job.submit('a', define(), { input }).then(() => {})),
   notification: (data) =>
     createJobs(createTestBackend())
       .notify(define(), 'a', { name, id: 'a', data })
       .catch((error) => error),
-  data: (data) => findFailure(async () => complete({ data })),
-  step: (value) => findFailure((job) => job.step('a', () => value).then(() => complete())),
+  data: (data) => findFailure(async () => data),
+  step: (value) => findFailure((job) => job.step('a', () => value).then(() => {})),
   'progress note': async (note) =>
-    (await runJob((job) => job.progress(note).then(() => complete()))).skipped[0]?.failure,
-  'write of a job': (fields) => findFailure(async () => complete({ writes: [put(fields)] })),
+    (await runJob((job) => job.progress(note).then(() => {}))).skipped[0]?.failure,
+  'write of a job': (fields) =>
+    findFailure(async ({ complete }) => complete({ writes: [put(fields)] })),
   async 'write of a message'(fields) {
     await using local = await startQueue(async () => done({ writes: [put(fields)] }));
     await local.queue('a.fifo').send(1, { group: 'A' });
@@ -120,7 +121,7 @@ describe('JSON that DynamoDB’s own types can’t hold', () => {
       await attempt.sleep('pause', minutes(5));
       await attempt.progress(saved);
       seen.push(notification?.data, await readProgress());
-      return complete({ data: saved });
+      return saved;
     });
     await using local = await startLocal({ jobs: [job] });
     readProgress = async () => Object(await local.jobs.get(job, 'a')).progress;
@@ -144,7 +145,7 @@ describe('an array with undefined, as Promise.all returns it', () => {
     const seen: unknown[] = [];
     await runJob(async (job) => {
       seen.push(await job.step('a', () => value));
-      return job.generation === 1 ? retryLater({ after: minutes(1) }) : complete();
+      return job.generation === 1 ? job.retryLater({ after: minutes(1) }) : undefined;
     });
 
     expect(seen).toStrictEqual([value, value]);
@@ -166,9 +167,11 @@ describe('a request that is changed after the call', () => {
     const seen: string[] = [];
     const job: Job = define(async (attempt) => {
       if (attempt.key === 'a')
-        return complete({ writes: (await callTwice((next) => attempt.next(job, next))).flat() });
+        return attempt.complete({
+          writes: (await callTwice((next) => attempt.next(job, next))).flat(),
+        });
       seen.push(`${attempt.key} ${JSON.stringify(attempt.input)}`);
-      return complete();
+      return undefined;
     });
     await using local = await startLocal({ jobs: [job] });
 
@@ -194,10 +197,15 @@ describe('a text from the user’s data', () => {
     const job = define(
       async (attempt) => {
         const large = await attempt.step(label, () => `${++runs}`.repeat(5_000));
-        const result = await attempt.step(`${label}!`, () => attempt.write(label, 'hello', text));
+        const result = await attempt.step(`${label}!`, () =>
+          attempt.writeFile(label, 'hello', text),
+        );
         await attempt.sleep(`${label}?`, minutes(5));
         const paid = await attempt.waitFor(name, { timeout: days(1), as: label });
-        return complete({ result, data: [large.length, paid?.id ?? null, attempt.groupId] });
+        return attempt.complete({
+          file: result,
+          output: [large.length, paid?.id ?? null, attempt.groupId],
+        });
       },
       { group: () => label },
     );
@@ -222,10 +230,10 @@ describe('a text from the user’s data', () => {
       name: 'job',
       input: z.null(),
       group: () => 'Ada Lovelace',
-      async run({ key, generation }) {
+      async run({ key, generation, retryLater }) {
         if (key === 'a' && generation === 1) return retryLater({ after: minutes(5) });
         keys.push(key);
-        return complete();
+        return undefined;
       },
     });
     await using local = await startLocal({ jobs: [job] });
@@ -241,7 +249,7 @@ describe('a text from the user’s data', () => {
       const chunks = (async function* () {
         yield* 'a😀b'.split('');
       })();
-      return complete({ result: await job.write('a', chunks, text) });
+      return job.complete({ file: await job.writeFile('a', chunks, text) });
     });
 
     expect(view).toMatchObject({ result: { size: Buffer.byteLength('a😀b') } });
@@ -267,7 +275,6 @@ describe('a function of the input', () => {
           log.push('start');
           await work();
           log.push('end');
-          return complete();
         },
       });
       await using local = await startLocal({ jobs: [job] });

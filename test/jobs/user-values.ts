@@ -1,10 +1,9 @@
 import { z } from 'zod';
+import type { JobAnswer } from '../../lib/batch/answers.ts';
 import {
   type Attempt,
-  complete,
   defineJob,
   fifoHandler,
-  type JobAnswer,
   type MessageAnswer,
   type Write,
 } from '../../lib/index.ts';
@@ -18,10 +17,8 @@ export type Run = (
 const notifications = { 'invoice.paid ✓': z.unknown() };
 export const name = 'invoice.paid ✓';
 export const text = { contentType: 'text/plain' };
-export const define = (
-  run: Run = async () => complete(),
-  settings: { group?: () => string } = {},
-) => defineJob({ name: 'job', input: z.unknown(), notifications, run, ...settings });
+export const define = (run: Run = async () => {}, settings: { group?: () => string } = {}) =>
+  defineJob({ name: 'job', input: z.unknown(), notifications, run, ...settings });
 
 /** Returns the job once it has ended, with the telemetry and the events of its run. */
 export async function runJob(run: Run) {

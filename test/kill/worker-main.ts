@@ -21,7 +21,7 @@ const job = wrapRun(getDefinition(exportJob), async (attempt, run) => {
   const pause = () => sleep(200 + Math.random() * 600, undefined, { signal });
   report({ kind: 'started', id, generation, time: Date.now() });
   // This leaves an orphan for the sweeper, however the attempt ends.
-  await attempt.write('scratch.txt', id, { contentType: 'text/plain' });
+  await attempt.writeFile('scratch.txt', id, { contentType: 'text/plain' });
   await pause();
   const ending = await run(attempt);
   await pause();

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, hours } from '../../lib/index.ts';
+import { defineJob, hours } from '../../lib/index.ts';
 import type { FaultPoint } from '../../lib/local/fault-points.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contentionFailure } from '../../lib/ports/store.ts';
@@ -11,7 +11,7 @@ const mailJob = defineJob({
   name: 'mail',
   input: v.object({}),
   retry: { maxAttempts: 1 },
-  run: async (job) => complete({ data: await job.step('send', async () => 'sent') }),
+  run: async (job) => await job.step('send', async () => 'sent'),
 });
 
 describe.each(['lambda', 'container'] as const)('transaction conflicts on %s', (runOn) => {

@@ -6,7 +6,6 @@ import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
-  complete,
   defineJob,
   type FifoHandlerSettings,
   fifoHandler,
@@ -173,7 +172,7 @@ describe('a job in a container', () => {
 
   it('is delayed, as on Lambda, if it completes with a write to a table that is not deployed', async () => {
     const write = { kind: 'put', table: 'new', key: { pk: 'a' }, when: [], fields: {} } as const;
-    const job = countJob(async () => complete({ writes: [write] }));
+    const job = countJob(async ({ complete }) => complete({ writes: [write] }));
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     await local.jobs.submit(job, request);
     await local.clock.advance(minutes(1));
@@ -211,7 +210,8 @@ describe('a job in a container', () => {
       name: 'count',
       input: v.object({ n: v.number() }),
       group: () => 'g',
-      run: async ({ key }) => (key === 'a' ? retryLater({ after: hours(5) }) : complete()),
+      run: async ({ key, retryLater }) =>
+        key === 'a' ? retryLater({ after: hours(5) }) : undefined,
     });
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     await local.jobs.submit(job, request);

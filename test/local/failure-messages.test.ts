@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   type Backend,
   defineJob,
-  fail,
   fifoHandler,
   minutes,
   permanent,
@@ -14,7 +13,9 @@ import { simulate, startLocal } from '../../lib/local/index.ts';
 const order = defineJob({
   name: 'order',
   input: v.null(),
-  run: async () => fail('no-stock', 'nothing is left'),
+  run: async () => {
+    throw permanent('no-stock', 'nothing is left');
+  },
 });
 
 async function startFailing(error: Error) {

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, fifoHandler, seconds } from '../../lib/index.ts';
+import { defineJob, fifoHandler, seconds } from '../../lib/index.ts';
 import { type Faults, startLocal } from '../../lib/local/index.ts';
 
-const job = defineJob({ name: 'copy', input: v.string(), run: async () => complete() });
+const job = defineJob({ name: 'copy', input: v.string(), run: async () => {} });
 const typo = 'comit' as never;
 
 describe('a fault that could never trigger', () => {

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import {
   type Backend,
-  complete,
   type Duration,
   defineJob,
   done,
@@ -96,7 +95,7 @@ describe('fractions of a millisecond', () => {
   });
 
   it('work in the clock, its skews and the timeout', async () => {
-    const tick = defineJob({ name: 'tick', input: z.null(), run: async () => complete() });
+    const tick = defineJob({ name: 'tick', input: z.null(), run: async () => {} });
     const timeout = (minutes(1) + third) as Duration;
     await using local = await startLocal({ jobs: [tick], clockSkews: [0.4, -7.7], timeout });
 

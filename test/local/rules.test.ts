@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, days, defineJob } from '../../lib/index.ts';
+import { days, defineJob } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { Instrument } from '../../lib/ports/backend.ts';
 
@@ -8,7 +8,7 @@ it('the local environment invokes no function while a job waits for a year', asy
   const renew = defineJob({
     name: 'renew',
     input: v.null(),
-    run: async () => complete(),
+    run: async () => {},
   });
   const work: string[] = [];
   const instrument: Instrument = ({ kind }, run) => {

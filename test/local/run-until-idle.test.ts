@@ -3,13 +3,11 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
   type Backend,
-  complete,
   defineJob,
   done,
   fifoHandler,
   hours,
   minutes,
-  retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
@@ -18,7 +16,7 @@ import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 const loopJob = defineJob({
   name: 'loop',
   input: v.object({}),
-  run: async () => retryLater({ after: minutes(10) }),
+  run: async ({ retryLater }) => retryLater({ after: minutes(10) }),
 });
 
 const slowJob = defineJob({
@@ -26,7 +24,7 @@ const slowJob = defineJob({
   input: v.object({ real: v.number() }),
   async run(job) {
     await realSleep(job.input.real);
-    return complete({ data: {} });
+    return {};
   },
 });
 

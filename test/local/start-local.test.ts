@@ -2,13 +2,11 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
   type Backend,
-  complete,
   defineJob,
   done,
-  fail,
   fifoHandler,
   minutes,
-  retryLater,
+  permanent,
   seconds,
   type TelemetryEvent,
   transient,
@@ -21,10 +19,10 @@ const importJob = defineJob({
   group: () => 'imports',
   async run(job) {
     await job.progress({ rows: job.input.rows });
-    const file = await job.write('rows.txt', 'row\n'.repeat(job.input.rows), {
+    const file = await job.writeFile('rows.txt', 'row\n'.repeat(job.input.rows), {
       contentType: 'text/plain',
     });
-    return complete({ result: file, data: { rows: job.input.rows } });
+    return job.complete({ file, output: { rows: job.input.rows } });
   },
 });
 
@@ -32,10 +30,10 @@ const mailJob = defineJob({
   name: 'mail',
   input: v.object({ to: v.string() }),
   async run(job) {
-    if (job.input.to === '') return fail('no-recipient', 'a mail needs a recipient');
-    if (job.generation === 1) return retryLater({ after: seconds(5) });
+    if (job.input.to === '') throw permanent('no-recipient', 'a mail needs a recipient');
+    if (job.generation === 1) return job.retryLater({ after: seconds(5) });
     if (job.generation === 2) throw transient('greylisted', 'come back later');
-    return complete({ data: { generation: job.generation } });
+    return { generation: job.generation };
   },
 });
 

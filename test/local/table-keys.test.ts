@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { inboxWrite } from '../../lib/backend/index.ts';
 import {
-  complete,
   defineJob,
   defineTable,
   deltaProjection,
@@ -41,7 +40,7 @@ describe('a table with its own keys', () => {
     const ship = defineJob({
       name: 'ship',
       input: z.null(),
-      run: async () =>
+      run: async ({ complete }) =>
         complete({
           writes: [
             {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { complete, defineJob, fifoHandler, hours, minutes } from '../../lib/index.ts';
+import { defineJob, fifoHandler, hours, minutes } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { hostTimers } from '../../lib/local/time-driver.ts';
 import type { Clock } from '../../lib/ports/clock.ts';
@@ -15,7 +15,6 @@ function defineReport(work: (key: string) => Promise<unknown> = async () => {}) 
     timeout: minutes(15),
     async run({ input }) {
       await work(input);
-      return complete();
     },
   });
 }

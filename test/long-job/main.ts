@@ -2,7 +2,7 @@
 // real time, with the real lease of 3 minutes. A second worker, which has no outage, waits for a chance to take over.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { complete, createJobs, jobHandler, minutes, type Observer } from '../../lib/index.ts';
+import { createJobs, jobHandler, minutes, type Observer } from '../../lib/index.ts';
 import { readJobRow } from '../../lib/jobs/job-row.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { setup } from '../aws/emulator.ts';
@@ -15,7 +15,6 @@ import { countJob } from '../support/count-job.ts';
 const job = countJob(
   async ({ signal }) => {
     await sleep(minutes(20), undefined, { signal });
-    return complete();
   },
   { timeout: minutes(60), runOn: 'container' },
 );

@@ -7,7 +7,6 @@ import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
   done,
@@ -24,7 +23,7 @@ import { getLinkedSpanIds, startTracing } from '../support/tracing.ts';
 const greet = defineJob({
   name: 'greet',
   input: v.object({ name: v.string() }),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 /** Starts a job's worker, and a consumer that records the trace of each event. */

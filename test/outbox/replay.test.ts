@@ -3,15 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { addDuration, formatIsoTime, milliseconds } from '../../lib/core/time.ts';
-import {
-  type Backend,
-  complete,
-  defineJob,
-  done,
-  eventHandler,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, done, eventHandler, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
@@ -20,7 +12,7 @@ const countJob = defineJob({
   name: 'count',
   input: v.object({ n: v.number() }),
   group: () => 'G',
-  run: async (job) => complete({ data: { n: job.input.n } }),
+  run: async (job) => ({ n: job.input.n }),
 });
 
 /** Starts a local environment with three finished jobs in one group, and two consumers that log their events. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replayEvents } from '../../lib/backend/index.ts';
-import { createJobs, days, fail, hours, jobHandler, minutes } from '../../lib/index.ts';
+import { createJobs, days, hours, jobHandler, minutes, permanent } from '../../lib/index.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import { countJob, findCommand } from '../support/count-job.ts';
 import {
@@ -40,7 +40,9 @@ describe('an event that its target rejects', () => {
 
   it('holds back the later events of its job, but not its command', async () => {
     const backend = await createEndedJobs();
-    const failing = countJob(async () => fail('no', 'no'));
+    const failing = countJob(async () => {
+      throw permanent('no', 'no');
+    });
     respondWith(backend, (_, target) => (target === 'events' ? refused : sent));
     await submit(backend, 'a');
     for (let i = 0; i < 3; i++) {

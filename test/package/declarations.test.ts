@@ -5,16 +5,15 @@ import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
 
 const userCode = `
-import { complete, defineJob, done, fail, retryLater, type Schema, seconds, snapshotProjection } from 'lanekeeper';
+import { type Attempt, defineJob, done, type Schema, seconds, snapshotProjection } from 'lanekeeper';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 
-export const succeed = () => complete({ data: { rows: 1 } });
-export const giveUp = () => fail('empty', 'there are no rows');
-export const wait = () => retryLater({ after: seconds(5) });
+export const succeed = (job: Attempt<unknown>) => job.complete({ output: { rows: 1 } });
+export const wait = (job: Attempt<unknown>) => job.retryLater({ after: seconds(5) });
 export const acknowledge = () => done();
 export const save = () => done({ writes: [] });
-export const job = defineJob({ name: 'export', input, run: async (job) => (job.input.id ? succeed() : wait()) });
+export const job = defineJob({ name: 'export', input, run: async (job) => (job.input.id ? succeed(job) : wait(job)) });
 export const board = snapshotProjection({ events: job, name: 'b', table: 'b', change: () => ({ kind: 'skip' }) });
 `;
 

@@ -129,7 +129,7 @@ function createFiles({
       export const answer = retryLater({ after: delay });`,
     'test/download.test.ts': `
       ${usesJest ? '' : "import { expect, it } from 'vitest';"}
-      import { complete, defineJob } from 'lanekeeper';
+      import { defineJob } from 'lanekeeper';
       import 'lanekeeper/aws';
       import 'lanekeeper/backend';
       import 'lanekeeper/opentelemetry';
@@ -142,7 +142,7 @@ function createFiles({
         input: z.string(),
         async run(job) {
           const { body } = await fetch(job.input);
-          return complete({ result: await job.write('a.txt', body!, { contentType: 'text/plain' }) });
+          return job.complete({ file: await job.writeFile('a.txt', body!, { contentType: 'text/plain' }) });
         },
       });
       it('writes a response of unknown length', async () => {

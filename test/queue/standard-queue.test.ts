@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
-import { complete, defineJob, done, eventHandler, fifoHandler } from '../../lib/index.ts';
+import { defineJob, done, eventHandler, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   contextWithoutDeadline,
@@ -13,7 +13,7 @@ import {
 const job = defineJob({
   name: 'step',
   input: v.string(),
-  run: async () => complete(),
+  run: async () => {},
 });
 const parking = { poison: 'park', handle: async () => done() } as const;
 const consumer = { consumer: 'audit', table: 'messages', events: job };

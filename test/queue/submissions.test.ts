@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
   done,
@@ -41,7 +40,6 @@ describe.each([
       ...(isOrdered && { group: () => 'line' }),
       async run({ key }) {
         started.push(key);
-        return complete();
       },
     });
     async function buildWrites(
@@ -55,7 +53,7 @@ describe.each([
       name: 'plan',
       nextJobs: [step.name],
       input: v.number(),
-      run: async (job) => complete(await buildWrites(job.next)),
+      run: async (job) => job.complete(await buildWrites(job.next)),
     });
     const createHandler = (backend: Backend) => {
       const handle = async () => done(await buildWrites(createJobs(backend).submitWrites));

@@ -2,7 +2,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { markAsOwn } from '../../lib/core/own-errors.ts';
 import {
-  complete,
   days,
   defineJob,
   done,
@@ -196,7 +195,7 @@ describe('two days after a message was sent', () => {
 
 describe('unavailable(…)', () => {
   it('holds the event of a consumer until maxUnavailable is over', async () => {
-    const ship = defineJob({ name: 'ship', input: z.null(), run: async () => complete() });
+    const ship = defineJob({ name: 'ship', input: z.null(), run: async () => {} });
     const settings = {
       consumer: 'mail',
       table: 'messages',

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import {
   type Backend,
-  complete,
   defineJob,
   done,
   fifoHandler,
@@ -63,7 +62,7 @@ it('counts an unexpected error at the end of a job as a failure, not as a crash'
   const add = defineJob({
     name: 'add',
     input: z.null(),
-    run: async () => complete({ writes: malformedWrites }),
+    run: async ({ complete }) => complete({ writes: malformedWrites }),
   });
   await using local = await startLocal({ jobs: [add] });
   await local.jobs.submit(add, { key: 'a', input: null });

@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
-  complete,
   defineJob,
   done,
   type FifoHandlerSettings,
@@ -16,7 +15,7 @@ import {
   createTestBackend,
 } from '../support/backend.ts';
 
-const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => complete() });
+const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => {} });
 
 describe('a mistake that types would have caught', () => {
   it.each([undefined, 'hello', 'arn:aws:sns:eu-west-1:1:topic.fifo'])(

@@ -1,14 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import {
-  type Backend,
-  complete,
-  defineJob,
-  done,
-  fifoHandler,
-  hours,
-  type Write,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, done, fifoHandler, hours, type Write } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 const rightWrite: Write = {
@@ -61,7 +53,7 @@ describe.each<[string, Write]>([
       name: 'add',
       input: z.null(),
       retry: { maxAttempts: 1 },
-      run: async () => complete({ writes: [write] }),
+      run: async ({ complete }) => complete({ writes: [write] }),
     });
     await using local = await startLocal({ jobs: [add], tables: ['own'] });
     await local.backend.store.commit([rightWrite]);

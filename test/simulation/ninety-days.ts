@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
-import { complete, days, defineJob, fail, hours, minutes } from '../../lib/index.ts';
+import { days, defineJob, hours, minutes, permanent } from '../../lib/index.ts';
 import { listNeededKeys } from '../../lib/jobs/result-objects.ts';
 import { assembleParts, type LocalParts } from '../../lib/local/assemble.ts';
 import type { LocalEnvironment } from '../../lib/local/index.ts';
@@ -16,8 +16,10 @@ const report = defineJob({
   input: v.number(),
   retention,
   async run(job) {
-    const result = await job.write('report.txt', 'text', { contentType: 'text/plain' });
-    return job.input % 10 === 0 ? fail('requested', 'every tenth job fails') : complete({ result });
+    const result = await job.writeFile('report.txt', 'text', { contentType: 'text/plain' });
+    return job.input % 10 === 0
+      ? Promise.reject(permanent('requested', 'every tenth job fails'))
+      : job.complete({ file: result });
   },
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { milliseconds } from '../../lib/core/time.ts';
-import { complete, defineJob, seconds } from '../../lib/index.ts';
+import { defineJob, seconds } from '../../lib/index.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createRandom } from '../../lib/local/simulation/plan.ts';
 import { startEnvironment } from '../../lib/local/start-local.ts';
@@ -24,7 +24,7 @@ export async function runBehindBacklog(
     name: 'report',
     input: v.string(),
     ...(concurrency && { limit: { key: (customer: string) => customer, concurrency } }),
-    run: async () => complete(),
+    run: async () => {},
   });
   const random = createRandom(1);
   const hooks = {

@@ -6,7 +6,6 @@ import type { JobId } from '../../lib/core/ids.ts';
 import { tables } from '../../lib/core/resources.ts';
 import {
   type Backend,
-  complete,
   defineJob,
   deltaProjection,
   type EventOf,
@@ -27,7 +26,7 @@ export const copyJob = defineJob({
   name: 'copy',
   input: v.object({}),
   async run() {
-    return complete({ data: { worth: 1 } });
+    return { worth: 1 };
   },
 });
 

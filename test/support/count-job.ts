@@ -1,13 +1,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import * as v from 'valibot';
-import {
-  type Attempt,
-  complete,
-  createJobs,
-  defineJob,
-  type JobAnswer,
-  type JobSettings,
-} from '../../lib/index.ts';
+import type { JobAnswer } from '../../lib/batch/answers.ts';
+import { type Attempt, createJobs, defineJob, type JobSettings } from '../../lib/index.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import type { CommitResult, Store, Write } from '../../lib/ports/store.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
@@ -33,7 +27,7 @@ export const countJob = (run: CountRun, settings: AttemptSettings = {}) =>
   });
 
 /** A handler that completes its job with the number from the input. */
-export const completeWithInput: CountRun = async (job) => complete({ data: { n: job.input.n } });
+export const completeWithInput: CountRun = async (job) => ({ n: job.input.n });
 
 /** Submits a job for each name, and returns their commands. `B2` has the input 2, and its record the message group `B`. */
 export async function submitCommands(

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { complete, defineJob, fail, retryLater, seconds } from '../../lib/index.ts';
+import { defineJob, permanent, seconds } from '../../lib/index.ts';
 
 /** How the first attempt of {@link fullPathJob} ends. */
 export type PathEnding = 'complete' | 'fail' | 'retry-later';
@@ -14,11 +14,12 @@ const defineWalk = (settings: { readonly group?: () => string }) =>
     ...settings,
     async run(job) {
       await job.progress({ half: true });
-      const file = await job.write('chunks.txt', createChunks(), { contentType: 'text/plain' });
-      if (job.input.ending === 'fail') return fail('requested', 'the input requested a failure');
+      const file = await job.writeFile('chunks.txt', createChunks(), { contentType: 'text/plain' });
+      if (job.input.ending === 'fail')
+        throw permanent('requested', 'the input requested a failure');
       if (job.input.ending === 'retry-later' && job.generation === 1)
-        return retryLater({ after: seconds(1) });
-      return complete({ result: file, data: { generation: job.generation } });
+        return job.retryLater({ after: seconds(1) });
+      return job.complete({ file, output: { generation: job.generation } });
     },
   });
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { complete, days, defineJob, fail, hours, type StepContext } from '../../lib/index.ts';
+import { days, defineJob, hours, permanent, type StepContext } from '../../lib/index.ts';
 
 /** A request to the payment provider or the warehouse. */
 export type OrderProvider = (
@@ -18,10 +18,10 @@ export const orderJob = (provider: OrderProvider) =>
       const approval = await job.waitFor('approval', { timeout: days(3) });
       if (!approval?.data.approved) {
         await job.step('refund', (step) => provider('refund', step));
-        return fail('not-approved', `order ${job.input.id} was not approved within 3 days`);
+        throw permanent('not-approved', `order ${job.input.id} was not approved within 3 days`);
       }
       await job.sleep('cooling-off', hours(24));
       await job.step('ship', (step) => provider('ship', step));
-      return complete({ data: { payment: payment.id } });
+      return { payment: payment.id };
     },
   });

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { complete, defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
+import { defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
@@ -33,7 +33,6 @@ describe('logObserver', () => {
       group: () => 'G',
       async run() {
         log.info('on my way');
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [greet], observe: logObserver(log) });

@@ -2,7 +2,7 @@ import { Metrics } from '@aws-lambda-powertools/metrics';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { metricNames } from '../../lib/core/telemetry-event.ts';
-import { complete, createJobs, defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
+import { createJobs, defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
 import { metricsObserver } from '../../lib/telemetry/index.ts';
@@ -96,7 +96,7 @@ describe('a metric', () => {
   });
 
   it('for a submission outside of an invocation is published at once', async () => {
-    const job = defineJob({ name: 'greet', input: v.object({}), run: async () => complete() });
+    const job = defineJob({ name: 'greet', input: v.object({}), run: async () => {} });
     await using local = await startLocal({ jobs: [job] });
     const jobs = createJobs({ ...local.backend, observe: metricsObserver(createMetrics()) });
 

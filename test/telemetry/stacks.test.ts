@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Attempt,
-  complete,
   defineJob,
   eventHandler,
   fifoHandler,
@@ -50,7 +49,6 @@ describe('the log of an unexpected error', () => {
       retry: { maxAttempts: 1, ...retry },
       async run(attempt) {
         await run(attempt);
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [job] });
@@ -68,7 +66,6 @@ describe('the log of an unexpected error', () => {
       retry: { maxAttempts: 1 },
       async run({ step }) {
         await step('read', async (): Promise<void> => readMissingField()).catch(() => {});
-        return complete();
       },
     });
     await using local = await startLocal({ jobs: [job] });
@@ -83,7 +80,7 @@ describe('the log of an unexpected error', () => {
     let checks = 0;
     const check = v.transform((text: string) => (++checks === 2 ? readMissingField() : text));
     const input = v.pipe(v.string(), check);
-    const job = defineJob({ name: 'work', input, run: async () => complete() });
+    const job = defineJob({ name: 'work', input, run: async () => {} });
     await using local = await startLocal({ jobs: [job] });
 
     await local.jobs.submit(job, { key: 'a', input: '' });
@@ -93,7 +90,7 @@ describe('the log of an unexpected error', () => {
   });
 
   it('has the file and line in a consumer, also when it becomes a dead letter', async () => {
-    const job = defineJob({ name: 'work', input: v.string(), run: async () => complete() });
+    const job = defineJob({ name: 'work', input: v.string(), run: async () => {} });
     const handle = async () => readMissingField();
     const mail: HandlerFactory = (backend) =>
       eventHandler({ consumer: 'mail', table: 'messages', events: job, handle }, backend);

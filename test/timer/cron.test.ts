@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, defineJob, type Instant } from '../../lib/index.ts';
+import { defineJob, type Instant } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { findNextTick } from '../../lib/timer/schedule.ts';
 
 /** Returns the message with which the expression is refused. */
 async function findError(cron: string): Promise<string | undefined> {
   const schedules = { often: { cron, input: '' } };
-  const run = async () => complete();
+  const run = async () => {};
   try {
     const jobs = [defineJob({ name: 'report', input: v.string(), schedules, run })];
     await using _local = await startLocal({ jobs });

@@ -2,14 +2,12 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { zero } from '../../lib/core/time.ts';
 import {
-  complete,
   createJobs,
   defineJob,
-  fail,
   hours,
   type Instant,
   minutes,
-  retryLater,
+  permanent,
   type ScheduleSettings,
   scheduleHandler,
   seconds,
@@ -20,7 +18,7 @@ import { createContext, createTestBackend, type TestBackend } from '../support/b
 
 type Overrides = Partial<ScheduleSettings<string>>;
 
-const basics = { name: 'report', input: v.string(), run: async () => complete() };
+const basics = { name: 'report', input: v.string(), run: async () => {} };
 const hourly = { cron: '0 * * * *', input: 'sales', overlap: 'queue' } as const;
 const rowKey = { pk: 'schedule#report', sk: 'hourly' };
 
@@ -47,7 +45,7 @@ describe('a schedule', () => {
     const report = defineJob({
       ...basics,
       schedules: { hourly: { ...hourly, input: (tick) => `hour ${tick.getUTCHours()}` } },
-      run: async ({ input }) => complete({ data: input }),
+      run: async ({ input }) => input,
     });
     await using local = await startLocal({ jobs: [report] });
 
@@ -305,11 +303,11 @@ describe('ticks that overlap', () => {
       name: 'sync',
       input: v.number(),
       schedules: { often: { cron: '*/5 * * * *', input: getMinute, ...settings } },
-      async run({ input }) {
+      async run({ input, retryLater }) {
         const downtime = start + minutes(backAt) - local.clock.now();
         if (downtime > 0) return retryLater({ after: seconds(downtime / 1_000) });
         synced.push(input);
-        return complete();
+        return undefined;
       },
     });
     await using local: LocalEnvironment = await startLocal({ jobs: [sync] });
@@ -352,7 +350,9 @@ describe('ticks that overlap', () => {
       const report = defineJob({
         ...basics,
         schedules: { hourly: { ...hourly, overlap } },
-        run: async () => fail('no-data', 'there is no data'),
+        run: async () => {
+          throw permanent('no-data', 'there is no data');
+        },
       });
       await using local = await startLocal({ jobs: [report] });
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, createJobs, days, defineJob, minutes, seconds } from '../../lib/index.ts';
+import { createJobs, days, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
@@ -18,7 +18,7 @@ import { testTime } from '../support/job-rows.ts';
 const remind = defineJob({
   name: 'remind',
   input: v.null(),
-  run: async () => complete(),
+  run: async () => {},
 });
 
 const start = Date.parse('2026-01-01T00:00:00Z');

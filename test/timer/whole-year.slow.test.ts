@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { complete, days, defineJob, hours, minutes } from '../../lib/index.ts';
+import { days, defineJob, hours, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 /** Formats a time as in `2026-03-29 03:00`. */
@@ -16,7 +16,7 @@ const report = defineJob({
   schedules: {
     nightly: { cron: '30 2 * * *', timeZone: 'Europe/Berlin', input: format, catchUp: hours(6) },
   },
-  run: async ({ input }) => complete({ data: input }),
+  run: async ({ input }) => input,
 });
 
 it(

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
-import { complete, defineJob, minutes } from '../../lib/index.ts';
+import { defineJob, minutes } from '../../lib/index.ts';
 
 const input = v.object({ customer: v.pipe(v.number(), v.transform(String)), total: v.number() });
-const base = { name: 'pay', input, run: async () => complete() };
+const base = { name: 'pay', input, run: async () => {} };
 
 describe('a group', () => {
   it('gets the output of the schema, as a function or as its key', () => {

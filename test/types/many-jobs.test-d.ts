@@ -1,13 +1,6 @@
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
-import {
-  type Attempt,
-  complete,
-  defineJob,
-  type JobClient,
-  type JobView,
-  seconds,
-} from '../../lib/index.ts';
+import { type Attempt, defineJob, type JobClient, type JobView, seconds } from '../../lib/index.ts';
 
 declare const jobs: JobClient;
 declare const attempt: Attempt<null>;
@@ -15,7 +8,7 @@ declare const attempt: Attempt<null>;
 const resize = defineJob({
   name: 'resize',
   input: v.object({ url: v.string() }),
-  run: async () => complete({ data: { width: 1 } }),
+  run: async () => ({ width: 1 }),
 });
 const input = { url: 'a' };
 type View = JobView<{ width: number }>;

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expectTypeOf, it } from 'vitest';
-import { complete, defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../lib/index.ts';
 
 it('a schedule takes the job’s input, or a function from the tick to it', () => {
   const cron = '0 2 * * *';
@@ -19,6 +19,6 @@ it('a schedule takes the job’s input, or a function from the tick to it', () =
       // @ts-expect-error The schema has no such format.
       wrong: { cron, input: { format: 'xml' } },
     },
-    run: async () => complete(),
+    run: async () => {},
   });
 });

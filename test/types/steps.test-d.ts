@@ -3,7 +3,6 @@ import { describe, expectTypeOf, it } from 'vitest';
 import {
   type Attempt,
   type Candidate,
-  complete,
   days,
   defineJob,
   type EventOf,
@@ -38,14 +37,16 @@ const order = defineJob({
     const general: Attempt<null> = job;
     await general.progress(1);
     const amount = await job.waitFor('amount', { timeout: days(1) });
-    return complete({ data: { amount: amount?.data } });
+    return { amount: amount?.data };
   },
 });
 
 describe('the value of a step', () => {
   it('has the type that its function returns', async () => {
     const payment = await attempt.step('a', ({ idempotencyKey }) => charge(idempotencyKey));
-    const file = await attempt.step('b', () => attempt.write('b', '', { contentType: 'text/csv' }));
+    const file = await attempt.step('b', () =>
+      attempt.writeFile('b', '', { contentType: 'text/csv' }),
+    );
     const time = await attempt.step('c', () => Date.now());
     const nothing = attempt.step('d', async () => {});
     const anyJson = await attempt.step('e', async () => ({ json }));

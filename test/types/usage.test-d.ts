@@ -17,14 +17,12 @@ import { onAws, transactItem } from '../../lib/aws/index.ts';
 import { inboxWrite, rebuildProjections } from '../../lib/backend/index.ts';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
   deltaProjection,
   done,
   type EventOf,
   eventHandler,
-  fail,
   fifoHandler,
   isFailure,
   jobHandler,
@@ -53,10 +51,10 @@ const exportJob = defineJob({
   name: 'export',
   input: z.object({ dataset: z.string(), columns: z.array(z.string()).default([]) }),
   async run(job) {
-    if (job.input.dataset === '') return fail('no-dataset', 'a dataset must be named, got ""');
+    if (job.input.dataset === '') throw permanent('no-dataset', 'a dataset must be named, got ""');
     const csv = rowsAsCsv(job.input, job.signal);
-    const file = await job.write('export.csv', csv, { contentType: 'text/csv' });
-    return complete({ result: file, data: { rows: csv.rows } });
+    const file = await job.writeFile('export.csv', csv, { contentType: 'text/csv' });
+    return job.complete({ file, output: { rows: csv.rows } });
   },
 });
 
@@ -68,14 +66,14 @@ const importJob = defineJob({
   timeout: minutes(3),
   async run(job) {
     if (job.remaining() < seconds(10))
-      return retryLater({ after: seconds(1), reason: 'too little time left' });
+      return job.retryLater({ after: seconds(1), reason: 'too little time left' });
     await fetch(job.input.url, {
       signal: job.signal,
       headers: { 'Idempotency-Key': job.idempotencyKey, 'X-Generation': String(job.generation) },
     });
     await job.progress({ done: 0.5 });
-    return complete({
-      data: { lines: 3 },
+    return job.complete({
+      output: { lines: 3 },
       writes: await job.next(exportJob, {
         key: `${job.key}-export`,
         input: { dataset: job.input.url },
@@ -88,7 +86,7 @@ const bareJob = defineJob({
   name: 'bare',
   input: type({ n: 'number' }),
   async run(job) {
-    return job.input.n > 0 ? complete() : fail('n', 'too small');
+    if (job.input.n <= 0) throw permanent('n', 'too small');
   },
 });
 
@@ -377,9 +375,7 @@ describe('the public types', () => {
     expectTypeOf<
       Extract<EventOf<typeof exportJob>, { type: 'export.succeeded' }>['data']
     >().toEqualTypeOf<{ rows: number }>();
-    expectTypeOf<
-      Extract<EventOf<typeof bareJob>, { type: 'bare.succeeded' }>['data']
-    >().toEqualTypeOf<undefined>();
+    expectTypeOf<Extract<EventOf<typeof bareJob>, { type: 'bare.succeeded' }>['data']>().toBeVoid();
   });
 
   it('let middy wrap a handler', () => {

@@ -2,11 +2,9 @@ import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 import {
   type Attempt,
-  complete,
   defineJob,
   deltaProjection,
   done,
-  fail,
   type Json,
   permanent,
   snapshotProjection,
@@ -48,15 +46,16 @@ const key = { pk: 'a', sk: 'a' };
 const row = { table: 'own', key, when: [] };
 const projection = { name: 'list', events: copyJob, table: 'own' };
 
+const basics = { name: 'a', input: z.null() };
+
 it('accepts an interface wherever it accepts a value', async () => {
-  complete({ data: order });
+  defineJob({ ...basics, run: async () => order });
   expectTypeOf(await job.step('a', () => order)).toEqualTypeOf<Order>();
   await job.progress(order);
   await queue.send(order);
   permanent('a', 'b', { facts: totals });
   transient('a', 'b', { facts: { order } });
   unavailable('a', 'b', { facts: order });
-  fail('a', 'b', { facts: order });
   snapshotProjection({ ...projection, change: () => ({ kind: 'put', key, fields: order }) });
   snapshotProjection({
     ...projection,
@@ -76,7 +75,7 @@ it('accepts an interface wherever it accepts a value', async () => {
 it('accepts an interface in writes', async () => {
   const saved: Write = { ...row, kind: 'update', set: { order }, append: { orders: [order] } };
   done({ writes: [saved, { ...row, kind: 'put', fields: order }] });
-  complete({
+  job.complete({
     writes: [
       { ...row, kind: 'update', set: order, add: totals, append: { orders: [order] } },
       { ...row, kind: 'put', fields: { order, big: 1n, bytes: new Uint8Array() } },
@@ -95,10 +94,10 @@ it('accepts the values of generic helpers', async () => {
     permanent('a', 'b', { facts: { id } });
     done({ writes: [{ ...row, kind: 'put', fields: { value } }] });
     snapshotProjection({ ...projection, change: () => ({ kind: 'put', key, fields: { id } }) });
-    return complete({ data: value, writes: [{ ...row, kind: 'update', set: { id } }] });
+    return job.complete({ output: value, writes: [{ ...row, kind: 'update', set: { id } }] });
   }
   const define = <T extends Json>(input: z.ZodType<T, T>) =>
-    defineJob({ name: 'a', input, run: async () => complete() });
+    defineJob({ name: 'a', input, run: async ({ input }) => input });
   const step = <T>(run: Parameters<typeof job.step<T>>[1]) => job.step<T>('a', run);
 
   await save([1], 'a');
@@ -112,19 +111,19 @@ it('accepts undefined in the arrays of a step, and where a schema allows it', as
   await job.step('a', () => Promise.all([1, 2].map(async () => {})));
   const found = await job.step('a', () => [order, undefined]);
   expectTypeOf(found).toEqualTypeOf<(Order | undefined)[]>();
-  defineJob({ name: 'a', input: z.array(z.string().default('a')), run: async () => complete() });
+  defineJob({ name: 'a', input: z.array(z.string().default('a')), run: async () => {} });
 });
 
 it('accepts optional items, branded arrays and the fields of an error', () => {
   const { name, message, stack, cause } = new Error();
-  complete({ data: { name, message, stack, cause } });
-  complete({ data: [order] as readonly [Order, number?] });
-  complete({ data: [order] as Order[] & z.$brand<'orders'> });
+  defineJob({ ...basics, run: async () => ({ name, message, stack, cause }) });
+  defineJob({ ...basics, run: async () => [order] as readonly [Order, number?] });
+  defineJob({ ...basics, run: async () => [order] as Order[] & z.$brand<'orders'> });
 });
 
 it('refuses a type that can’t be stored, even inside an interface', async () => {
   // @ts-expect-error a Date
-  complete({ data: dated });
+  defineJob({ ...basics, run: async () => dated });
   // @ts-expect-error a Date
   await job.step('a', () => dated);
   // @ts-expect-error a Date
@@ -136,30 +135,30 @@ it('refuses a type that can’t be stored, even inside an interface', async () =
   // @ts-expect-error a Date
   done({ writes: [{ ...row, kind: 'update', set: dated }] });
   // @ts-expect-error a Date
-  complete({ writes: [{ ...row, kind: 'update', append: { list: [dated] } }] });
+  job.complete({ writes: [{ ...row, kind: 'update', append: { list: [dated] } }] });
   // @ts-expect-error a Date
   snapshotProjection({ ...projection, change: () => ({ kind: 'put', key, fields: dated }) });
 });
 
 it('refuses what the check at run time refuses', async () => {
   // @ts-expect-error an error
-  complete({ data: { error: new Error() } });
+  defineJob({ ...basics, run: async () => ({ error: new Error() }) });
   // @ts-expect-error an error
   done({ writes: [{ ...row, kind: 'put', fields: { error: new Error() } }] });
   // @ts-expect-error a response
-  complete({ data: new Response() });
+  defineJob({ ...basics, run: async () => new Response() });
   // @ts-expect-error a URL
-  complete({ data: [new URL('https://example.com')] });
+  defineJob({ ...basics, run: async () => [new URL('https://example.com')] });
   // @ts-expect-error bytes
-  complete({ data: new ArrayBuffer(1) });
+  defineJob({ ...basics, run: async () => new ArrayBuffer(1) });
   // @ts-expect-error a private field
-  complete({ data: secret });
+  defineJob({ ...basics, run: async () => secret });
   // @ts-expect-error a promise
-  complete({ data: { total: Promise.resolve(1) } });
+  defineJob({ ...basics, run: async () => ({ total: Promise.resolve(1) }) });
   // @ts-expect-error undefined in an array
-  complete({ data: await Promise.all([1, 2].map(async () => {})) });
+  defineJob({ ...basics, run: async () => Promise.all([1, 2].map(async () => {})) });
   // @ts-expect-error undefined in a tuple
-  complete({ data: [1, undefined] as const });
+  defineJob({ ...basics, run: async () => [1, undefined] as const });
 });
 
 it('refuses a wrong write that is declared as one', () => {
@@ -181,6 +180,6 @@ it('gives the output of the schema to the functions of the input', () => {
     input: z.string().transform((text) => ({ account: text })),
     group: ({ account }) => account,
     limit: { key: ({ account }) => account, concurrency: 1 },
-    run: async () => complete(),
+    run: async () => {},
   });
 });

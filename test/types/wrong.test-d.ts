@@ -3,16 +3,15 @@ import { it } from 'vitest';
 import { z } from 'zod';
 import {
   type Backend,
-  complete,
   createJobs,
   defineJob,
   deltaProjection,
   done,
   eventHandler,
   type Failure,
-  fail,
   fifoHandler,
   jobHandler,
+  permanent,
   retryLater,
   seconds,
   snapshotProjection,
@@ -31,7 +30,8 @@ const shipJob = defineJob({
   name: 'ship',
   input: Order,
   async run(job) {
-    return job.input.id ? complete({ data: { parcels: 1 } }) : fail('no-id', 'an id');
+    if (!job.input.id) throw permanent('no-id', 'an id');
+    return { parcels: 1 };
   },
 });
 const jobs = createJobs(backend);
@@ -73,24 +73,20 @@ it('rejects missing and wrong answers', () => {
   // @ts-expect-error retryLater needs a backend
   fifoHandler({ schema: Order, async handle() { return retryLater({ after: seconds(5) }); } });
   // @ts-expect-error a message has no job to complete
-  fifoHandler({ schema: Order, async handle() { return complete(); } });
-  // @ts-expect-error a job ends by complete, fail or retryLater
-  defineJob({ name: 'x', input: Order, async run() { return done(); } });
-  // @ts-expect-error a branch of a job that returns nothing
-  defineJob({ name: 'x', input: Order, async run(job) { if (job.input.id) return complete(); } });
+  fifoHandler({ schema: Order, async handle(_, context) { context.complete({}); } });
 });
 
 it('rejects completions without an attempt, and data that is not JSON', () => {
   // @ts-expect-error only the job's own code can complete it
   jobs.complete(shipJob, 'key', { rows: 1 });
   // @ts-expect-error a candidate can't be forged
-  complete({ result: { key: 'results/mine', size: 1, checksum: '' } });
+  defineJob({ name: 'x', input: Order, run: async (job) => job.complete({ file: { key: 'results/mine', size: 1, checksum: '' } }) });
   // @ts-expect-error only a worker can run a job
   shipJob.run({ id: 'x', input: { id: '1' } });
-  // @ts-expect-error a Date in the data does not survive JSON
-  complete({ data: { at: new Date() } });
+  // @ts-expect-error a Date in the output does not survive JSON
+  defineJob({ name: 'x', input: Order, run: async (job) => job.complete({ output: { at: new Date() } }) });
   // @ts-expect-error a Date in the input does not survive JSON
-  defineJob({ name: 'x', input: z.object({ at: z.date() }), async run() { return complete(); } });
+  defineJob({ name: 'x', input: z.object({ at: z.date() }), async run() {} });
 });
 
 it('rejects wrong uses of the job client', () => {
@@ -112,7 +108,7 @@ it('rejects wrong arguments of handlers', () => {
   // @ts-expect-error retry settings need a backend
   fifoHandler({ schema: Order, retry: { maxAttempts: 3 }, async handle() { return done(); } });
   // @ts-expect-error maxAttempts belongs in retry
-  defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => complete() });
+  defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => {} });
   // @ts-expect-error retry is a setting of the job
   jobHandler(shipJob, backend, { retry: {} });
   // @ts-expect-error a job must come from defineJob

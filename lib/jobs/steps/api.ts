@@ -21,7 +21,7 @@ export interface Steps<Notifications = unknown> {
   /**
    * Runs a function and saves its value, or returns the value that an earlier attempt saved. Steps can run in parallel.
    *
-   * The value is nothing, or up to 6 MB of JSON, which may contain files of `job.write`. The function can run more than
+   * The value is nothing, or up to 6 MB of JSON, which may contain files of `job.writeFile`. The function can run more than
    * once, because a worker can crash before the save, so pass its `idempotencyKey` on.
    *
    * If the function throws or runs out of time, the attempt ends and the job is retried, without `run` seeing the error.

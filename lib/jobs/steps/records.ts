@@ -21,7 +21,7 @@ export interface StepRecord {
   readonly json?: string;
   /** The id of that attempt, if the value is in S3. It is much shorter than the key, which follows from it. */
   readonly uploadedBy?: string;
-  /** The files of `job.write` that the value contains. */
+  /** The files of `job.writeFile` that the value contains. */
   readonly files?: readonly ObjectInfo[];
   /** The error that `run` caught. */
   readonly failure?: FailureText;

@@ -200,7 +200,7 @@ function serializeValue(name: string, value: unknown): string {
   if (countBytes(json) <= sizeLimits.stepValue) return json;
   throw permanent(
     'step-too-large',
-    `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.write(…) and return that`,
+    `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { complete, defineJob } from 'lanekeeper';
+import { defineJob } from 'lanekeeper';
 import * as z from 'zod';
 
 /** Writes a greeting to a file. The worker, the stack, callers and tests all import this definition. */
@@ -9,8 +9,8 @@ export const greet = defineJob({
   group: ({ customerId }) => customerId,
   async run(job) {
     const { name } = job.input;
-    const file = await job.write('hello.txt', `Hello ${name}`, { contentType: 'text/plain' });
+    const file = await job.writeFile('hello.txt', `Hello ${name}`, { contentType: 'text/plain' });
     // The result and the event `greet.succeeded` are saved in one write.
-    return complete({ result: file, data: { name } });
+    return job.complete({ file, output: { name } });
   },
 });

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { complete, defineJob, fail, minutes } from '../../../lib/index.ts';
+import { defineJob, minutes, permanent } from '../../../lib/index.ts';
 
 /** What happens to a job on its way. The last two end its process with SIGKILL. */
 export const mishaps = ['none', 'sleep', 'error', 'killed-in-run', 'killed-after-end'] as const;
@@ -21,10 +21,10 @@ export function defineAccountJobs(hasSucceeded: (key: string) => Promise<boolean
       async run(job) {
         const { mishap, previous } = job.input;
         const isInOrder = await job.step('check', async () => !previous || hasSucceeded(previous));
-        if (!isInOrder) return fail('overtook', `${job.key} started before ${previous} had ended`);
+        if (!isInOrder)
+          throw permanent('overtook', `${job.key} started before ${previous} had ended`);
         if (mishap === 'sleep') await job.sleep('pause', minutes(2));
         if (job.generation === 1) disturbAttempt(mishap);
-        return complete();
       },
     });
   return { deposit: define('deposit'), payout: define('payout') };

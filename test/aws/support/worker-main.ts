@@ -3,7 +3,7 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { onAws } from '../../../lib/aws/index.ts';
-import { complete, type Duration, defineJob, jobHandler, seconds } from '../../../lib/index.ts';
+import { type Duration, defineJob, jobHandler, seconds } from '../../../lib/index.ts';
 import { mebibytes } from './fixtures.ts';
 
 export type WorkerCommand =
@@ -31,8 +31,8 @@ const countJob = defineJob({
     notifyTest({ kind: 'running' });
     await new Promise<void>((resolve) => waitingJobs.push(resolve));
     const contentType = 'application/octet-stream';
-    const result = await job.write('file', mebibytes(job.input.size), { contentType });
-    return complete({ result, data: { winner: 'process' } });
+    const result = await job.writeFile('file', mebibytes(job.input.size), { contentType });
+    return job.complete({ file: result, output: { winner: 'process' } });
   },
 });
 

@@ -1,13 +1,5 @@
 import * as v from 'valibot';
-import {
-  complete,
-  days,
-  defineJob,
-  fail,
-  hours,
-  type Job,
-  retryLater,
-} from '../../../lib/index.ts';
+import { days, defineJob, hours, type Job, permanent } from '../../../lib/index.ts';
 import { Stage } from './stage.ts';
 
 const input = v.object({
@@ -30,8 +22,8 @@ function defineKind(
     async run(job) {
       const action = job.generation === 1 ? job.input.first : undefined;
       if (job.input.first === 'sleep') await job.sleep('pause', hours(5));
-      if (action === 'fail') return fail('planned', 'the first attempt fails');
-      return action === 'retry' ? retryLater({ after: hours(5) }) : complete();
+      if (action === 'fail') throw permanent('planned', 'the first attempt fails');
+      return action === 'retry' ? job.retryLater({ after: hours(5) }) : undefined;
     },
   });
 }
@@ -54,7 +46,7 @@ export const parent = defineJob({
     const { count, child } = job.input;
     const requests = Array.from({ length: count }, (_, i) => ({ key: `c${i}`, input: child }));
     const { succeeded } = await job.all('children', plain, requests);
-    return complete({ data: { succeeded } });
+    return { succeeded };
   },
 });
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { complete, defineJob, hours, permanent, seconds } from '../../../lib/index.ts';
+import { defineJob, hours, permanent, seconds } from '../../../lib/index.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import { type Code, submitSteps } from './helpers.ts';
 
@@ -10,7 +10,7 @@ const one = () => 1;
 const declineOnce = () =>
   vi.fn(async () => 'ok').mockRejectedValueOnce(permanent('declined', 'no money'));
 
-const largeJob = defineJob({ name: 'large', input: v.string(), run: async () => complete() });
+const largeJob = defineJob({ name: 'large', input: v.string(), run: async () => {} });
 
 /** Makes writes take time, as they do on AWS. */
 function slowDown({ store, bucket, clock }: TestBackend): void {
@@ -22,7 +22,7 @@ function slowDown({ store, bucket, clock }: TestBackend): void {
 
 describe.each<[string, Code]>([
   ['job.progress', (job) => job.progress(1)],
-  ['job.write', (job) => job.write('draft', 'text', text)],
+  ['job.writeFile', (job) => job.writeFile('draft', 'text', text)],
   ['job.next', (job) => job.next(largeJob, { key: 'b', input: 'x'.repeat(20_000) })],
 ])('%s between steps', (_, request) => {
   it('is not cut off by a wait that the job awaits later', async () => {
@@ -54,7 +54,7 @@ describe.each<[string, Code]>([
   });
 });
 
-describe('a stream for job.write', () => {
+describe('a stream for job.writeFile', () => {
   it('can call steps and waits', async () => {
     const { deliver, wakeAfter } = await submitSteps(async (job) => {
       async function* readPages() {
@@ -62,7 +62,7 @@ describe('a stream for job.write', () => {
         await job.sleep('pause', timeout);
         yield await job.step('second', () => 'c');
       }
-      return (await job.write('pages', readPages(), text)).size;
+      return (await job.writeFile('pages', readPages(), text)).size;
     });
     await deliver();
     await wakeAfter(timeout);

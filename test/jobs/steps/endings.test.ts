@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
-  complete,
   defineJob,
   type Failure,
   hours,
@@ -131,11 +130,11 @@ describe('jobs.readStep', () => {
 });
 
 describe('a promise that the job drops', () => {
-  const other = defineJob({ name: 'large', input: v.null(), run: async () => complete() });
+  const other = defineJob({ name: 'large', input: v.null(), run: async () => {} });
   const calls: [string, Code][] = [
     ['progress', (job) => job.progress(1)],
-    ['write', (job) => job.write('file', 'text', text)],
-    ['write with a wrong name', (job) => job.write('', 'text', text)],
+    ['write', (job) => job.writeFile('file', 'text', text)],
+    ['write with a wrong name', (job) => job.writeFile('', 'text', text)],
     ['next', (job) => job.next(other, { key: 'b', input: null })],
     ['step', (job) => job.step('b', () => 1)],
     ['sleep', (job) => job.sleep('b', hours(1))],
@@ -175,7 +174,7 @@ describe('a promise that the job drops', () => {
     expect(await listRejections()).toEqual([]);
   });
 
-  it('of job.write ends before the job does', async () => {
+  it('of job.writeFile ends before the job does', async () => {
     const backend = createTestBackend();
     const uploaded = vi.fn();
     async function* readSlowly() {
@@ -183,7 +182,7 @@ describe('a promise that the job drops', () => {
       yield 'text';
       uploaded(backend.job('steps', 'a')['status']);
     }
-    const code: Code = async (job) => void job.write('file', readSlowly(), text);
+    const code: Code = async (job) => void job.writeFile('file', readSlowly(), text);
 
     expect(await (await submitSteps(code, {}, backend)).deliver()).toMatchObject({
       status: 'succeeded',
@@ -192,8 +191,8 @@ describe('a promise that the job drops', () => {
   });
 
   it.each<[string, Code]>([
-    ['job.write', async (job) => void job.write('', 'text', text)],
-    ['job.write in a step', (job) => job.step('a', () => void job.write('', 'text', text))],
+    ['job.writeFile', async (job) => void job.writeFile('', 'text', text)],
+    ['job.writeFile in a step', (job) => job.step('a', () => void job.writeFile('', 'text', text))],
     ['job.next', async (job) => void job.next(other, { key: '', input: null })],
   ])('fails the job with the error of %s', async (_, code) => {
     expect(await (await submitSteps(code)).deliver()).toMatchObject({
@@ -202,7 +201,7 @@ describe('a promise that the job drops', () => {
   });
 
   it('is not one whose error the job has caught', async () => {
-    const code: Code = (job) => job.write('', 'text', text).catch(() => 'caught');
+    const code: Code = (job) => job.writeFile('', 'text', text).catch(() => 'caught');
 
     expect(await (await submitSteps(code)).deliver()).toMatchObject({ data: 'caught' });
   });

@@ -1,8 +1,6 @@
 import * as v from 'valibot';
-import { isAnswer, type JobAnswer } from '../../../lib/batch/answers.ts';
 import {
   type Attempt,
-  complete,
   createJobs,
   type Duration,
   defineJob,
@@ -17,7 +15,7 @@ import { advanceClock, deliverLastCommand, endWait, getFailedIds } from '../help
 
 const notifications = { vote: v.string(), other: v.string() };
 
-/** The code of a job. Any value but an answer becomes the data of its completion. */
+/** The code of a job. */
 export type Code = (job: Attempt<null, never, typeof notifications>) => Promise<unknown>;
 
 interface Settings extends AttemptSettings {
@@ -31,10 +29,7 @@ export const stepsJob = (code: Code, settings: Settings = {}) =>
     input: v.null(),
     notifications,
     ...settings,
-    async run(job) {
-      const data = await code(job);
-      return isAnswer<JobAnswer<unknown>>(data, ['complete', 'fail']) ? data : complete({ data });
-    },
+    run: code,
   });
 
 /** Submits the job `a`. The test plays the queue and the timer. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { complete, days, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { days, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
 import { simulate } from '../../../lib/local/index.ts';
 import { stepsJob } from './helpers.ts';
 
@@ -8,7 +8,7 @@ const parallelJob = stepsJob(
   async (job) => {
     const vote = async (as: string) => (await job.waitFor('vote', { as, timeout: days(9) }))?.id;
     const [result, ...data] = await Promise.all([
-      job.step('file', () => job.write('report', 'done', { contentType: 'text/plain' })),
+      job.step('file', () => job.writeFile('report', 'done', { contentType: 'text/plain' })),
       job
         .step('large', () => 'x'.repeat(5_000))
         .then((text) => job.step('count', () => text.length)),
@@ -19,7 +19,7 @@ const parallelJob = stepsJob(
       vote('first'),
       vote('second'),
     ]);
-    return complete({ result, data: data.map((value) => value ?? null) });
+    return job.complete({ file: result, output: data.map((value) => value ?? null) });
   },
   { retry: { maxAttempts: 1 } },
 );

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { complete, days, hours, permanent } from '../../../lib/index.ts';
+import { days, hours, permanent } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/erase.ts';
 import { findJobRowDefect } from '../../../lib/jobs/malformed-rows.ts';
 import { listRecords } from '../../../lib/jobs/steps/records.ts';
@@ -117,13 +117,13 @@ describe('the objects of steps', () => {
     (last: () => void): Code =>
     async (job) => {
       const { file } = await job.step('export', async () => {
-        await job.write('draft', 'unused', text);
-        return { file: await job.write('report', 'done', text) };
+        await job.writeFile('draft', 'unused', text);
+        return { file: await job.writeFile('report', 'done', text) };
       });
       await job.step('large', createStep(5_000));
       await job.sleep('pause', days(3));
       await job.step('last', last);
-      return complete({ result: file });
+      return job.complete({ file });
     };
 
   it('stay while the job waits or has failed, and then only the result does', async () => {

@@ -318,7 +318,7 @@ describe('the async context of a call', () => {
       Promise.all([
         ...['t7', 't8'].map((id) => tenant.run(id, () => job.step(id, () => tenant.getStore()))),
         tenant
-          .run('four', () => job.write('file', readTenant(), { contentType: 'text/plain' }))
+          .run('four', () => job.writeFile('file', readTenant(), { contentType: 'text/plain' }))
           .then(({ size }) => size),
       ]),
     );

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { complete, createJobs, fail, hours, seconds } from '../../../lib/index.ts';
+import { createJobs, hours, permanent, seconds } from '../../../lib/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { testTime } from '../../support/job-rows.ts';
@@ -66,9 +66,8 @@ describe('a sleep', () => {
 
   it('adds no event to the row, and consumers miss nothing', async () => {
     const { deliver, row, wakeAfter, jobs, job, backend } = await submitSteps(async (attempt) => {
-      if (attempt.generation === 1) return fail('early', 'too early');
+      if (attempt.generation === 1) throw permanent('early', 'too early');
       for (let n = 0; n < 5; n++) await attempt.sleep(`w${n}`, hours(1));
-      return complete();
     });
     await deliver();
     await jobs.retry(job, 'a');

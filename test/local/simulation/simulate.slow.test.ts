@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   type Backend,
-  complete,
   defineJob,
   done,
   eventHandler,
@@ -47,7 +46,6 @@ const definePayJob = (
     input: v.object({ cents: v.number() }),
     async run(job) {
       pay(job);
-      return complete();
     },
   });
 
@@ -120,7 +118,7 @@ describe('a simulation', () => {
     const lotteryJob = defineJob({
       name: 'draw',
       input: v.object({}),
-      run: async () => complete({ data: { lot: getValue() } }),
+      run: async () => ({ lot: getValue() }),
     });
     const result = await simulate([lotteryJob], {
       seeds: 1,

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { complete, days, defineJob, minutes, seconds } from '../../../lib/index.ts';
+import { days, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import { type SimulateSettings, simulate } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { orderJob } from '../../support/order-job.ts';
@@ -78,7 +78,6 @@ describe('a simulation', () => {
       },
       async run(job) {
         await job.sleep('trial', days(90));
-        return complete();
       },
     });
 

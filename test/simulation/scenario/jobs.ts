@@ -1,16 +1,14 @@
 import * as v from 'valibot';
+import type { JobAnswer } from '../../../lib/batch/answers.ts';
 import { assertNever } from '../../../lib/core/assert-never.ts';
 import {
   type Attempt,
-  complete,
   days,
   defineJob,
-  fail,
   type Job,
-  type JobAnswer,
   type JobSettings,
   minutes,
-  retryLater,
+  permanent,
   seconds,
   type Write,
 } from '../../../lib/index.ts';
@@ -126,24 +124,24 @@ async function runTask(
     case 'complete':
       return completeWithResult(job);
     case 'fail':
-      await job.write('draft.txt', 'draft', plainText);
-      return fail('requested', 'the input requested a failure');
+      await job.writeFile('draft.txt', 'draft', plainText);
+      throw permanent('requested', 'the input requested a failure');
     case 'retry-later':
-      return generation === 1 ? retryLater({ after: seconds(30) }) : completeWithResult(job);
+      return generation === 1 ? job.retryLater({ after: seconds(30) }) : completeWithResult(job);
     case 'throw':
       if (generation < 3) throw new Error('the first two attempts throw');
       return completeWithResult(job);
     case 'large-result':
       return completeWithResult(job, 'x'.repeat(100_000));
     case 'no-result':
-      return complete({ data: { generation } });
+      return { generation };
     case 'with-writes': {
       const writes = [buildCounterWrite(job.idempotencyKey), bugIsFixedCheck];
-      return complete({ data: { generation }, writes });
+      return job.complete({ output: { generation }, writes });
     }
     case 'long':
       for (const name of ['a', 'b', 'c']) await job.sleep(name, seconds(10));
-      return complete({ data: { generation } });
+      return { generation };
     case 'crashes':
       return crashWorker(job);
     case 'steps':
@@ -159,7 +157,7 @@ async function runTask(
     case 'submits': {
       const request = { input: { behaviour: 'no-result', group: input.group } } as const;
       await job.submit('later', jobs.ordered, [request, request, request]);
-      return complete({ data: { generation } });
+      return { generation };
     }
     default:
       return assertNever(input.behaviour);
@@ -178,9 +176,9 @@ async function runChildren(
     allowFailures: true,
   });
   if (succeeded + failed !== 3 || failed === 0)
-    return fail('wrong-count', `${succeeded} of 3 children succeeded, and ${failed} failed`);
+    throw permanent('wrong-count', `${succeeded} of 3 children succeeded, and ${failed} failed`);
   await job.call('last', jobs.task, { input: { behaviour: 'no-result', group: 'A' } });
-  return complete({ data: { generation: job.generation } });
+  return { generation: job.generation };
 }
 
 /** Starts more children than fit into one batch. */
@@ -189,15 +187,15 @@ async function runManyChildren(
 ): Promise<JobAnswer<TaskData>> {
   const requests = Array(21).fill({ input: { behaviour: 'no-result', group: 'A' } });
   const { succeeded } = await job.all('parts', jobs.task, requests);
-  if (succeeded !== 21) return fail('wrong-count', `${succeeded} of 21 children succeeded`);
-  return complete({ data: { generation: job.generation } });
+  if (succeeded !== 21) throw permanent('wrong-count', `${succeeded} of 21 children succeeded`);
+  return { generation: job.generation };
 }
 
 /** Uploads two objects. One becomes the result, and the other an orphan. */
 async function completeWithResult(job: Attempt<TaskInput>, text = `generation ${job.generation}`) {
-  await job.write('draft.txt', 'draft', plainText);
-  const result = await job.write('final.txt', text, plainText);
-  return complete({ result, data: { generation: job.generation } });
+  await job.writeFile('draft.txt', 'draft', plainText);
+  const result = await job.writeFile('final.txt', text, plainText);
+  return job.complete({ file: result, output: { generation: job.generation } });
 }
 
 function buildCounterWrite(idempotencyKey: string): Write {

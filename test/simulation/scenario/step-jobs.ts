@@ -1,13 +1,5 @@
 import * as v from 'valibot';
-import {
-  type Attempt,
-  complete,
-  fail,
-  hours,
-  minutes,
-  permanent,
-  seconds,
-} from '../../../lib/index.ts';
+import { type Attempt, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
 import type { Usable } from '../../../lib/tables/uses.ts';
 
 /** No job waits for a comment. */
@@ -23,7 +15,7 @@ const plainText = { contentType: 'text/plain' };
 export async function runSteps(job: Task) {
   const { generation } = job;
   const [result] = await Promise.all([
-    job.step('file', () => job.write('final.txt', `generation ${generation}`, plainText)),
+    job.step('file', () => job.writeFile('final.txt', `generation ${generation}`, plainText)),
     job.step('large', () => String(generation).repeat(5_000)),
     job.step('small', () => generation),
   ]);
@@ -38,7 +30,7 @@ export async function runSteps(job: Task) {
   await job.step('flaky', () => {
     if (generation === 1) throw new Error('the first attempt throws');
   });
-  return complete({ result, data: { generation } });
+  return job.complete({ file: result, output: { generation } });
 }
 
 /** Takes one of two branches, depending on the outcome of a wait. */
@@ -47,11 +39,11 @@ export async function runApproval(job: Task) {
   await job.step('charge', () => generation);
   if ((await job.waitFor('approval', { timeout: approvalTimeout })) === undefined) {
     await job.step('refund', () => generation);
-    return fail('requested', 'no approval arrived');
+    throw permanent('requested', 'no approval arrived');
   }
   await job.sleep('cooling-off', minutes(3));
   await job.step('ship', () => generation);
-  return complete({ data: { generation } });
+  return { generation };
 }
 
 /** Two waits compete for notifications. One lasts until the sweeper has seen an orphan beside the file of a step. */
@@ -59,11 +51,11 @@ export async function runTwoWaits(job: Task) {
   const { generation } = job;
   const [result] = await Promise.all([
     job.step('file', async () => {
-      await job.write('draft.txt', 'draft', plainText);
-      return job.write('final.txt', `generation ${generation}`, plainText);
+      await job.writeFile('draft.txt', 'draft', plainText);
+      return job.writeFile('final.txt', `generation ${generation}`, plainText);
     }),
     job.waitFor('approval', { timeout: approvalTimeout }),
     job.waitFor('approval', { timeout: hours(1.5), as: 'second-approval' }),
   ]);
-  return complete({ result, data: { generation } });
+  return job.complete({ file: result, output: { generation } });
 }

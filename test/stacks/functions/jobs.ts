@@ -1,7 +1,7 @@
 // The jobs of all test stacks. They use the features that need a permission of their own.
 
 import * as v from 'valibot';
-import { type Attempt, complete, days, defineJob, seconds } from '../../../lib/index.ts';
+import { type Attempt, days, defineJob, seconds } from '../../../lib/index.ts';
 
 /** Too long for a job's row, as an input and as the value of a step. */
 export const longText = 'x'.repeat(20_000);
@@ -10,7 +10,7 @@ const input = v.string();
 
 async function writeUpperCase(job: Attempt<string>) {
   const text = await job.step('convert', () => job.input.toUpperCase());
-  return job.write('result.txt', text, { contentType: 'text/plain' });
+  return job.writeFile('result.txt', text, { contentType: 'text/plain' });
 }
 
 /** A worker of `copy` can pass its slot to `archive`, and the other way round. */
@@ -24,7 +24,7 @@ export const copy = defineJob({
   async run(job) {
     const result = await writeUpperCase(job);
     await job.call('archive', archive, { key: job.key, input: job.input });
-    return complete({ result });
+    return job.complete({ file: result });
   },
 });
 
@@ -34,14 +34,14 @@ export const archive = defineJob({
   group: () => 'all',
   limit,
   retention: days(30),
-  run: async (job) => complete({ result: await writeUpperCase(job) }),
+  run: async (job) => job.complete({ file: await writeUpperCase(job) }),
 });
 
 export const defineNumberedJob = (index: number) =>
   defineJob({
     name: `send-invoice-${index}`,
     input,
-    run: async (job) => complete({ result: await writeUpperCase(job) }),
+    run: async (job) => job.complete({ file: await writeUpperCase(job) }),
   });
 
 export const numberedJobs = Array.from({ length: 60 }, (_, index) => defineNumberedJob(index));

@@ -1,0 +1,31 @@
+import { permanent } from '../core/failure.ts';
+
+/**
+ * Remembers the answers that one run of the user's code has created, such as `done({ writes })`.
+ *
+ * An answer takes effect only when it is returned, and returning nothing counts as success. So a forgotten `return`
+ * would lose the answer's writes in silence.
+ */
+export class AnswerTracker {
+  readonly #calls = new Map<unknown, string>();
+
+  /** @param call - names the call in the error's message, such as `job.complete(…)` */
+  track<Answer>(call: string, answer: Answer): Answer {
+    this.#calls.set(answer, call);
+    return answer;
+  }
+
+  /**
+   * @param returned - what the code has returned: one value, or a list of them
+   * @throws Failure `answer-not-returned` if it lacks one of the answers
+   */
+  requireReturned(returned: unknown): void {
+    const values = new Set([returned].flat());
+    for (const [answer, call] of this.#calls)
+      if (!values.has(answer))
+        throw permanent(
+          'answer-not-returned',
+          `${call} was called, but its result was not returned, so it had no effect. Write "return ${call}"`,
+        );
+  }
+}
