@@ -4,6 +4,5 @@ import { exportJob } from './functions/export/job.ts';
 
 export default defineConfig({
   jobs: [exportJob],
-  consumers: { catalogue },
-  tables: ['catalogue'],
+  consumers: [catalogue],
 });

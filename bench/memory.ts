@@ -1,7 +1,8 @@
 // `npm run bench:memory`: measures how much memory a job needs to write a large result.
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Context } from 'aws-lambda';
-import { type Backend, createJobs, defineJob, jobHandler } from 'lanekeeper';
+import { type Backend, createJobs, defineJob } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { setup } from '../test/aws/emulator.ts';
 import { readCommandRecord } from '../test/aws/support/command-record.ts';
@@ -73,7 +74,7 @@ async function runJob(backend: Backend, mebibytes: number): Promise<void> {
   if (submission.kind === 'refused') throw submission.failure;
 
   const command = await readCommandRecord(backend, submission.job);
-  await jobHandler(job, backend)({ Records: [command] }, context);
+  await createHandler(job, backend)({ Records: [command] }, context);
 
   const view = await jobs.get(job, key);
   if (view?.status !== 'succeeded' || view.result?.size !== mebibytes * mebibyte)

@@ -1,6 +1,5 @@
-import type { Backend, SqsHandler } from 'lanekeeper';
+import type { Backend, Consumer, SqsHandler } from 'lanekeeper';
 import type { Sender } from 'lanekeeper/backend';
-import type { HandlerFactory } from 'lanekeeper/local';
 
 type SqsRecord = Parameters<SqsHandler>[0]['Records'][number];
 type GroupId = NonNullable<Parameters<Sender['send']>[1][number]['groupId']>;
@@ -16,9 +15,9 @@ export class LostMessage {
   }
 
   /** Wraps a consumer so that the message is acknowledged without reaching it. */
-  hideFrom(consumer: HandlerFactory): HandlerFactory {
-    return (backend) => {
-      const handler = consumer(backend);
+  hideFrom(consumer: Consumer): Consumer {
+    const createHandler = (backend: Backend): SqsHandler => {
+      const handler = consumer['~createHandler'](backend);
       return async (event, context) => {
         this.#record ??= event.Records.find(({ body }) => this.#isMatch(JSON.parse(body)));
         const lostId = this.#record?.messageId;
@@ -26,6 +25,7 @@ export class LostMessage {
         return handler({ ...event, Records }, context);
       };
     };
+    return { ...consumer, '~createHandler': createHandler };
   }
 
   async deliver({ sender, random }: Backend): Promise<void> {

@@ -39,8 +39,7 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
   const keysById = new Map<string, string>();
   const local = await startLocal({
     jobs: [job],
-    consumers: { catalogue: lostFailure.hideFrom(catalogue) },
-    tables: ['catalogue'],
+    consumers: [lostFailure.hideFrom(catalogue)],
     workers: 4,
     batchSize: 1,
     seed,

@@ -2,9 +2,9 @@
  * Ordered message processing and durable jobs for SQS FIFO queues on AWS Lambda.
  *
  * - {@link fifoHandler} processes the messages of each group in order, and different groups in parallel.
- * - {@link defineJob}, {@link createJobs} and {@link jobHandler} define, submit and run jobs. One worker owns a job at
+ * - {@link defineJob} and {@link createJobs} define and submit jobs. One worker owns a job at
  *   a time, and a worker that lost its job can no longer change it.
- * - {@link eventHandler} consumes the events of jobs.
+ * - {@link defineConsumer} consumes the events of jobs.
  * @module lanekeeper
  */
 
@@ -24,13 +24,8 @@ export {
 export type { HandlerContext } from './batch/handler-context.ts';
 export type { Handler, SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
-export { type Config, defineConfig } from './config.ts';
+export { type ConsumerSettings, defineConsumer } from './consumers/define-consumer.ts';
 export { deltaProjection } from './consumers/delta-projection.ts';
-export {
-  type EventConsumer,
-  type EventHandlerSettings,
-  eventHandler,
-} from './consumers/event-handler.ts';
 export type { Projection } from './consumers/projection.ts';
 export { snapshotProjection } from './consumers/snapshot-projection.ts';
 export type { Cursor } from './core/cursor.ts';
@@ -41,6 +36,8 @@ export type { Json } from './core/json.ts';
 export type { Schema } from './core/schema.ts';
 export type { TelemetryEvent } from './core/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
+export { type Config, defineConfig } from './definitions/config.ts';
+export type { Consumer, Definition, Queue } from './definitions/definition.ts';
 export type { ChildRequest, Children, ChildSteps } from './jobs/children/api.ts';
 export {
   createJobs,
@@ -57,7 +54,6 @@ export {
   type JobSettings,
 } from './jobs/define-job.ts';
 export type { EventOf, JobEvent } from './jobs/job-event.ts';
-export { jobHandler } from './jobs/job-handler.ts';
 export type { JobView } from './jobs/job-view.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
 export type { ChangeResult } from './jobs/operator-actions.ts';
@@ -89,12 +85,10 @@ export type {
   TableDefinition,
   TableReference,
 } from './ports/table.ts';
-export {
-  type FifoHandlerSettings,
-  fifoHandler,
-  type MessageConsumer,
-} from './queue/fifo-handler.ts';
+export { defineQueue } from './queue/define-queue.ts';
+export { type FifoHandlerSettings, fifoHandler, type QueueSettings } from './queue/fifo-handler.ts';
 export type { RetrySettings } from './queue/options.ts';
+export type { QueueContext } from './queue/queue-context.ts';
 export type { StreamMessage } from './streams/records.ts';
 export { type StreamSettings, streamHandler } from './streams/stream-handler.ts';
 export { defineTable, type KeyOf, type Table } from './tables/define-table.ts';

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { DynamoDBClient, GetItemCommand } from '@aws-sdk/client-dynamodb';
 import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { Context, DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import { createJobs, defineJob, jobHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
+import { createJobs, defineJob } from 'lanekeeper';
+import { createHandler, onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import { type OutboxJobSettings, outboxJobHandler, submit } from '../peers/outbox-job.ts';
@@ -67,7 +67,7 @@ function createWithLanekeeper(environment: Environment): Contestant {
       const result = await jobs.submit(reportJob, { key: name, input: { name } });
       if (result.kind === 'refused') throw result.failure;
     },
-    worker: jobHandler(reportJob, backend),
+    worker: createHandler(reportJob, backend),
     relay: relayHandler(backend),
     isForRelay: needsRelay,
     async readResult(name) {

@@ -6,15 +6,14 @@ import { DynamoDBClient, PutItemCommand, UpdateItemCommand } from '@aws-sdk/clie
 import { SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';
 import {
   createJobs,
+  defineConsumer,
   defineJob,
   done,
-  eventHandler,
   type JobRequest,
-  jobHandler,
   minutes,
   type Observer,
 } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
+import { createHandler, onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
@@ -62,19 +61,18 @@ export async function startLanekeeper(
     if ('failure' in event || event.kind === 'early-send-failed') console.error(event);
   };
   const backend = onAws({ tables, bucket, targets, jobs: { ping: 'defaults' }, observe });
-  const consumer = eventHandler(
-    {
-      consumer: 'listener',
+  const consumer = createHandler(
+    defineConsumer({
+      name: 'listener',
       events: ping,
-      table: 'messages',
       async handle({ job }) {
         timeline.end('consume', job.key);
         return done();
       },
-    },
+    }),
     backend,
   );
-  aws.mapQueue(commands, jobHandler(ping, backend));
+  aws.mapQueue(commands, createHandler(ping, backend));
   aws.mapQueue(events, consumer, targets['events']);
   aws.mapQueue(wakeUps, timerHandler(backend));
   aws.startRelay(jobsTable, backend);

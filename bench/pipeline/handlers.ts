@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { DynamoDBRecord, SQSRecord } from 'aws-lambda';
-import { type Backend, createJobs, defineJob, jobHandler } from 'lanekeeper';
+import { type Backend, createJobs, defineJob } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import {
@@ -75,7 +76,7 @@ class Pipeline {
   };
   readonly #jobs = createJobs(this.#backend);
   readonly #relay = relayHandler(this.#backend);
-  readonly #worker = jobHandler(idleJob, this.#backend);
+  readonly #worker = createHandler(idleJob, this.#backend);
 
   /** Takes jobs from their submission to their published event. */
   async run(count: number): Promise<void> {

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import { createJobs, jobHandler } from 'lanekeeper';
+import { createJobs } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import pLimit, { type LimitFunction } from 'p-limit';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import { createContext, createTestBackend, type TestBackend } from '../../test/support/backend.ts';
@@ -65,7 +66,7 @@ async function prepareJobs({ commands, events }: Workload): Promise<TestBackend>
     );
   await submit('ended', events);
   await relayHandler(backend)({ Records: takeRecords(backend) }, createContext(backend));
-  const worker = jobHandler(idleJob, backend);
+  const worker = createHandler(idleJob, backend);
   for (const record of takeCommands(backend))
     await worker({ Records: [record] }, createContext(backend));
   await submit('new', commands);

@@ -1,15 +1,13 @@
-import { eventHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
+import { defineConsumer } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import { greet } from '../jobs.ts';
 
-export const handler = eventHandler(
-  {
-    consumer: 'audit',
+export const handler = createHandler(
+  defineConsumer({
+    name: 'audit',
     events: greet,
-    table: 'messages',
     async handle({ type, id }) {
       process.stdout.write(`${JSON.stringify({ type, id })}\n`);
     },
-  },
-  onAws(),
+  }),
 );

@@ -1,5 +1,4 @@
-import { jobHandler } from 'lanekeeper';
-import { onAws } from 'lanekeeper/aws';
+import { createHandler } from 'lanekeeper/aws';
 import { greet } from '../jobs.ts';
 
-export const handler = jobHandler(greet, onAws());
+export const handler = createHandler(greet);

@@ -1,4 +1,4 @@
-import { type Backend, deltaProjection, eventHandler, snapshotProjection } from 'lanekeeper';
+import { defineConsumer, deltaProjection, snapshotProjection } from 'lanekeeper';
 import { exportJob } from './job.ts';
 
 const table = 'catalogue';
@@ -34,10 +34,10 @@ const totals = deltaProjection({
     const key = { pk: `group#${event.job.groupId}`, sk: 'total' };
     return { kind: 'add', key, add: { exports: 1, rows: event.data.rows } };
   },
-  onGap: 'fill',
 });
 
-export function catalogue(backend: Backend) {
-  const projections = [outcomes, totals];
-  return eventHandler({ consumer: 'catalogue', events: exportJob, projections }, backend);
-}
+export const catalogue = defineConsumer({
+  name: 'catalogue',
+  events: exportJob,
+  projections: [outcomes, totals],
+});

@@ -1,5 +1,7 @@
-import { jobHandler } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import { exportJob } from './job.ts';
 import { createLambda } from './lambda.ts';
 
-export const handler = createLambda('export-worker', (backend) => jobHandler(exportJob, backend));
+export const handler = createLambda('export-worker', (backend) =>
+  createHandler(exportJob, backend),
+);

@@ -3,6 +3,7 @@
  * @module lanekeeper/aws
  */
 
+export { createHandler } from './create-handler.ts';
 export { checkResources } from './doctor/check-resources.ts';
 export { transactItem } from './dynamo-store.ts';
 export { onAws } from './on-aws.ts';

@@ -41,7 +41,7 @@ export const systemRandom: Random = {
  *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting
  * @example
- * export const handler = jobHandler(exportJob, onAws());
+ * export const handler = createHandler(exportJob);
  */
 export function onAws(settings: AwsSettings = {}): Backend {
   checkSettingNames('onAws', settings, {

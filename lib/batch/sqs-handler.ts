@@ -40,7 +40,7 @@ interface SqsEnvironment extends BatchEnvironment {
  * Creates a Lambda handler that parses an SQS event, runs its messages, and responds with those that SQS must
  * redeliver.
  *
- * `fifoHandler`, `jobHandler` and `eventHandler` differ only in how they process one message. `createProcessor` is
+ * The handlers of queues, jobs and consumers differ only in how they process one message. `createProcessor` is
  * called once per invocation, so invocations share no state. It gets the queue's name, and may throw to refuse it.
  */
 export function createSqsHandler(

@@ -1,8 +1,7 @@
 import { extname, relative, resolve } from 'node:path';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import { permanent } from '../core/failure.ts';
-import { durations, targets } from '../core/resources.ts';
-import { seconds } from '../core/time.ts';
+import { targets } from '../core/resources.ts';
 import type { DevServer } from '../dev/dev.ts';
 import { type DevEvent, formatDevEvent } from '../dev/events.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
@@ -25,7 +24,6 @@ const devOptions = {
   endpoint: { type: 'string', value: 'URL', help: 'the emulator (default: AWS_ENDPOINT_URL)' },
   prefix: { type: 'string', value: 'NAME', default: 'dev', help: 'prefix of all resource names' },
   workers: { type: 'string', value: 'N', default: '2', help: 'worker processes' },
-  timeout: { type: 'string', value: 'SECONDS', default: '60', help: 'time limit of a message' },
   watch: { type: 'boolean', default: true, help: "don't reload the code when it changes" },
   json: deploymentOptions.json,
 } as const;
@@ -95,11 +93,6 @@ function parseSettings({ env, cwd }: Shell, options: OptionValues<typeof devOpti
     watch: options.watch,
     endpoint: parseEndpoint(endpoint),
     workers: parseInteger('--workers', options.workers, { max: 100 }),
-    timeout: seconds(
-      parseInteger('--timeout', options.timeout, {
-        max: durations.maxFunctionTimeout / seconds(1),
-      }),
-    ),
   };
 }
 

@@ -1,8 +1,8 @@
 import type { JobId } from '../core/ids.ts';
 import { tryParseJson } from '../core/json.ts';
 import { tables } from '../core/resources.ts';
-import { getDefinition } from '../jobs/define-job.ts';
 import { createEngine } from '../jobs/early-send.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import { jobRowKey } from '../jobs/job-row.ts';
 import { parseJobRowOrThrow } from '../jobs/malformed-rows.ts';
 import type { NotifyResult } from '../jobs/steps/api.ts';

@@ -1,5 +1,7 @@
-import type { Config } from '../config.ts';
 import type { Json } from '../core/json.ts';
+import { checkConfig } from '../definitions/check-config.ts';
+import type { Config } from '../definitions/config.ts';
+import { toQueueName } from '../definitions/definition.ts';
 import type { LocalSettings } from '../local/start-local.ts';
 import type { Tutorial } from './tutorial.ts';
 
@@ -8,7 +10,7 @@ export interface Playground {
   readonly name: string;
   readonly settings: Pick<
     LocalSettings<string, 'manual'>,
-    'jobs' | 'consumers' | 'queues' | 'tables' | 'timeout' | 'workers' | 'batchSize'
+    'jobs' | 'consumers' | 'queues' | 'handlers' | 'timeout' | 'workers' | 'batchSize'
   >;
   readonly samples: readonly Sample[];
   readonly tutorials: readonly Tutorial[];
@@ -32,12 +34,13 @@ export interface Sample {
 
 /** Creates a playground from the user's config. Its sample inputs are empty objects, and it has no tutorials. */
 export function createProjectPlayground(config: Config, name: string): Playground {
-  const { jobs = [], consumers = {}, queues = {}, tables = [] } = config;
+  checkConfig(config);
+  const { jobs = [], consumers = [], queues = [] } = config;
   const samples = [
     ...jobs.map((job) => createEmptySample(job.name, [])),
-    ...Object.keys(queues).map((queue) => createEmptySample(queue, ['a', 'b', 'c'])),
+    ...queues.map((queue) => createEmptySample(toQueueName(queue), ['a', 'b', 'c'])),
   ];
-  return { name, settings: { jobs, consumers, queues, tables }, samples, tutorials: [] };
+  return { name, settings: { jobs, consumers, queues }, samples, tutorials: [] };
 }
 
 function createEmptySample(target: string, groups: readonly string[]): Sample {

@@ -1,7 +1,9 @@
 import type { SQSRecord } from 'aws-lambda';
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
-import { type Json, mapValues } from '../core/json.ts';
+import type { Json } from '../core/json.ts';
 import { add, elapsed, type Instant, milliseconds, min, multiply, seconds } from '../core/time.ts';
+import { createHandler } from '../definitions/create-handler.ts';
+import type { Consumer } from '../definitions/definition.ts';
 import { assembleParts, type LocalParts } from '../local/assemble.ts';
 import type { FrozenWorker } from '../local/faults.ts';
 import { type LocalEnvironment, startEnvironment } from '../local/start-local.ts';
@@ -40,12 +42,15 @@ export class SessionState {
     this.view = view;
     this.recorder = new StateRecorder(view, (queue) => this.#listRecordsInFlight(queue));
 
-    const { consumers = {} } = playground.settings;
+    const { consumers = [] } = playground.settings;
     this.parts = assembleParts<string>(
       {
         ...playground.settings,
         seed,
-        consumers: mapValues(consumers, (consumer) => this.#addEventLoss(consumer)),
+        consumers: consumers.map((consumer) => ({
+          ...consumer,
+          '~createHandler': this.#addEventLoss(consumer),
+        })),
         observe: (event) => this.recorder.recordTelemetry(event),
       },
       {
@@ -109,9 +114,9 @@ export class SessionState {
   }
 
   /** Wraps a consumer so that the next `eventsToLose` messages are deleted without reaching it. */
-  #addEventLoss(createHandler: HandlerFactory): HandlerFactory {
+  #addEventLoss(consumer: Consumer): HandlerFactory {
     return (backend) => {
-      const handler = createHandler(backend);
+      const handler = createHandler(consumer, backend);
       return async (event, context) => {
         const lostRecords = event.Records.slice(0, this.eventsToLose);
         this.eventsToLose -= lostRecords.length;

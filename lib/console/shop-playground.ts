@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { done } from '../batch/answers.ts';
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
+import { defineConsumer } from '../consumers/define-consumer.ts';
 import { deltaProjection } from '../consumers/delta-projection.ts';
-import { eventHandler } from '../consumers/event-handler.ts';
 import { permanent } from '../core/failure.ts';
 import type { Issue, Schema } from '../core/schema.ts';
 import { days, seconds } from '../core/time.ts';
@@ -25,12 +25,11 @@ export function createShopPlayground(): Playground {
     bug: parser,
     settings: {
       jobs: [invoiceJob, defineOrderJob(parser)],
-      consumers: { revenue: createRevenueConsumer(invoiceJob) },
-      queues: {
+      consumers: [defineRevenueConsumer(invoiceJob)],
+      handlers: {
         'payments.fifo': createChargeHandler(parser, 'park'),
         'refunds.fifo': createChargeHandler(parser, 'dead-letter'),
       },
-      tables: ['revenue'],
       timeout: seconds(10),
       workers: 2,
       batchSize: 1,
@@ -100,7 +99,7 @@ function defineOrderJob(parser: AmountParser) {
 }
 
 /** Adds up the invoices of each shop. */
-function createRevenueConsumer(invoiceJob: ReturnType<typeof defineInvoiceJob>): HandlerFactory {
+function defineRevenueConsumer(invoiceJob: ReturnType<typeof defineInvoiceJob>) {
   const totals = deltaProjection({
     events: invoiceJob,
     name: 'totals',
@@ -110,10 +109,13 @@ function createRevenueConsumer(invoiceJob: ReturnType<typeof defineInvoiceJob>):
       const key = { pk: event.job.groupId, sk: 'total' };
       return { kind: 'add', key, add: { invoices: 1, cents: event.data.cents } };
     },
-    onGap: 'fill',
   });
-  return (backend) =>
-    eventHandler({ consumer: 'revenue', events: invoiceJob, projections: [totals] }, backend);
+  return defineConsumer({
+    name: 'revenue',
+    events: invoiceJob,
+    projections: [totals],
+    timeout: seconds(10),
+  });
 }
 
 /** Handles a payment or refund. It takes two seconds, and fails if it can't parse the amount. */

@@ -1,5 +1,6 @@
 import { tryParseJson } from '../core/json.ts';
 import { tables } from '../core/resources.ts';
+import { toQueueName } from '../definitions/definition.ts';
 import { getQueueName } from '../jobs/shared-queues.ts';
 import type { QueueWorker } from '../local/assemble.ts';
 import type { MemoryQueue } from '../local/fifo-queue.ts';
@@ -79,7 +80,7 @@ async function updateLanes(state: SessionState, memoryQueue: MemoryQueue): Promi
 
 function classifyQueue({ settings }: Playground, queue: string): LaneModel['queueKind'] {
   if (queue.startsWith('commands-')) return 'commands';
-  const isConsumer = Object.hasOwn(settings.consumers ?? {}, queue.replace(/\.fifo$/, ''));
+  const isConsumer = settings.consumers?.some((consumer) => toQueueName(consumer) === queue);
   return isConsumer ? 'events' : 'messages';
 }
 

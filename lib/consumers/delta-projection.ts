@@ -40,8 +40,8 @@ export interface DeltaChange<Key = KeyOf<string>> {
 
 /** Further options of {@link deltaProjection}. */
 export interface DeltaSettings {
-  /** What happens if earlier events of a job are missing. */
-  readonly onGap: OnGap;
+  /** What happens if earlier events of a job are missing. @default 'fill' */
+  readonly onGap?: OnGap;
   /**
    * One of your tables for the cursor rows. Its partition key must not be a number. If you change it later, copy the
    * cursors, or events can count again.
@@ -54,7 +54,7 @@ export interface DeltaSettings {
  * What happens if an event arrives while earlier events of its job are missing. On a FIFO queue they can only arrive
  * behind it, so waiting alone doesn't help.
  *
- * - `fill` reads the missing events from the job's row. The consumer needs read access to the table `jobs`.
+ * - `fill` reads the missing events from the job's row.
  * - A function resyncs the projection: it returns writes that have the same effect as the missing events.
  * - `{ fillOrResync }` tries `fill` first, and calls the function only if the job's row no longer has the events.
  * - `block` stops the group until the events are applied in another way, for example by `rebuildProjections`.
@@ -88,7 +88,6 @@ export interface ResyncResult {
  *   name: 'totals',
  *   table: 'totals',
  *   change: (event) => ({ kind: 'add', key: { pk: event.job.groupId, sk: 'sum' }, add: { [event.type]: 1 } }),
- *   onGap: 'fill',
  * });
  */
 export function deltaProjection<
@@ -131,7 +130,7 @@ function resolveCursorTable(projection: string, reference: TableReference): Reso
   );
 }
 
-function resolveGapPolicy(onGap: OnGap): DeltaDefinition['gapPolicy'] {
+function resolveGapPolicy(onGap: OnGap = 'fill'): DeltaDefinition['gapPolicy'] {
   if (onGap === 'fill' || onGap === 'block') return { fillsFromJob: onGap === 'fill' };
   if (typeof onGap === 'function') return { fillsFromJob: false, resync: onGap };
   if (typeof onGap?.fillOrResync === 'function')

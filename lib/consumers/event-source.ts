@@ -3,7 +3,8 @@ import { parseJsonBody, unwrapBody } from '../batch/parse-body.ts';
 import { type Envelope, validateEnvelope } from '../core/cloud-event.ts';
 import { type Failure, settingFailure, unavailable } from '../core/failure.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
-import { getDefinition, type Job } from '../jobs/define-job.ts';
+import type { Job } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import { createJobEvent, type EventOf, type JobEvent } from '../jobs/job-event.ts';
 
 /**

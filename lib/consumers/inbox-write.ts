@@ -8,7 +8,7 @@ import { buildInboxWrite, inboxIdOfEvent } from '../queue/inbox.ts';
 import { checkConsumerName, checkInboxTable } from '../queue/options.ts';
 
 /**
- * Returns the write that records an event in a consumer's inbox, under the same key as `eventHandler`.
+ * Returns the write that records an event in a consumer's inbox, under the same key as its own handler.
  *
  * Add it to your own transaction, so that the transaction commits only once per event. If DynamoDB refuses this write,
  * the event is a duplicate: treat that as a success.

@@ -7,7 +7,6 @@ import { onAws } from '../aws/on-aws.ts';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import { systemClock } from '../batch/system-clock.ts';
 import { environmentVariables, tables, targets } from '../core/resources.ts';
-import type { Duration } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
 import { type DevEvent, toReason } from './events.ts';
@@ -21,8 +20,6 @@ interface DevSettings extends ResourceSettings {
   readonly config: string;
   /** The number of worker processes. Races between workers need at least two. */
   readonly workers: number;
-  /** How long a message may take, unless its job needs more. */
-  readonly timeout: Duration;
   /** Reloads the code when a file changes that it imports. */
   readonly watch?: boolean;
   emit(event: DevEvent): void;
@@ -168,10 +165,10 @@ export class DevServer implements AsyncDisposable {
   /** The new workers can fail although the plan was read, because the user may have saved again since then. */
   async #replaceWorkers(plan: Plan, resources: Resources): Promise<void> {
     const oldWorkers = [...this.#workers];
-    const { workers: length, timeout } = this.#settings;
+    const { workers: length } = this.#settings;
     const settings = this.#buildProcessSettings(this.#buildEnvironment(plan, resources));
     const workers = Array.from({ length }, (_, index) =>
-      superviseWorker(settings, { resources, timeout, runsSchedules: index === 0 }),
+      superviseWorker(settings, { resources, runsSchedules: index === 0 }),
     );
     for (const worker of workers) this.#workers.add(worker);
     const starts = await Promise.all(workers.map(({ firstStart }) => firstStart));

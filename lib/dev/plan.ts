@@ -1,21 +1,19 @@
-import type { Config } from '../config.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
+import { checkConfig, listDefinitions, listTables } from '../definitions/check-config.ts';
+import type { Config } from '../definitions/config.ts';
+import { toQueueName } from '../definitions/definition.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { groupByQueue } from '../jobs/shared-queues.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { TableReference } from '../ports/table.ts';
-import { listSchedules } from '../timer/schedule.ts';
 
 /** A project's config without its code, so that a worker process can send it to the dev server. */
 export interface Plan {
   readonly jobs: readonly string[];
-  /** The queues of the jobs. */
-  readonly commandQueues: readonly QueueSpec[];
   readonly deployedJobs: DeployedJobs;
-  readonly consumers: readonly string[];
-  readonly queues: readonly string[];
+  readonly queues: readonly QueueSpec[];
   readonly tables: readonly TableReference[];
 }
 
@@ -39,50 +37,46 @@ export const workerTimes = {
   restartDelay: seconds(2),
 } as const;
 
-/** @throws Failure `schedule-invalid`, `setting-invalid`, or `config-invalid` for an empty config or an invalid or repeated queue name */
-export function createPlan({ jobs = [], consumers = {}, queues = {}, tables = [] }: Config): Plan {
+/** @throws the failures of `checkConfig`, and `config-invalid` for an empty config or a name that no queue can have */
+export function createPlan(config: Config): Plan {
+  checkConfig(config);
+  const { jobs = [], consumers = [], queues = [] } = config;
+  const commandQueues = [...groupByQueue(jobs)].map(([key, ownJobs]) => ({
+    role: 'commands' as const,
+    key,
+    name: `${targets.commands(key)}.fifo`,
+    jobs: ownJobs.map(({ name }) => name),
+  }));
+  const otherQueues = [...consumers, ...queues].map((definition) => ({
+    role: definition.kind === 'consumer' ? ('consumer' as const) : ('own' as const),
+    key: definition.name,
+    name: toQueueName(definition),
+  }));
   const plan = {
     jobs: jobs.map(({ name }) => name),
-    commandQueues: [...groupByQueue(jobs)].map(([key, ownJobs]) => ({
-      role: 'commands' as const,
-      key,
-      name: `${targets.commands(key)}.fifo`,
-      jobs: ownJobs.map(({ name }) => name),
-    })),
     deployedJobs: describeJobs(jobs),
-    consumers: Object.keys(consumers),
-    queues: Object.keys(queues),
-    tables,
+    queues: [...commandQueues, ...otherQueues],
+    tables: listTables(listDefinitions(config)),
   };
   checkQueueNames(plan);
-  listSchedules(jobs);
   return plan;
 }
 
-function checkQueueNames({ jobs, commandQueues, consumers, queues }: Plan): void {
-  const ownNames = [...consumers, ...queues.map((name) => name.replace(/\.fifo$/, ''))];
-  const sharedNames = commandQueues.map(({ key }) => key).filter((key) => !jobs.includes(key));
-  const allNames = [...[...jobs, ...sharedNames].map(targets.commands), ...ownNames];
-  if (allNames.length === 0)
+function checkQueueNames({ jobs, queues }: Plan): void {
+  if (queues.length === 0)
     throw permanent('config-invalid', 'the config needs at least one job, consumer or queue');
 
-  const duplicate = allNames.find((name, index) => allNames.indexOf(name) < index);
-  if (duplicate !== undefined)
-    throw permanent('config-invalid', `two queues of the config are named "${duplicate}"`);
-
-  // SQS allows 80 characters, which must include the prefix and `-dead.fifo`.
-  const invalid = ownNames.find((name) => !/^[A-Za-z0-9_-]{1,48}$/.test(name));
-  if (invalid !== undefined)
-    throw permanent(
-      'config-invalid',
-      `a queue's name must be 1 to 48 letters, digits, dashes and underscores, got "${invalid}"`,
-    );
-}
-
-export function listQueues({ commandQueues, consumers, queues }: Plan): readonly QueueSpec[] {
-  return [
-    ...commandQueues,
-    ...consumers.map((key) => ({ role: 'consumer' as const, key, name: `${key}.fifo` })),
-    ...queues.map((key) => ({ role: 'own' as const, key, name: key })),
-  ];
+  const sharedNames = queues.filter(({ role }) => role === 'commands').map(({ key }) => key);
+  const commandTargets = [...jobs, ...sharedNames].map(targets.commands);
+  for (const { role, key } of queues) {
+    if (role === 'commands') continue;
+    if (commandTargets.includes(key))
+      throw permanent('config-invalid', `two queues of the config are named "${key}"`);
+    // SQS allows 80 characters, which must include the prefix and `-dead.fifo`.
+    if (key.length > 48)
+      throw permanent(
+        'config-invalid',
+        `lanekeeper dev takes names of up to 48 characters for queues and consumers, got "${key}"`,
+      );
+  }
 }

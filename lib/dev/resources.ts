@@ -4,7 +4,7 @@ import { findResources } from '../aws/emulator/find-resources.ts';
 import { resolveTargets } from '../aws/settings.ts';
 import type { Failure } from '../core/failure.ts';
 import { environmentVariables, needsFifo, targets } from '../core/resources.ts';
-import { listQueues, type Plan, workerTimes } from './plan.ts';
+import { type Plan, workerTimes } from './plan.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */
@@ -33,7 +33,7 @@ export async function prepareResources(plan: Plan, settings: ResourceSettings): 
 async function findOrCreateResources(plan: Plan, settings: ResourceSettings): Promise<Resources> {
   const { endpoint, prefix, env } = settings;
   const visibilityTimeout = workerTimes.leaseDuration;
-  const queues = listQueues(plan).map((spec) => ({ ...spec, visibilityTimeout, maxReceiveCount }));
+  const queues = plan.queues.map((spec) => ({ ...spec, visibilityTimeout, maxReceiveCount }));
   if (env[environmentVariables.tables] !== undefined) {
     const queueNames = queues.map(({ name }) => name);
     const failures = await checkResources({ endpoint });

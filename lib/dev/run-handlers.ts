@@ -3,16 +3,16 @@ import { onAws } from '../aws/on-aws.ts';
 import type { QueueAddress } from '../aws/queues.ts';
 import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
-import type { Config } from '../config.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { targets } from '../core/resources.ts';
 import { add, max, seconds } from '../core/time.ts';
-import { jobHandler } from '../jobs/job-handler.ts';
+import type { Config } from '../definitions/config.ts';
+import { createHandler } from '../definitions/create-handler.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedules } from './built-in-functions.ts';
 import { type DevEvent, toStack } from './events.ts';
-import { listQueues, type Plan, type QueueSpec, workerTimes } from './plan.ts';
+import { type Plan, type QueueSpec, workerTimes } from './plan.ts';
 import { QueueReporter } from './queue-reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
 
@@ -29,7 +29,7 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
   const sqs = createReceiverClient();
   const queues: WorkerQueue[] = [];
-  for (const spec of listQueues(plan)) {
+  for (const spec of plan.queues) {
     const address = resources.queues[spec.name];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
@@ -37,7 +37,7 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
     const receiver = await openReceiver(sqs, address.url);
     try {
       const reporter = new QueueReporter(name, emit);
-      const { handler, timeout } = createHandler(settings, spec, address, reporter);
+      const { handler, timeout } = prepareHandler(settings, spec, address, reporter);
       queues.push({ receiver, handler: reporter.wrap(handler), timeout });
     } catch (error) {
       emit({ kind: 'load-failed', name, reason: toStack(error) });
@@ -58,9 +58,9 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
 }
 
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
-function createHandler(
-  { config, resources, timeout }: HandlerSettings,
-  { role, key, jobs: jobNames = [] }: QueueSpec,
+function prepareHandler(
+  { config, resources }: HandlerSettings,
+  { key, jobs: jobNames = [] }: QueueSpec,
   { deadLetters }: QueueAddress,
   reporter: QueueReporter,
 ): Omit<WorkerQueue, 'receiver'> {
@@ -72,11 +72,12 @@ function createHandler(
   const jobs = config.jobs?.filter(({ name }) => jobNames.includes(name)) ?? [];
   if (jobs.length > 0) {
     return {
-      handler: jobHandler(jobs, backend),
-      timeout: jobs.reduce((longest, job) => max(longest, add(job.timeout, seconds(5))), timeout),
+      handler: createHandler(jobs, backend),
+      timeout: jobs.map((job) => add(job.timeout, seconds(5))).reduce((a, b) => max(a, b)),
     };
   }
-  const factory = (role === 'consumer' ? config.consumers : config.queues)?.[key];
-  if (factory === undefined) throw new Error(`the config has no handler for "${key}"`);
-  return { handler: factory(backend), timeout };
+  const { queues = [], consumers = [] } = config;
+  const definition = [...queues, ...consumers].find(({ name }) => name === key);
+  if (definition === undefined) throw new Error(`the config has no handler for "${key}"`);
+  return { handler: createHandler(definition, backend), timeout: definition.timeout };
 }

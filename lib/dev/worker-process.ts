@@ -27,7 +27,6 @@ export interface ProcessSettings {
 
 export interface WorkerTask {
   readonly resources: Resources;
-  readonly timeout: Duration;
   /** Schedules need the project's code, so one of the workers runs them. */
   readonly runsSchedules: boolean;
 }

@@ -3,8 +3,9 @@
 
 import type { aws_iam as iam } from 'aws-cdk-lib';
 import { settingFailure } from '../core/failure.ts';
-import { getDefinition, type Job } from '../jobs/define-job.ts';
+import type { Job } from '../jobs/define-job.ts';
 import { listLineNames } from '../jobs/deployment.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import { allow, grantObjects, grantTable } from './grants.ts';
 import type { Lanekeeper } from './lanekeeper.ts';
 import type { HandlerTable } from './props.ts';

@@ -189,7 +189,7 @@ export interface WorkerProps extends FunctionProps, ExistingQueueProps {
 
 /** A job and the function that runs it. */
 export interface JobProps extends WorkerProps {
-  /** The result of `defineJob`, or all jobs with the same `sharedQueue`. Pass the same to `jobHandler`. */
+  /** The result of `defineJob`, or all jobs with the same `sharedQueue`. Pass the same to `createHandler`. */
   readonly job: Job | readonly Job[];
   /** See {@link ContainerJobProps} for the alternative. @default 'lambda' */
   readonly runOn?: 'lambda';

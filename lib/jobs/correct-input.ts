@@ -1,8 +1,9 @@
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Backend } from '../ports/backend.ts';
-import { getDefinition, type Job } from './define-job.ts';
+import type { Job } from './define-job.ts';
 import type { Engine } from './engine.ts';
+import { getDefinition } from './get-definition.ts';
 import { checkInput } from './job-request.ts';
 import { readJobRow } from './job-row.ts';
 import {

@@ -6,7 +6,6 @@ import type {
   RetryLaterAnswer,
 } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
-import { permanent } from '../core/failure.ts';
 import { type FunctionSettings, resolveFunctionSettings } from '../core/function-settings.ts';
 import type { brand, GroupId, JobId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
@@ -16,7 +15,7 @@ import type { Jsonable } from '../core/values.ts';
 import type { JsonableWrite, Write } from '../ports/store.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
 import type { Tables } from '../tables/reader.ts';
-import { checkUses, type Usable, type User } from '../tables/uses.ts';
+import { checkUses, type Usable } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import {
   checkCodeVersion,
@@ -25,6 +24,7 @@ import {
   checkSettings,
 } from './check-settings.ts';
 import type { ChildSteps } from './children/api.ts';
+import { createJobHandler } from './job-handler.ts';
 import {
   type Group,
   type GroupSettings,
@@ -83,6 +83,7 @@ export function defineJob<
     notifications,
     schedules: settings.schedules ?? {},
     run: run.bind(settings),
+    '~createHandler': createJobHandler,
   };
   return Object.freeze(job) as unknown as Job<Name, In, OutputOf<Returned>, Notifications>;
 }
@@ -326,19 +327,6 @@ export type JobDefinition = Job & {
   readonly notifications: ReadonlyMap<string, Schema<unknown, unknown>>;
   readonly run: (job: Attempt<unknown>) => Promise<unknown>;
 };
-
-/** @throws Failure `job-not-defined` if {@link defineJob} did not create the job */
-export function getDefinition(job: Job): JobDefinition {
-  const definition = job as JobDefinition;
-  if (typeof definition?.run === 'function' && definition.input?.['~standard'] !== undefined)
-    return definition;
-  throw permanent('job-not-defined', `a job must be created by defineJob(…), got ${typeof job}`);
-}
-
-/** Returns what the code of a job may use. */
-export function getUser(job: JobDefinition): User {
-  return { owner: `job "${job.name}"`, uses: [job, ...job.uses] };
-}
 
 /** Returns a copy of a job whose `run` is called inside `wrapper`. The local environment injects faults this way. */
 export function wrapRun(

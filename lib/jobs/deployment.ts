@@ -4,7 +4,8 @@ import { canonicalJson } from '../core/canonical-json.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
 import type { Duration } from '../core/time.ts';
 import type { Backend, DeployedJob, DeployedJobs } from '../ports/backend.ts';
-import { getDefinition, type Job, type JobDefinition } from './define-job.ts';
+import type { Job, JobDefinition } from './define-job.ts';
+import { getDefinition } from './get-definition.ts';
 
 /** @throws Failure `setting-invalid` if jobs share a group or a limit, but give it different settings */
 export function describeJobs(jobs: readonly Job[]): DeployedJobs {

@@ -1,5 +1,4 @@
 import type { MessageContext } from '../batch/handler-context.ts';
-import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
@@ -10,9 +9,8 @@ import { type Failure, isFailure, permanent, transient } from '../core/failure.t
 import type { JobId } from '../core/ids.ts';
 import { assertRules, jobLimitRules } from '../core/queue-limits.ts';
 import { durations } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
 import { add, addDuration, elapsed, min, seconds } from '../core/time.ts';
-import { type Backend, chooseObserver, type Observer } from '../ports/backend.ts';
+import type { Backend } from '../ports/backend.ts';
 import type { Store } from '../ports/store.ts';
 import { deferredOutcome, handleInfrastructureError, shortestDelay } from '../queue/backoff.ts';
 import { tryCommit } from '../queue/commit.ts';
@@ -21,10 +19,11 @@ import { Isolation } from '../queue/isolation.ts';
 import { type RetryPolicy, requireDeadLetterTarget, resolveRetryPolicy } from '../queue/options.ts';
 import { type ClaimResult, claimJob, isSuspect } from './claim.ts';
 import { type ClaimRequest, createClaimRequest } from './claim-request.ts';
-import { getDefinition, type Job, type JobDefinition } from './define-job.ts';
+import type { Job, JobDefinition } from './define-job.ts';
 import { describeJobs } from './deployment.ts';
 import { createEngine } from './early-send.ts';
 import type { Engine } from './engine.ts';
+import { getDefinition } from './get-definition.ts';
 import { handOver } from './hand-over.ts';
 import { type JobRow, readJobRow } from './job-row.ts';
 import { buildTransition } from './job-writes.ts';
@@ -40,7 +39,7 @@ import {
 import { retryLater } from './transitions.ts';
 
 /**
- * Creates the Lambda handler for a queue of jobs. `job` is what `defineJob` returned, or a list of such jobs.
+ * Creates the Lambda handler for the jobs of one queue. Users reach it through `createHandler`.
  *
  * SQS delivers a *command* for each job: a message that says "run this job". The Lambda handler claims the job, runs
  * its code and saves how it ended.
@@ -57,20 +56,11 @@ import { retryLater } from './transitions.ts';
  *
  * @throws Failure at start if a job was not made by `defineJob`, if two jobs have the same name, or if the limits of a
  * job don't fit into the function's timeout or the queue's `maxReceiveCount`
- * @example
- * export const handler = jobHandler(exportJob, onAws());
  */
-export function jobHandler(
-  job: Job | readonly Job[],
-  backend: Backend,
-  settings: BatchSettings = {},
-): SqsHandler {
-  checkSettingNames('jobHandler', settings, batchSettingNames);
-  const policy = resolveJobHandlerPolicy([job].flat(), backend, settings);
+export function createJobHandler(backend: Backend, jobs: readonly Job[]): SqsHandler {
+  const policy = resolveJobHandlerPolicy(jobs, backend);
   requireDeadLetterTarget(policy.backend);
-  return createSqsHandler(settings, policy.backend, (_, batch) =>
-    createCommandProcessor(policy, batch),
-  );
+  return createSqsHandler({}, policy.backend, (_, batch) => createCommandProcessor(policy, batch));
 }
 
 /** Creates the function that processes the commands of one invocation. */
@@ -244,13 +234,9 @@ export interface JobHandlerPolicy {
 }
 
 /** Fills in the defaults, and reads each part of the backend once, so that a missing setting fails at start. */
-export function resolveJobHandlerPolicy(
-  jobs: readonly Job[],
-  backend: Backend,
-  settings: { readonly observe?: Observer },
-): JobHandlerPolicy {
+export function resolveJobHandlerPolicy(jobs: readonly Job[], backend: Backend): JobHandlerPolicy {
   const { store, bucket, sender, visibility, clock, random, functionLimits } = backend;
-  const observe = ignoreObserverErrors(chooseObserver(backend, settings.observe));
+  const observe = ignoreObserverErrors(backend.observe);
   const policy = {
     jobs: mapByName(jobs),
     backend: { store, bucket, sender, visibility, clock, random, observe, functionLimits },
@@ -266,8 +252,6 @@ export function resolveJobHandlerPolicy(
 }
 
 function mapByName(jobs: readonly Job[]): ReadonlyMap<string, JobDefinition> {
-  if (jobs.length === 0)
-    throw permanent('job-not-defined', 'jobHandler needs at least one job, got an empty list');
   const definitions = new Map<string, JobDefinition>();
   for (const definition of jobs.map(getDefinition)) {
     const { name } = definition;

@@ -1,7 +1,8 @@
 import { settingFailure } from '../core/failure.ts';
 import { isName } from '../core/ids.ts';
 import { canaryJobName } from '../core/resources.ts';
-import { getDefinition, type Job } from './define-job.ts';
+import type { Job } from './define-job.ts';
+import { getDefinition } from './get-definition.ts';
 
 /** A job's queue is named after the job, unless it is shared. */
 export function getQueueName(job: Job): string {

@@ -1,6 +1,7 @@
 import { type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
 import type { AttemptState } from './attempt.ts';
-import { getUser, type JobDefinition } from './define-job.ts';
+import type { JobDefinition } from './define-job.ts';
+import { getUser } from './get-definition.ts';
 
 /** DynamoDB accepts 100 writes in a transaction, and one of them changes the job. */
 const maxWrites = 99;

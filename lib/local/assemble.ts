@@ -6,6 +6,7 @@ import { settingFailure } from '../core/failure.ts';
 import { durations, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { type Duration, fromDate, type Instant } from '../core/time.ts';
+import { checkConfig, listDefinitions, listTables } from '../definitions/check-config.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { groupByQueue } from '../jobs/shared-queues.ts';
 import { sweepHandler } from '../jobs/sweeper.ts';
@@ -13,6 +14,7 @@ import { canaryJob } from '../outbox/canary.ts';
 import { needsRelay, relayHandler } from '../outbox/relay.ts';
 import { type Backend, type DeployedJobs, overrideBackend } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { TableReference } from '../ports/table.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
 import { type ScheduleEvent, scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
@@ -117,6 +119,7 @@ export function assembleParts<Queues extends string>(
   settings: LocalSettings<Queues, 'manual' | 'real'>,
   hooks: SimulationHooks = {},
 ): LocalParts {
+  checkConfig(settings);
   const clock = createClock(settings);
   const random = new SeededRandom(settings.seed ?? 1, clock);
   const faults = new FaultInjector(clock, pauseMappings, hooks.onFault, listNames);
@@ -175,7 +178,7 @@ function createClock({ clock, now }: SharedParts['settings']): Clock {
 function createServices(shared: SharedParts, queues: readonly QueueDefinition[]): Services {
   const { settings, hooks, clock, random, faults } = shared;
   const stream = new ChangeStream(tables.jobs, clock, 2 * (hooks.parallelizationFactor ?? 1));
-  const store = createMemoryStore(stream, settings.tables ?? []);
+  const store = createMemoryStore(stream, listUserTables(settings));
   const bucket = new MemoryBucket('results', clock);
   const subscribers = queues.filter(({ role }) => role === 'consumer').map(({ queue }) => queue);
   const topic = new MemoryTopic(clock, subscribers);
@@ -203,6 +206,11 @@ function createServices(shared: SharedParts, queues: readonly QueueDefinition[])
     wakeUpQueue,
     backend,
   };
+}
+
+/** Returns the tables of the definitions and those of the `handlers`. */
+export function listUserTables(settings: SharedParts['settings']): readonly TableReference[] {
+  return [...(settings.tables ?? []), ...listTables(listDefinitions(settings))];
 }
 
 /** Returns the queue or topic for each name that a handler can send to, including the ARNs of all queues. */

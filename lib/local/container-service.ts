@@ -1,5 +1,5 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { addDuration, seconds } from '../core/time.ts';
+import { addDuration, type Duration, seconds } from '../core/time.ts';
 import type { Receiver } from '../ports/receiver.ts';
 import { type QueueHandler, Worker } from '../worker/worker.ts';
 import type { FaultGate } from './fault-gate.ts';
@@ -17,6 +17,8 @@ import { AlarmSet } from './virtual-clock.ts';
 interface ServiceSettings extends Omit<LambdaFunctionSettings<SQSEvent, unknown>, 'timeout'> {
   readonly queue: MemoryQueue;
   readonly concurrency: number | undefined;
+  /** As under `startWorker`, only the definition of a queue or a consumer has one. */
+  readonly invocationTimeout?: Duration | undefined;
 }
 
 interface Container {
@@ -92,7 +94,7 @@ export class ContainerService {
       this.#endWaitingReceives();
     };
     const exit = (): void => gate.kill();
-    worker.run([{ receiver, handler }]).then(exit, exit);
+    worker.run([{ receiver, handler, timeout: this.#settings.invocationTimeout }]).then(exit, exit);
   }
 
   #replace(container: Container, starts: number): void {

@@ -9,12 +9,12 @@ import type { LocalParts } from './assemble.ts';
 import { toMessageInput } from './queue-messages.ts';
 
 /** Lets a test send to one of your own queues and inspect it. */
-export interface LocalQueue {
+export interface LocalQueue<In = unknown> {
   /**
    * Sends `body` as JSON. A FIFO queue needs a `group`. By default, each message gets a new deduplication id.
    * @throws Failure if SQS would refuse the message
    */
-  send<Body>(
+  send<Body extends In>(
     body: Body & Jsonable<Body>,
     settings?: { readonly group?: string; readonly dedupId?: string },
   ): Promise<void>;

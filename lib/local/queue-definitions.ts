@@ -4,8 +4,10 @@ import { permanent } from '../core/failure.ts';
 import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
 import { canaryJobName, durations, targets } from '../core/resources.ts';
 import { type Duration, max, minutes, multiply } from '../core/time.ts';
-import { getDefinition, type Job, wrapRun } from '../jobs/define-job.ts';
-import { jobHandler } from '../jobs/job-handler.ts';
+import { createHandler } from '../definitions/create-handler.ts';
+import { toQueueName } from '../definitions/definition.ts';
+import { type Job, wrapRun } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
 import { canaryHandler } from '../outbox/canary.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -23,6 +25,8 @@ export interface QueueDefinition {
   readonly jobs?: readonly Job[];
   readonly deadLetters: MemoryQueue;
   readonly timeout: Duration;
+  /** The timeout that also applies in a container. */
+  readonly invocationTimeout?: Duration;
   readonly createHandler: CreateHandler<SQSEvent>;
 }
 
@@ -35,38 +39,62 @@ export const toFunctionName = (queueName: string): string => queueName.replace(/
 /** Creates the queues of the jobs, the consumers, the user's own handlers and the canary. */
 export function defineQueues(shared: SharedParts): readonly QueueDefinition[] {
   const { settings } = shared;
-  const { jobs = [], consumers = {}, queues = {}, timeout = defaultTimeout } = settings;
+  const {
+    jobs = [],
+    consumers = [],
+    queues = [],
+    handlers = {},
+    timeout = defaultTimeout,
+  } = settings;
   if (!(timeout >= 0))
     throw permanent(
       'mapping-invalid',
       `timeout must be a duration such as minutes(1), got ${timeout}`,
     );
   checkMaxReceiveCount(settings.maxReceiveCount);
-  checkUniqueNames(jobs.map(({ name }) => commandQueueName(name)));
   const definitions = [...groupByQueue(jobs)].map(([name, ownJobs]) =>
     defineJobQueue(shared, name, ownJobs),
   );
 
-  function define(role: QueueDefinition['role'], name: string, factory: HandlerFactory): void {
-    const maxReceiveCount = role === 'user' ? settings.maxReceiveCount : undefined;
-    const pair = createQueuePair(shared, name, timeout, maxReceiveCount);
-    const runOn = role === 'canary' ? 'lambda' : (settings.runOn ?? 'lambda');
-    // A function learns its queue's limits from its construct. A container reads them from the queue.
-    const functionLimits =
-      runOn === 'lambda' && maxReceiveCount !== undefined
-        ? describeLimits(timeout, maxReceiveCount, settings.batchSize)
-        : undefined;
-    const createHandler: HandlerFactory = (backend) =>
-      callFactory(name, factory, { ...backend, queueName: name, functionLimits });
-    definitions.push({ ...pair, role, runOn, timeout, createHandler });
+  for (const definition of [...consumers, ...queues]) {
+    const role = definition.kind === 'consumer' ? 'consumer' : 'user';
+    const factory: HandlerFactory = (backend) => createHandler(definition, backend);
+    const runOn = settings.runOn ?? definition.runOn;
+    const own = { name: toQueueName(definition), timeout: definition.timeout };
+    const queue = defineHandlerQueue(shared, { ...own, role, runOn }, factory);
+    definitions.push({ ...queue, invocationTimeout: definition.timeout });
   }
-  for (const [name, factory] of Object.entries(consumers))
-    define('consumer', `${name}.fifo`, factory);
-  for (const [name, factory] of Object.entries(queues)) define('user', name, factory);
-  if (settings.canary) define('canary', commandQueueName(canaryJobName), createCanaryHandler);
-
+  for (const [name, factory] of Object.entries(handlers)) {
+    const runOn = settings.runOn ?? 'lambda';
+    definitions.push(defineHandlerQueue(shared, { name, timeout, role: 'user', runOn }, factory));
+  }
+  if (settings.canary) {
+    const name = commandQueueName(canaryJobName);
+    const canary = { name, timeout, role: 'canary', runOn: 'lambda' } as const;
+    definitions.push(defineHandlerQueue(shared, canary, createCanaryHandler));
+  }
   checkUniqueNames(definitions.map(({ queue }) => queue.name));
   return definitions;
+}
+
+function defineHandlerQueue(
+  shared: SharedParts,
+  { name, ...own }: Pick<QueueDefinition, 'role' | 'runOn' | 'timeout'> & { readonly name: string },
+  factory: HandlerFactory,
+): QueueDefinition {
+  const { settings } = shared;
+  const maxReceiveCount = own.role === 'user' ? settings.maxReceiveCount : undefined;
+  // A function learns its queue's limits from its construct. A container reads them from the queue.
+  const functionLimits =
+    own.runOn === 'lambda' && maxReceiveCount !== undefined
+      ? describeLimits(own.timeout, maxReceiveCount, settings.batchSize)
+      : undefined;
+  return {
+    ...own,
+    ...createQueuePair(shared, name, own.timeout, maxReceiveCount),
+    createHandler: (backend) =>
+      callFactory(name, factory, { ...backend, queueName: name, functionLimits }),
+  };
 }
 
 function callFactory(name: string, factory: HandlerFactory, backend: Backend): SqsHandler {
@@ -76,7 +104,7 @@ function callFactory(name: string, factory: HandlerFactory, backend: Backend): S
   Promise.resolve(handler).catch(() => {});
   throw permanent(
     'setting-invalid',
-    `queue "${name}" needs a function that returns its handler, and is not async. Pass (backend) => createHandler(backend), or () => handler`,
+    `queue "${name}" needs a function that returns its handler, and is not async. Pass (backend) => fifoHandler(settings, backend), or () => handler`,
   );
 }
 
@@ -110,7 +138,7 @@ function defineJobQueue(shared: SharedParts, name: string, jobs: readonly Job[])
   const { clock, faults, hooks } = shared;
   const timeout =
     shared.settings.timeout ?? jobs.map((job) => job.timeout).reduce((a, b) => max(a, b));
-  const createHandler: CreateHandler<SQSEvent> = (backend, gate) => {
+  const createWrappedHandler: CreateHandler<SQSEvent> = (backend, gate) => {
     // The wrapper makes the job's own code the fault point `handle`.
     const wrap = (job: Job) =>
       wrapRun(getDefinition(job), async (attempt, run) => {
@@ -124,11 +152,11 @@ function defineJobQueue(shared: SharedParts, name: string, jobs: readonly Job[])
         await gate.pass(['handle'], 'after');
         return result;
       });
-    return jobHandler(jobs.map(wrap), backend);
+    return createHandler(jobs.map(wrap), backend);
   };
   const pair = createQueuePair(shared, commandQueueName(name), timeout);
   const runOn = jobs.some((job) => runsInContainer(job, shared.settings)) ? 'container' : 'lambda';
-  return { ...pair, role: 'job', jobs, runOn, timeout, createHandler };
+  return { ...pair, role: 'job', jobs, runOn, timeout, createHandler: createWrappedHandler };
 }
 
 export function runsInContainer(job: Job, { runOn, jobs = [] }: SharedParts['settings']): boolean {

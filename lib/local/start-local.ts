@@ -6,8 +6,10 @@ import { dueIndex, tables, targets } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, type Duration, hours, milliseconds } from '../core/time.ts';
+import { type Config, configNames } from '../definitions/config.ts';
+import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
 import { createJobs, type JobClient } from '../jobs/client.ts';
-import { getDefinition, type Job } from '../jobs/define-job.ts';
+import type { Job } from '../jobs/define-job.ts';
 import { createJobEvent, type EventOf } from '../jobs/job-event.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
@@ -24,15 +26,16 @@ import { createTestClock, isInSandbox } from './test-clock.ts';
 import { TimeDriver } from './time-driver.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
-/** Options of {@link startLocal}. */
-export interface LocalSettings<Queues extends string, ClockKind> {
-  /** The jobs to run. Each gets its own queue and workers. @default none */
-  readonly jobs?: readonly Job[];
-  /** Event consumers by name. Each gets its own FIFO queue, which receives all events. @default none */
-  readonly consumers?: Readonly<Record<string, HandlerFactory>>;
-  /** Handlers of your own queues by queue name. A name that ends in `.fifo` creates a FIFO queue. @default none */
-  readonly queues?: Readonly<Record<Queues, HandlerFactory>>;
-  /** Tables that your handlers use in addition to `jobs` and `messages`. @default none */
+/** Options of {@link startLocal}: a config, and how it runs. `wrap` and `entries` have no effect here. */
+export interface LocalSettings<Queues extends string, ClockKind> extends Config {
+  /**
+   * Handlers that have no definition, such as those of `fifoHandler`, by the name of their queue. A name that ends in
+   * `.fifo` creates a FIFO queue. Each worker calls the function once, to get its handler.
+   *
+   * @default none
+   */
+  readonly handlers?: Readonly<Record<Queues, HandlerFactory>>;
+  /** The tables of `handlers`. Those that a job, a queue or a consumer uses exist without this. @default none */
   readonly tables?: readonly TableReference[];
   /**
    * With `'container'`, your handlers run as they do under `startWorker`. Jobs whose own `runOn` says so
@@ -59,7 +62,7 @@ export interface LocalSettings<Queues extends string, ClockKind> {
    */
   readonly timeout?: Duration;
   /**
-   * How often SQS delivers a message of your own `queues` before it moves it to the dead-letter queue, from 1 to 1,000.
+   * How often SQS delivers a message of your `queues` and `handlers` before it moves it to the dead-letter queue, from 1 to 1,000.
    * Use the number in your queue's redrive policy. @default 1000
    */
   readonly maxReceiveCount?: number;
@@ -70,9 +73,8 @@ export interface LocalSettings<Queues extends string, ClockKind> {
 }
 
 const settingNames: SettingNames<LocalSettings<string, unknown>> = {
-  jobs: true,
-  consumers: true,
-  queues: true,
+  ...configNames,
+  handlers: true,
   tables: true,
   runOn: true,
   workers: true,
@@ -95,8 +97,8 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
   readonly tables: LocalTables;
   readonly faults: Faults;
   readonly clock: ClockKind extends 'manual' ? ManualClock : Clock;
-  /** Returns one of your own queues. @throws Failure `queue-unknown` */
-  queue(name: Queues): LocalQueue;
+  /** Returns the queue of a definition, or of one of the `handlers`. @throws Failure `queue-unknown` */
+  queue<In = unknown>(queue: Queue<In> | Consumer | Queues): LocalQueue<In>;
   /**
    * Lets time pass until no work is left. Gives up after `timeout` on the local clock, 24 hours by default.
    *
@@ -130,7 +132,7 @@ export type IdleResult =
 /**
  * Starts your jobs, consumers and queue handlers in memory, together with the relay and the other built-in functions.
  *
- * @throws Failure `setting-unknown`, `setting-invalid`, `queue-name-twice` or `schedule-invalid`, and any failure that a handler throws at start
+ * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice` or `schedule-invalid`, and any failure that a handler throws at start
  * @example
  * await using local = await startLocal({ jobs: [greet] });
  * await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });
@@ -141,8 +143,6 @@ export async function startLocal<
   ClockKind extends 'manual' | 'real' = 'manual',
 >(settings: LocalSettings<Queues, ClockKind>): Promise<LocalEnvironment<Queues, ClockKind>> {
   checkSettingNames<object>('startLocal', settings, settingNames);
-  // `getDefinition` throws for a job that was not made by `defineJob`.
-  for (const job of settings.jobs ?? []) getDefinition(job);
   return startEnvironment(assembleParts(settings));
 }
 
@@ -160,7 +160,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
     tables: createLocalTables(backend),
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
-    queue: (name) => openLocalQueue(parts, name),
+    queue: (queue) => openLocalQueue(parts, typeof queue === 'object' ? toQueueName(queue) : queue),
     runUntilIdle: ({ timeout = hours(24) } = {}) => runUntilIdle(parts, driver, timeout),
     events: (job) => findPublishedEvents(parts, job),
     telemetry: <K>(kind: K) =>

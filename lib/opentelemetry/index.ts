@@ -47,7 +47,7 @@ const workSpanKey = createContextKey('lanekeeper: span of the work');
  * conventions for messaging 1.45, which are not stable yet.
  *
  * @example
- * export const handler = jobHandler(exportJob, onAws({ observe: tracingObserver() }));
+ * export const handler = createHandler(exportJob, onAws({ observe: tracingObserver() }));
  */
 export function tracingObserver(settings: TracingSettings = {}): Observer {
   checkSettingNames('tracingObserver', settings, { parent: true });

@@ -8,7 +8,8 @@ import type { JobId } from '../core/ids.ts';
 import { canaryJobName, tables } from '../core/resources.ts';
 import { canaryKey } from '../core/table-keys.ts';
 import { elapsed, formatIsoTime, type Instant, parseIsoTime } from '../core/time.ts';
-import { defineJob, getDefinition, type Job } from '../jobs/define-job.ts';
+import { defineJob, type Job } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import {
   createCommandProcessor,
   type JobHandlerPolicy,
@@ -38,7 +39,7 @@ export const canaryJob: Job = defineJob({
 export function canaryHandler(
   backend: Backend,
 ): Handler<SQSEvent | { readonly Records?: never }, SQSBatchResponse | undefined> {
-  const policy = resolveJobHandlerPolicy([canaryJob], backend, {});
+  const policy = resolveJobHandlerPolicy([canaryJob], backend);
   const processMessage: ProcessMessage = (message, context) => {
     const event = parseCanaryEvent(message.body);
     if (event === undefined) return createCommandProcessor(policy, [message])(message, context);

@@ -1,11 +1,4 @@
-import {
-  type BatchPromise,
-  decidePlainOutcome,
-  type HandlerPromise,
-  type MessageAnswer,
-  type PlainAnswer,
-  requireAnswer,
-} from '../batch/answers.ts';
+import { decidePlainOutcome, type PlainAnswer } from '../batch/answers.ts';
 import type { ClassifyError } from '../batch/classify-error.ts';
 import { type HandlerContext, hasTimeLeft } from '../batch/handler-context.ts';
 import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
@@ -23,38 +16,46 @@ import { findClock } from '../batch/system-clock.ts';
 import { settingFailure } from '../core/failure.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
+import { checkUses, type Usable, type User } from '../tables/uses.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
-import { type BatchHandler, createBatchProcessor } from './handle-batch.ts';
-import { type DeliverySettings, inboxNames, resolveDeliveryPolicy, retryNames } from './options.ts';
+import { createBatchProcessor } from './handle-batch.ts';
+import {
+  checkDeliverySettings,
+  type DeliverySettings,
+  resolveDeliveryPolicy,
+  retryNames,
+} from './options.ts';
 import { createMessageProcessor, type MessageHandler } from './process-message.ts';
+import {
+  bindCode,
+  type MessageCode,
+  type QueueContext,
+  type UsesSetting,
+} from './queue-context.ts';
 import { findRequestId, ignoreReleaseMessage } from './release-request.ts';
 
-/** The user's handler, how it gets its bodies, and how its batches run. */
-export type FifoHandlerSettings<Body, Answer> = BatchSettings &
+/** Options of {@link fifoHandler} without a backend: your code, how it gets its bodies, and how its batches run. */
+export type FifoHandlerSettings<Body> = BatchSettings &
   BodyParser<Body> &
-  MessageConsumer<Body, Answer>;
+  MessageCode<Message<Body>, HandlerContext, PlainAnswer>;
 
-/** Your code: a function for one message, or one for several. */
-export type MessageConsumer<Body, Answer> =
-  | {
-      /** Processes one message. If it throws, the message has failed. */
-      handle(message: Message<Body>, context: HandlerContext): HandlerPromise<Answer>;
-      readonly handleBatch?: never;
-    }
-  | {
-      /**
-       * Processes 1 to 10 messages of one group, which are in order, or the whole batch of a standard queue. See
-       * {@link BatchPromise} for its results.
-       *
-       * If it throws for several messages, no failure is counted, and it is called again for each of them alone.
-       * Redelivered messages and those of a parked group always come alone.
-       */
-      handleBatch(
-        messages: readonly Message<Body>[],
-        context: HandlerContext,
-      ): BatchPromise<Answer>;
-      readonly handle?: never;
-    };
+/** Options of `defineQueue`, and of {@link fifoHandler} with a backend. */
+export type QueueSettings<Body, Used = never> = BatchSettings &
+  BodyParser<Body> &
+  DeliverySettings<Body> &
+  UsesSetting<Used> &
+  MessageCode<Message<Body>, QueueContext<NoInfer<Used>>>;
+
+export const queueSettingNames = {
+  ...batchSettingNames,
+  ...bodyParserNames,
+  handle: true,
+  handleBatch: true,
+  retry: retryNames,
+  poison: true,
+  inbox: true,
+  uses: true,
+} as const;
 
 /**
  * Creates a Lambda handler for an SQS queue. It processes the messages of a group in order, and different groups in
@@ -83,68 +84,72 @@ export type MessageConsumer<Body, Answer> =
  *   },
  * });
  */
-export function fifoHandler<Body>(settings: FifoHandlerSettings<Body, PlainAnswer>): SqsHandler;
-export function fifoHandler<Body>(
-  settings: FifoHandlerSettings<Body, MessageAnswer> & DeliverySettings<Body>,
+export function fifoHandler<Body>(settings: FifoHandlerSettings<Body>): SqsHandler;
+export function fifoHandler<Body, const Used extends Usable = never>(
+  settings: QueueSettings<Body, Used>,
   backend: Backend,
 ): SqsHandler;
 export function fifoHandler<Body>(
-  settings: FifoHandlerSettings<Body, MessageAnswer> & DeliverySettings<Body>,
+  settings: QueueSettings<Body, Usable>,
   backend?: Backend,
 ): SqsHandler {
-  checkSettingNames('fifoHandler', settings, {
-    ...batchSettingNames,
-    ...bodyParserNames,
-    handle: true,
-    handleBatch: true,
-    retry: retryNames,
-    poison: true,
-    inbox: inboxNames,
-  });
-  checkHandleFunction(settings);
-  checkBodyParser(settings);
-  if (backend === undefined) {
-    refuseDeliverySettings(settings);
-    const observe = settings.observe ?? consoleObserver;
-    const handler = createHandler(settings, (answer) => answer);
-    return createSqsHandler(settings, { observe }, (_, batch) =>
-      'handle' in handler
-        ? createPlainProcessor(handler, observe)
-        : createBatchProcessor({ handler, batch, observe }, (single) =>
-            createPlainProcessor(single, observe),
-          ),
-    );
-  }
-  const policy = resolveDeliveryPolicy(settings, backend);
-  const handler = createHandler(settings, requireAnswer, policy.retry.classify);
-  return createSqsHandler(settings, policy.backend, (queue, batch) =>
-    createMessageProcessor(policy, handler, queue, batch),
-  );
+  checkSettingNames<object>('fifoHandler', settings, queueSettingNames);
+  if (backend === undefined) refuseBackendSettings(settings);
+  checkQueueSettings(settings);
+  if (backend === undefined) return createPlainHandler(settings as FifoHandlerSettings<Body>);
+  const owner = 'the handler';
+  return createQueueHandler(settings, backend, { owner, uses: checkUses(owner, settings.uses) });
 }
 
-function refuseDeliverySettings(settings: DeliverySettings<never>): void {
-  for (const name of ['retry', 'poison', 'inbox'] as const)
+function refuseBackendSettings(settings: DeliverySettings<never> & UsesSetting<Usable>): void {
+  for (const name of ['retry', 'poison', 'inbox', 'uses'] as const)
     if (settings[name] !== undefined)
       throw settingFailure(
         `${name} needs a backend: pass onAws() as the second argument of fifoHandler`,
       );
 }
 
-function createHandler<Body, Answer>(
-  settings: FifoHandlerSettings<Body, unknown>,
-  checkAnswer: (answer: unknown) => Answer,
-  classify?: ClassifyError,
-): MessageHandler<Answer> | BatchHandler {
-  const parse = async (message: Message<string>) =>
+/** @throws Failure `setting-invalid` or `setting-unknown` */
+export function checkQueueSettings<Body, Used>(settings: QueueSettings<Body, Used>): void {
+  checkHandleFunction(settings);
+  checkBodyParser(settings);
+  checkDeliverySettings(settings);
+}
+
+/** Creates the handler of settings that {@link checkQueueSettings} has accepted. */
+export function createQueueHandler<Body, Used>(
+  settings: QueueSettings<Body, Used>,
+  backend: Backend,
+  user: User,
+): SqsHandler {
+  const policy = resolveDeliveryPolicy(settings, backend);
+  const handler = {
+    parse: createParser(settings, policy.retry.classify),
+    ...bindCode(settings, (message) => message as Message<Body>, policy.backend, user),
+  };
+  return createSqsHandler(settings, policy.backend, (queue, batch) =>
+    createMessageProcessor(policy, handler, queue, batch),
+  );
+}
+
+function createPlainHandler<Body>(settings: FifoHandlerSettings<Body>): SqsHandler {
+  const observe = settings.observe ?? consoleObserver;
+  const parse = createParser(settings);
+  const createProcessor = (single: MessageHandler<unknown>) =>
+    createPlainProcessor(single, observe);
+  return createSqsHandler(settings, { observe }, (_, batch) => {
+    if (settings.handleBatch === undefined)
+      return createProcessor({ parse, handle: settings.handle.bind(settings) });
+    const handler = { parse, handleBatch: settings.handleBatch.bind(settings) };
+    return createBatchProcessor({ handler, batch, observe }, createProcessor);
+  });
+}
+
+function createParser<Body>(parser: BodyParser<Body>, classify?: ClassifyError) {
+  return async (message: Message<string>) =>
     isS3TestEvent(message.body)
       ? undefined
-      : { ...message, body: await parseBody(settings, message.body, classify) };
-  if (settings.handleBatch) return { parse, handleBatch: settings.handleBatch.bind(settings) };
-  return {
-    parse,
-    handle: async (message, context) =>
-      checkAnswer(await settings.handle(message as Message<Body>, context)),
-  };
+      : { ...message, body: await parseBody(parser, message.body, classify) };
 }
 
 /** Without a backend, only the user's handler runs. A message that is not done stays in its queue. */

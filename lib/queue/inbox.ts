@@ -101,7 +101,7 @@ interface InboxLocation {
   readonly id: string;
 }
 
-/** Without an inbox, messages are recorded under the queue's name. */
+/** A queue's messages are recorded under its name, and events under that of their consumer. */
 function inboxLocation({ inbox }: DeliveryPolicy, message: Message<unknown>): InboxLocation {
   return {
     table: inbox?.table ?? tables.messages,

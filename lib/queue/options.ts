@@ -9,7 +9,7 @@ import {
   unavailableRule,
 } from '../core/queue-limits.ts';
 import { durations, tables, targets } from '../core/resources.ts';
-import type { SettingNames } from '../core/setting-names.ts';
+import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import { type Duration, formatDuration, hours, minutes, seconds } from '../core/time.ts';
 import { type Backend, chooseObserver, type Observer, overrideBackend } from '../ports/backend.ts';
 import { resolveTable, type TableReference } from '../ports/table.ts';
@@ -29,8 +29,11 @@ export interface DeliverySettings<Body = unknown> {
    * @default 'dead-letter'
    */
   readonly poison?: PoisonPolicy;
-  /** Detects duplicate messages. @default off, because it costs one read and one write per message */
-  readonly inbox?: Inbox<Body>;
+  /**
+   * Detects duplicate messages. `true` stands for the defaults of {@link Inbox}.
+   * @default off, because it costs one read and one write per message
+   */
+  readonly inbox?: true | Inbox<Body>;
 }
 
 /** The values of {@link DeliverySettings.poison}. */
@@ -81,12 +84,16 @@ export const retryNames: SettingNames<RetrySettings> = {
   classify: true,
 };
 
-/** Records the processed messages, so that a duplicate is acknowledged without running the handler. */
+/**
+ * Records the processed messages, so that a duplicate is acknowledged without running the handler. The records carry
+ * the name of the queue in SQS, so several queues can keep them in one table.
+ */
 export interface Inbox<Body> {
-  /** The name under which messages are recorded. Handlers with the same name share their records. */
-  readonly consumer: string;
-  /** The table of the records. It needs a time to live, and a partition key that is not a number. */
-  readonly table: TableReference;
+  /**
+   * The table of the records. It needs a time to live, and a partition key that is not a number.
+   * @default lanekeeper's table `messages`
+   */
+  readonly table?: TableReference;
   /**
    * Two messages with the same id are duplicates.
    *
@@ -102,19 +109,19 @@ export interface Inbox<Body> {
   readonly retention?: Duration;
 }
 
-export const inboxNames: SettingNames<Inbox<never>> = {
-  consumer: true,
-  table: true,
-  id: true,
-  retention: true,
-};
+/** The resolved {@link Inbox}. */
+export interface InboxPolicy extends Inbox<unknown> {
+  readonly table: TableReference;
+  /** The name under which a consumer records its events. @default the name of the queue */
+  readonly consumer?: string;
+}
 
 /** The resolved {@link DeliverySettings}, with the backend that they need. */
 export interface DeliveryPolicy {
   readonly backend: Backend;
   readonly retry: RetryPolicy;
   readonly poison: PoisonPolicy;
-  readonly inbox: Inbox<unknown> | undefined;
+  readonly inbox: InboxPolicy | undefined;
   /** Without this table, SQS's receive count stands in for the failure count, and no group can be released. */
   readonly hasMessagesTable: boolean;
 }
@@ -133,30 +140,46 @@ export function resolveDeliveryPolicy(
   settings: DeliverySettings<never> & { readonly observe?: Observer },
   backend: Backend,
 ): DeliveryPolicy {
-  const { poison = 'dead-letter', inbox } = settings;
+  const poison = resolvePoison(settings.poison);
+  const inbox = resolveInbox(settings.inbox);
   const observe = chooseObserver(backend, settings.observe);
-  if (!['dead-letter', 'park', 'block'].includes(poison))
-    throw settingFailure(
-      `poison must be 'dead-letter', 'park' or 'block', got ${JSON.stringify(poison)}`,
-    );
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
   if (poison === 'park') {
     requireFifoQueue(backend.queueName, "poison: 'park'");
     requireTable(tables.messages, "poison: 'park'", backend);
   }
-  if (inbox !== undefined) {
-    checkConsumerName(inbox.consumer, 'inbox.consumer');
-    requireTable(inbox.table, 'inbox', backend);
-    checkInboxTable(inbox.table);
-    checkInboxAccess(inbox, backend.functionLimits);
-  }
+  if (inbox !== undefined) requireTable(inbox.table, 'inbox', backend);
   return {
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),
     retry: resolveRetryPolicy(settings.retry, backend.functionLimits),
     poison,
-    inbox: inbox as Inbox<unknown> | undefined,
+    inbox,
     hasMessagesTable: hasMessagesTable(backend),
   };
+}
+
+/** Checks what needs no backend, so that a definition fails when it is loaded. @throws Failure `setting-invalid` */
+export function checkDeliverySettings({ poison, inbox, retry }: DeliverySettings<never>): void {
+  resolvePoison(poison);
+  resolveInbox(inbox);
+  resolveRetryPolicy(retry);
+}
+
+function resolvePoison(poison: PoisonPolicy = 'dead-letter'): PoisonPolicy {
+  if (['dead-letter', 'park', 'block'].includes(poison)) return poison;
+  throw settingFailure(
+    `poison must be 'dead-letter', 'park' or 'block', got ${JSON.stringify(poison)}`,
+  );
+}
+
+/** @throws Failure `setting-unknown` or `setting-invalid` */
+export function resolveInbox(inbox: true | Inbox<never> | undefined): InboxPolicy | undefined {
+  if (inbox === undefined) return undefined;
+  if (inbox === true) return { table: tables.messages };
+  checkSettingNames('a handler', inbox, { table: true, id: true, retention: true }, 'inbox.');
+  const { table = tables.messages } = inbox;
+  checkInboxTable(table);
+  return { ...(inbox as Inbox<unknown>), table };
 }
 
 /**
@@ -233,16 +256,6 @@ export function checkInboxTable(table: TableReference): void {
   if (partitionKey.type !== 'number') return;
   throw settingFailure(
     `table "${name}" can't hold an inbox: its partition key ${partitionKey.name} is a number. Keep the inbox in the table "${tables.messages}". Your writes can still go to "${name}"`,
-  );
-}
-
-/** IAM would deny every request, with an error that doesn't name the cause. */
-function checkInboxAccess({ consumer, table }: Inbox<never>, limits?: FunctionLimits): void {
-  const { inboxName = consumer } = limits ?? {};
-  if (inboxName === consumer || resolveTable(table).name !== tables.messages) return;
-  throw permanent(
-    'settings-conflict',
-    `consumer "${consumer}" may use only the inbox "${inboxName}". Add inboxName: '${consumer}' to its props in the stack`,
   );
 }
 

@@ -36,7 +36,7 @@ import { type GroupState, parkGroup, storeIfParked } from './parked-group.ts';
 import { releaseGroup } from './release-group.ts';
 import { findRequestId } from './release-request.ts';
 
-/** The user's code, as the steps in this folder call it. `fifoHandler` and `eventHandler` each create one. */
+/** The user's code, as the steps in this folder call it. Each queue and each consumer has one. */
 export interface MessageHandler<Answer = MessageAnswer | NotProcessed> {
   /** Parses the body. Returns `undefined` if the handler ignores the message, for example an event of another type. */
   parse(message: Message<string>, context: MessageContext): Promise<Message<unknown> | undefined>;

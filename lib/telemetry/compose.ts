@@ -9,7 +9,7 @@ import type { Instrument, Observer } from '../ports/backend.ts';
  * const log = new Logger();
  * const metrics = new Metrics();
  * const observe = combineObservers(tracingObserver(), logObserver(log), metricsObserver(metrics));
- * export const handler = jobHandler(exportJob, onAws({ observe }));
+ * export const handler = createHandler(exportJob, onAws({ observe }));
  */
 export function combineObservers(...observers: readonly Observer[]): Observer {
   const observeAll: Observer = (event) => {

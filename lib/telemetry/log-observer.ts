@@ -28,7 +28,7 @@ const maxBodyLength = 16_000;
  *
  * @example
  * const log = new Logger({ serviceName: 'export', jsonReplacerFn: correlationReplacer });
- * export const handler = jobHandler(exportJob, onAws({ observe: logObserver(log) }));
+ * export const handler = createHandler(exportJob, onAws({ observe: logObserver(log) }));
  */
 export function logObserver(
   log: Log,

@@ -32,7 +32,7 @@ const builtInKinds: ReadonlySet<Kind> = new Set([...metricNames, 'timer-ran']);
  *
  * @example
  * const metrics = new Metrics({ namespace: 'exports', serviceName: 'export' });
- * export const handler = jobHandler(exportJob, onAws({ observe: metricsObserver(metrics) }));
+ * export const handler = createHandler(exportJob, onAws({ observe: metricsObserver(metrics) }));
  */
 export function metricsObserver(
   metrics: Metrics,

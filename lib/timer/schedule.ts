@@ -1,7 +1,8 @@
 import { type Failure, permanent } from '../core/failure.ts';
 import { durations } from '../core/resources.ts';
 import { type Duration, formatDuration, hours, type Instant, toDate } from '../core/time.ts';
-import { getDefinition, type Job, type JobDefinition } from '../jobs/define-job.ts';
+import type { Job, JobDefinition } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
 import type { ScheduleSettings } from '../jobs/schedule-settings.ts';
 import { findCronAdvice, parseCron } from './cron.ts';
 

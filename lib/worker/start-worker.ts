@@ -7,14 +7,19 @@ import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
+import { createHandler } from '../definitions/create-handler.ts';
+import type { Definition } from '../definitions/definition.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import { protectTask } from './protect-task.ts';
-import { type QueueHandler, Worker } from './worker.ts';
+import { type QueueHandler, Worker, type WorkerQueue } from './worker.ts';
 
 /** Options of {@link startWorker}. */
 export interface WorkerSettings {
-  /** The handler for each queue, by queue URL. Both FIFO and standard queues work. */
-  readonly queues: Readonly<Record<string, QueueHandler>>;
+  /**
+   * What runs the messages of each queue, by queue URL: a job, a queue or a consumer, the jobs of a shared queue, or any
+   * Lambda handler. Both FIFO and standard queues work.
+   */
+  readonly queues: Readonly<Record<string, Definition | QueueHandler>>;
   /** How many message groups run at once, per queue. @default 10 */
   readonly concurrency?: number;
   /**
@@ -25,7 +30,7 @@ export interface WorkerSettings {
   readonly shutdownTimeout?: Duration;
   /** Stops the worker, which then leaves the process and its signals to you. @default SIGTERM and SIGINT stop it */
   readonly signal?: AbortSignal;
-  /** Receives the worker's own events, such as failed requests to SQS. @default prints a JSON line for each */
+  /** Receives the events of the definitions, and the worker's own, such as failed requests to SQS. @default prints a JSON line for each */
   readonly observe?: Observer;
 }
 
@@ -47,7 +52,7 @@ export interface WorkerSettings {
  * import { startWorker } from 'lanekeeper/worker';
  *
  * const { LANEKEEPER_QUEUE = '' } = process.env;
- * await startWorker({ queues: { [LANEKEEPER_QUEUE]: jobHandler(exportJob, onAws()) }, concurrency: 20 });
+ * await startWorker({ queues: { [LANEKEEPER_QUEUE]: exportJob }, concurrency: 20 });
  */
 export function startWorker(settings: WorkerSettings): Promise<void> {
   return runWorkerProcess(settings, {});
@@ -68,6 +73,10 @@ export async function runWorkerProcess(
   const { queues, signal, observe } = settings;
   checkQueues(queues);
   const backend = onAws(observe && { observe: ignoreObserverErrors(observe) });
+  const handlers = Object.entries(queues).map(([url, code]) => ({
+    url,
+    ...toHandler(code, backend),
+  }));
   const worker = new Worker(backend, { ...settings, leaseDuration });
   const stop = (): void => worker.stop();
   const unsubscribe = signal ? onAbort(signal, stop) : listenToProcess(stop);
@@ -75,9 +84,9 @@ export async function runWorkerProcess(
   const end = new AbortController();
   const protection = protectOnEcs(backend, worker, end.signal);
   try {
-    const opening = Object.entries(queues).map(async ([url, handler]) => ({
+    const opening = handlers.map(async ({ url, ...queue }) => ({
+      ...queue,
       receiver: await openReceiver(sqs, url),
-      handler,
     }));
     await worker.run(await Promise.all(opening));
     if (signal === undefined && worker.hasAbandonedWork())
@@ -100,9 +109,21 @@ function checkQueues(queues: WorkerSettings['queues']): void {
       throw settingFailure(
         `each key of queues must be the URL of a queue, got ${JSON.stringify(url)}. If it comes from an environment variable, check that it is set`,
       );
-    if (typeof handler !== 'function')
-      throw settingFailure(`the handler for ${url} must be a function, got ${typeof handler}`);
+    if (typeof handler !== 'function' && typeof handler !== 'object')
+      throw settingFailure(
+        `the handler for ${url} must be a function or a definition, got ${typeof handler}`,
+      );
   }
+}
+
+/** A job limits each of its attempts itself. A queue or a consumer takes its deadline from the invocation. */
+function toHandler(
+  code: Definition | QueueHandler,
+  backend: Backend,
+): Omit<WorkerQueue, 'receiver'> {
+  if (typeof code === 'function') return { handler: code };
+  const handler = createHandler(code, backend);
+  return 'kind' in code && code.kind !== 'job' ? { handler, timeout: code.timeout } : { handler };
 }
 
 /** Returns a function that removes the listeners. */

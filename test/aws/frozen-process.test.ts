@@ -4,7 +4,8 @@ import * as v from 'valibot';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import { createJobs, defineJob, jobHandler, minutes } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { unpackRow } from '../support/job-rows.ts';
 import { readCommandRecord } from './support/command-record.ts';
@@ -132,7 +133,7 @@ describe('a real process that is frozen beyond its deadline', () => {
     const { store, bucket, sender, visibility, random, observe } = resources.backend;
     const clock = { ...systemClock, now: () => addDuration(systemClock.now(), minutes(1)) };
     const backend = { store, bucket, sender, visibility, random, observe, clock };
-    const handler = jobHandler(successorJob, backend);
+    const handler = createHandler(successorJob, backend);
     while ((await handler(event, context)).batchItemFailures.length > 0) await sleep(1_000);
   }
 

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, createJobs, defineJob, jobHandler, minutes } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Backend, createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { stopClock } from './support/clocks.ts';
@@ -43,7 +44,7 @@ describe('a job on AWS', () => {
     const record = await readCommandRecord(resources.backend, job);
     proxy.clear();
 
-    const response = await jobHandler(countJob, backend)(createSqsEvent(record), context);
+    const response = await createHandler(countJob, backend)(createSqsEvent(record), context);
 
     expect(submitOperations).toEqual(['PutItem', 'SendMessageBatch']);
     expect(proxy.requests.map(({ operation }) => operation)).toEqual([
@@ -86,7 +87,7 @@ describe('a job on AWS', () => {
         });
       }
 
-      const response = await jobHandler(countJob, lossyBackend)(createSqsEvent(record), context);
+      const response = await createHandler(countJob, lossyBackend)(createSqsEvent(record), context);
 
       expect(response).toEqual({ batchItemFailures: [] });
       const row = await backend.store.read('jobs', { pk: `job#${job.id}`, sk: 'job' });
@@ -119,7 +120,7 @@ describe('a job on AWS', () => {
     let finished = 0;
     const responses = await Promise.all(
       Array.from({ length: 50 }, async () => {
-        const response = await jobHandler(slowJob, resources.backend)(
+        const response = await createHandler(slowJob, resources.backend)(
           createSqsEvent(record),
           context,
         );
@@ -138,7 +139,7 @@ describe('a job on AWS', () => {
 
   it('offers its result at a presigned URL', async () => {
     const { job } = await submit(backend, 'address');
-    await jobHandler(countJob, backend)(
+    await createHandler(countJob, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, job)),
       context,
     );

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
-import { createJobs, type Duration, hours, jobHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, type Duration, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createSqsEvent } from '../support/backend.ts';
@@ -49,7 +50,7 @@ async function runOrder(stack: JobStack, isApproved: boolean, crashPoint: number
     const event = createSqsEvent(await readCommandRecord(aws, { id }));
     // The alarms of a stopped clock never fire, so a crashed worker stays silent.
     const invoke = (offset: Duration) =>
-      jobHandler(order, stopClock(overrideBackend(aws, { store: crash.store }), offset))(
+      createHandler(order, stopClock(overrideBackend(aws, { store: crash.store }), offset))(
         event,
         context,
       );

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, createJobs, defineJob, jobHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import { type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { candidateKey } from '../../lib/jobs/result-objects.ts';
 import { createSqsEvent } from '../support/backend.ts';
@@ -50,7 +51,7 @@ describe('a job that uploads its result', () => {
     const jobKey = `${performance.now()}`;
     const submission = await createJobs(resources.backend).submit(job, { key: jobKey, input: {} });
     if (submission.kind === 'refused') throw submission.failure;
-    await jobHandler(job, backend)(
+    await createHandler(job, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, submission.job)),
       context,
     );

@@ -1,5 +1,6 @@
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { createJobs, jobHandler } from 'lanekeeper';
+import { createJobs } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import { startWorker } from 'lanekeeper/worker';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
@@ -24,7 +25,7 @@ describe('the sample in a worker', () => {
     const QueueUrl = await createFifoQueue();
     const ids = { MessageGroupId: 'a', MessageDeduplicationId: 'a' };
     await new SQSClient({}).send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
-    const handler = createLambda('worker', (aws) => jobHandler(exportJob, aws));
+    const handler = createLambda('worker', (aws) => createHandler(exportJob, aws));
     const stop = new AbortController();
 
     await startWorker({

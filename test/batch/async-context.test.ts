@@ -2,13 +2,13 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import middy from '@middy/core';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   defineJob,
   done,
   fifoHandler,
   hours,
-  jobHandler,
   type SqsHandler,
   streamHandler,
 } from '../../lib/index.ts';
@@ -108,7 +108,7 @@ it('runs the schema of a notification and retry.classify in the async context of
   await runRelay(backend);
 
   const event = createSqsEvent(createRecord('A1', { body: backend.sent[0]?.entry.body ?? '' }));
-  await advanceUntilSettled(backend, jobHandler(job, backend)(event, createContext(backend)));
+  await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
 
   expect(list().filter((entry) => entry.startsWith('wait'))).toEqual(['wait=wait', 'wait=wait']);
   expect(list()).toContain('step=step');

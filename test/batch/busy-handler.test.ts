@@ -1,17 +1,18 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../lib/batch/system-clock.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   defineJob,
   done,
   fifoHandler,
-  jobHandler,
   seconds,
   streamHandler,
 } from '../../lib/index.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
+import { withMargin } from '../support/margin.ts';
 import { contextWithTimeLeft, failedIds, QueueBackend, sqsEvent } from '../support/sqs-events.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
@@ -54,7 +55,7 @@ describe('a handler that blocks the event loop for 5 seconds per message', () =>
     for (const key of keys) await createJobs(backend).submit(render, { key, input: null });
     const Records = backend.sentEarly.map(({ body }, i) => createRecord(`${keys[i]}1`, { body }));
 
-    await jobHandler(render, backend, { margin: seconds(6) })(
+    await createHandler(render, withMargin(backend, seconds(6)))(
       { Records },
       contextWithTimeLeft(15_000),
     );

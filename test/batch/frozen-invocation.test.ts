@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Clock, Store } from '../../lib/backend/index.ts';
 import { milliseconds } from '../../lib/core/time.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   createJobs,
@@ -9,7 +10,6 @@ import {
   fifoHandler,
   type Instant,
   isFailure,
-  jobHandler,
   minutes,
   seconds,
 } from '../../lib/index.ts';
@@ -76,7 +76,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
         await request.catch((error: unknown) => refusals.push(errorCode(error)));
     });
     const [record] = await submitCommands(base, job, 'A1');
-    const response = await jobHandler(job, backend)(
+    const response = await createHandler(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -130,7 +130,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       },
     });
 
-    const response = await jobHandler(job, { ...backend, store })(
+    const response = await createHandler(job, { ...backend, store })(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -154,7 +154,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     );
     const [record] = await submitCommands(base, job, 'A1');
 
-    await jobHandler(job, backend)(
+    await createHandler(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base, minutes(10)),
     );
@@ -191,7 +191,7 @@ describe('an attempt that ends while it uploads the large input of its next job'
     });
     const [record] = await submitCommands(base, job, 'A1');
 
-    await jobHandler(job, backend)(
+    await createHandler(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -228,7 +228,7 @@ describe('an invocation that has responded', () => {
 
     const response = await advanceUntilSettled(
       backend,
-      jobHandler(job, { ...backend, store })(
+      createHandler(job, { ...backend, store })(
         createSqsEvent(record ?? createRecord('A1')),
         createContext(backend),
       ),
@@ -256,7 +256,7 @@ describe('an invocation that has responded', () => {
     });
     const [record] = await submitCommands(backend, job, 'A1');
 
-    const response = await jobHandler(job, backend)(
+    const response = await createHandler(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(backend),
     );
@@ -310,7 +310,10 @@ describe('a sweep that resumes after its timeout', () => {
       await attempt.writeFile('b', 'x', textMetadata);
     });
     const [record] = await submitCommands(base, job, 'A1');
-    await jobHandler(job, base)(createSqsEvent(record ?? createRecord('A1')), createContext(base));
+    await createHandler(job, base)(
+      createSqsEvent(record ?? createRecord('A1')),
+      createContext(base),
+    );
     await runRelay(base);
     freeze(minutes(30));
 

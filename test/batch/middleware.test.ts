@@ -4,19 +4,20 @@ import sqsPartialBatchFailure from '@middy/sqs-partial-batch-failure';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
+  defineConsumer,
   defineJob,
-  eventHandler,
   fifoHandler,
   type Handler,
-  jobHandler,
   permanent,
   streamHandler,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { dynamodbEvent, kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -66,7 +67,7 @@ describe('behind middleware that parses bodies', () => {
     await createJobs(backend).submit(stamp, { key: 'a', input: null });
     const command = eventWithBody(backend.sentEarly[0]?.body ?? '');
 
-    await withNormalizer(jobHandler(stamp, backend))(command, createContext(backend));
+    await withNormalizer(createHandler(stamp, backend))(command, createContext(backend));
 
     expect(backend.job('stamp', 'a')).toMatchObject({ status: 'succeeded' });
   });
@@ -74,10 +75,14 @@ describe('behind middleware that parses bodies', () => {
   it('a consumer gets its event', async () => {
     const types: string[] = [];
     const handle = async ({ type }: { type: string }) => void types.push(type);
-    const settings = { consumer: 'mail', table: 'messages', events: stamp, handle };
+    const settings = { name: 'mail', events: stamp, handle };
     await using local = await startLocal({
       jobs: [stamp],
-      consumers: { mail: (backend) => withNormalizer(eventHandler(settings, backend)) },
+      consumers: [
+        subscribeHandler('mail', (backend) =>
+          withNormalizer(createHandler(defineConsumer(settings), backend)),
+        ),
+      ],
     });
 
     await local.jobs.submit(stamp, { key: 'a', input: null });

@@ -33,7 +33,7 @@ async function startReports(settings: { concurrency?: number; poison?: 'park' } 
       },
       backend,
     );
-  const local = await startLocal({ queues: { 'reports.fifo': createHandler } });
+  const local = await startLocal({ handlers: { 'reports.fifo': createHandler } });
   return { ...local, reports: local.queue('reports.fifo'), starts, bug };
 }
 

@@ -101,7 +101,7 @@ describe("an error of the user's code", () => {
       handled.push(body);
     }
     await using local = await startLocal({
-      queues: {
+      handlers: {
         'q.fifo': (backend) => fifoHandler({ schema: v.string(), poison: 'park', handle }, backend),
       },
     });
@@ -125,7 +125,7 @@ describe("an error of the user's code", () => {
     let isDown = true;
     const handle = async () => (isDown ? Promise.reject(error) : undefined);
     await using local = await startLocal({
-      queues: { 'q.fifo': (backend) => fifoHandler({ schema: v.string(), handle }, backend) },
+      handlers: { 'q.fifo': (backend) => fifoHandler({ schema: v.string(), handle }, backend) },
     });
     await local.queue('q.fifo').send('healthy', { group: 'g' });
 
@@ -164,7 +164,7 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     let lostResponses = 40;
     await using local = await startLocal({
       jobs: [job],
-      queues: {
+      handlers: {
         'q.fifo': (backend) => {
           const commit: typeof backend.store.commit = async (writes) =>
             lostResponses-- > 0 ? { kind: 'unconfirmed' } : backend.store.commit(writes);

@@ -2,14 +2,8 @@ import { EventEmitter, once } from 'node:events';
 import type { Context } from 'aws-lambda';
 import type { JobId } from '../../lib/core/ids.ts';
 import { addDuration, subtractDuration } from '../../lib/core/time.ts';
-import {
-  type Backend,
-  createJobs,
-  type JobView,
-  jobHandler,
-  minutes,
-  permanent,
-} from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Backend, createJobs, type JobView, minutes, permanent } from '../../lib/index.ts';
 import { createEngine } from '../../lib/jobs/early-send.ts';
 import { followUp } from '../../lib/jobs/follow-up.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
@@ -63,7 +57,7 @@ export async function createWaitingJob(backend: Backend, key: string): Promise<J
   const result = await createJobs(backend).submit(order, { key, input: { id: key, total: 1 } });
   if (result.kind === 'refused') throw result.failure;
   const event = createSqsEvent(await readCommandRecord(backend, result.job));
-  await jobHandler(order, backend)(event, context);
+  await createHandler(order, backend)(event, context);
   return result.job.id;
 }
 
@@ -118,7 +112,7 @@ async function submit(backend: Backend, key: string, n = 1) {
 
 async function runAttempt(backend: Backend, job: JobView<unknown>, run: CountRun): Promise<JobId> {
   const event = createSqsEvent(await readCommandRecord(backend, job));
-  await jobHandler(countJob(run), backend)(event, context);
+  await createHandler(countJob(run), backend)(event, context);
   return job.id;
 }
 

@@ -7,7 +7,7 @@ import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { formatRunHint } from '../../lib/cli/dev.ts';
-import { createProjectFolder, waitUntil } from '../dev/project.ts';
+import { configWithIdleQueues, createProjectFolder, waitUntil } from '../dev/project.ts';
 import {
   deploymentEnv,
   emulatorEndpoint,
@@ -25,10 +25,9 @@ describe('lanekeeper dev refuses to start', () => {
     [['dev', '--endpoint', 'localhost:4566'], /^setting-malformed: .*got "localhost:4566"/],
     [[...args, '--prefix', 'My_App'], /^setting-malformed: --prefix .*got "My_App"/],
     [[...args, '--workers', '0'], /^usage-wrong: --workers .*got "0"/],
-    [[...args, '--timeout', '0.5'], /^usage-wrong: --timeout .*got "0.5"/],
     [[...args, '--config', 'none.ts'], /^config-missing: there is no file .*none\.ts/],
   ])('with the arguments %j', async (wrongArgs, message) => {
-    const cwd = createFolder(configWithQueues('own.fifo'));
+    const cwd = createFolder(configWithIdleQueues('own'));
 
     const { code, stdout, stderr } = await runCli(wrongArgs, { cwd });
 
@@ -56,7 +55,7 @@ describe('lanekeeper dev refuses to start', () => {
   });
 
   it('if the emulator is unreachable', async () => {
-    const cwd = createFolder(configWithQueues('own.fifo'));
+    const cwd = createFolder(configWithIdleQueues('own'));
 
     const { code, stderr } = await runCli(args, { cwd });
 
@@ -70,7 +69,7 @@ describe('lanekeeper dev refuses to start', () => {
       new CreateQueueCommand({ QueueName: name }),
     );
     await createTableWithoutStream(name);
-    const cwd = createFolder(configWithQueues('own.fifo'));
+    const cwd = createFolder(configWithIdleQueues('own'));
     const env = deploymentEnv({
       tables: { jobs: name, messages: 'no-messages' },
       bucket: 'no-bucket',
@@ -135,13 +134,13 @@ describe('lanekeeper dev', () => {
   });
 
   it('lists its resources, notices edits during and right after its start, and leaves no process behind', async () => {
-    const cwd = createFolder(configWithQueues('first.fifo'));
+    const cwd = createFolder(configWithIdleQueues('first'));
     await using cli = spawnDev(cwd, 'watch');
 
     await cli.waitForOutput(/worker \d+ started/);
-    writeConfig(cwd, configWithQueues('first.fifo', 'second.fifo'));
+    writeConfig(cwd, configWithIdleQueues('first', 'second'));
     await cli.waitForOutput(/^settings /m);
-    writeConfig(cwd, configWithQueues('first.fifo', 'second.fifo', 'third.fifo'));
+    writeConfig(cwd, configWithIdleQueues('first', 'second', 'third'));
     await cli.waitForOutput(/reloaded.*third\.fifo/);
     const { code, stdout, stderr } = await cli.interrupt();
 
@@ -155,7 +154,7 @@ describe('lanekeeper dev', () => {
   });
 
   it('prints the names of queues that other commands take', async () => {
-    const cwd = createFolder(configWithQueues('orders.fifo'));
+    const cwd = createFolder(configWithIdleQueues('orders'));
     await using cli = spawnDev(cwd, 'names');
     const [, name = ''] = await cli.waitForOutput(/^queue +(\S+) /m);
     const env = parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
@@ -170,7 +169,7 @@ describe('lanekeeper dev', () => {
   });
 
   it('is shown by the console while it runs, or if its variables are loaded', async () => {
-    const cwd = createFolder(configWithQueues('orders.fifo'));
+    const cwd = createFolder(configWithIdleQueues('orders'));
     await using cli = spawnDev(cwd, 'shown');
     await cli.waitForOutput(/^settings /m);
     const variables = parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
@@ -269,10 +268,6 @@ function createFolder(config?: string): string {
 
 function writeConfig(folder: string, config: string): void {
   writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
-}
-
-function configWithQueues(...names: readonly string[]): string {
-  return `export default { queues: { ${names.map((name) => `'${name}': () => async () => {}`)} } };`;
 }
 
 function configWithJobs(...names: readonly string[]): string {

@@ -3,7 +3,8 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { describeChange, formatErasure } from '../../lib/cli/jobs-change.ts';
 import { formatJobs, parseJobFilter } from '../../lib/cli/jobs-list.ts';
-import { createJobs, defineJob, jobHandler, permanent } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, defineJob, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { readCommandRecord } from '../aws/support/command-record.ts';
 import { createStack } from '../aws/support/deployment.ts';
@@ -218,7 +219,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     });
     const id = createJobId('hold', 'a');
     await createJobs(backend).submit(job, { key: 'a', input: null });
-    await jobHandler(job, backend)(
+    await createHandler(job, backend)(
       { Records: [await readCommandRecord(backend, { id })] },
       context,
     );

@@ -4,9 +4,10 @@ import type { OnGap } from '../../lib/consumers/delta-projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import type { Gap } from '../../lib/core/telemetry-event.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
+  defineConsumer,
   deltaProjection,
-  eventHandler,
   permanent,
   snapshotProjection,
   type Write,
@@ -35,7 +36,10 @@ const events = getEnvelopes(job);
 const [first, second, third] = events as [Envelope, Envelope, Envelope];
 
 const createSumHandler = (backend: TestBackend, onGap: OnGap = 'fill') =>
-  eventHandler({ consumer: 'c', events: copyJob, projections: [sumsProjection(onGap)] }, backend);
+  createHandler(
+    defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection(onGap)] }),
+    backend,
+  );
 const readSum = (backend: TestBackend) =>
   backend.store.peek('own', { pk: 'sum', sk: 'row' })?.['worth'] ?? 0;
 const readCursor = (backend: TestBackend) =>
@@ -161,8 +165,8 @@ describe('a delta projection', () => {
       }),
       onGap: 'block',
     });
-    const handler = eventHandler(
-      { consumer: 'c', events: schemas, projections: [projection] },
+    const handler = createHandler(
+      defineConsumer({ name: 'c', events: schemas, projections: [projection] }),
       backend,
     );
     const command = { ...first, type: 'copy.run' };
@@ -189,13 +193,13 @@ describe('a delta projection', () => {
       change: ({ data }) => ({ kind: 'add', key: { pk: 'sum', sk: 'row' }, add: data }),
       onGap: 'block',
     });
-    const handler = eventHandler(
-      {
-        consumer: 'c',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
         events: schemas,
         onUnknownEvent: 'poison',
         projections: [projection],
-      },
+      }),
       backend,
     );
 
@@ -216,12 +220,12 @@ describe('a delta projection', () => {
         return { kind: 'skip' };
       },
     });
-    const handler = eventHandler(
-      {
-        consumer: 'c',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
         events: copyJob,
         projections: [failing, sumsProjection('block')],
-      },
+      }),
       backend,
     );
 
@@ -241,12 +245,12 @@ describe('a delta projection', () => {
         throw permanent('bug', 'a bug in one projection');
       },
     });
-    const handler = eventHandler(
-      {
-        consumer: 'c',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
         events: copyJob,
         projections: [failing, sumsProjection('block')],
-      },
+      }),
       backend,
     );
 
@@ -277,8 +281,8 @@ describe('a delta projection', () => {
       change: () => ({ kind: 'add', key, add: { n: 1 } }),
       onGap: 'block',
     });
-    const handler = eventHandler(
-      { consumer: 'c', events: copyJob, projections: [projection] },
+    const handler = createHandler(
+      defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );
 
@@ -302,8 +306,8 @@ describe('a delta projection', () => {
       change: () => change as never,
       onGap: 'block',
     });
-    const handler = eventHandler(
-      { consumer: 'c', events: copyJob, projections: [projection] },
+    const handler = createHandler(
+      defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );
 

@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { type Backend, done, eventHandler, hours, snapshotProjection } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Backend, defineConsumer, done, hours, snapshotProjection } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {
@@ -17,23 +18,32 @@ import {
 
 const job = createCopyJobRow('a');
 const [first] = getEnvelopes(job) as [Envelope];
-const defaults = { consumer: 'c', events: copyJob } as const;
+const defaults = { name: 'c', events: copyJob } as const;
 const handle = async () => done();
 const key = { pk: 'a', sk: 'row' };
 
 async function startWithEvent(createHandler: HandlerFactory) {
-  const local = await startLocal({ queues: { 'c.fifo': createHandler }, tables: ['own'] });
+  const local = await startLocal({ handlers: { 'c.fifo': createHandler }, tables: ['own'] });
   await local.queue('c.fifo').send(first as never, { group: 'A' });
   return local;
 }
 
 it.each<[string, HandlerFactory]>([
-  ['an inbox', (backend) => eventHandler({ ...defaults, table: 'own', handle }, backend)],
+  [
+    'an inbox',
+    (backend) =>
+      createHandler(defineConsumer({ ...defaults, inbox: { table: 'own' }, handle }), backend),
+  ],
   [
     'a snapshot',
-    (backend) => eventHandler({ ...defaults, projections: [statesProjection()] }, backend),
+    (backend) =>
+      createHandler(defineConsumer({ ...defaults, projections: [statesProjection()] }), backend),
   ],
-  ['a delta', (backend) => eventHandler({ ...defaults, projections: [sumsProjection()] }, backend)],
+  [
+    'a delta',
+    (backend) =>
+      createHandler(defineConsumer({ ...defaults, projections: [sumsProjection()] }), backend),
+  ],
 ])('reports no duplicate if the response to the commit of %s is lost', async (_, createHandler) => {
   await using local = await startWithEvent(createHandler);
   local.faults.loseResponse('commit');
@@ -54,7 +64,10 @@ describe.each([
       (await check()) ? { value } : { issues: [{ message: 'unknown format' }] };
     const events = { 'copy.succeeded': { '~standard': { ...z.unknown()['~standard'], validate } } };
     return (backend: Backend) =>
-      eventHandler({ ...defaults, table: 'own', events, handle }, backend);
+      createHandler(
+        defineConsumer({ ...defaults, inbox: { table: 'own' }, events, handle }),
+        backend,
+      );
   }
 
   it('waits for the new consumer', async () => {
@@ -84,7 +97,7 @@ it.each([undefined, null, 'text'])(
     const change = () => ({ kind: 'put', key, fields }) as never;
     const projections = [snapshotProjection({ events: copyJob, name: 's', table: 'own', change })];
     await using local = await startWithEvent((backend) =>
-      eventHandler({ ...defaults, projections }, backend),
+      createHandler(defineConsumer({ ...defaults, projections }), backend),
     );
 
     await local.runUntilIdle();
@@ -99,14 +112,16 @@ it.each([undefined, null, 'text'])(
 it('refuses handle beside projections', () => {
   const settings = { ...defaults, handle, projections: [statesProjection()] };
 
-  expect(() => eventHandler(settings as never, createTestBackend())).toThrow(
+  expect(() => createHandler(defineConsumer(settings as never), createTestBackend())).toThrow(
     'exactly one of handle, handleBatch and projections',
   );
 });
 
 it('needs no table for an inbox with projections', async () => {
-  const settings = { consumer: 'c', events: copyJob, projections: [statesProjection()] };
-  await using local = await startWithEvent((backend) => eventHandler(settings, backend));
+  const settings = { name: 'c', events: copyJob, projections: [statesProjection()] };
+  await using local = await startWithEvent((backend) =>
+    createHandler(defineConsumer(settings), backend),
+  );
 
   await local.runUntilIdle();
 
@@ -132,7 +147,9 @@ it.each([
 it('holds an event whose gap a malformed row cannot fill, until the row is repaired', async () => {
   const projections = [sumsProjection('fill')];
   await using local = await startLocal({
-    queues: { 'c.fifo': (backend) => eventHandler({ ...defaults, projections }, backend) },
+    handlers: {
+      'c.fifo': (backend) => createHandler(defineConsumer({ ...defaults, projections }), backend),
+    },
     tables: ['own'],
   });
   await storeJobs(local.backend, { ...job, events: [null as never] });

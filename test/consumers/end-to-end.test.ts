@@ -1,11 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
-  type Backend,
+  defineConsumer,
   defineJob,
   deltaProjection,
   done,
-  eventHandler,
   minutes,
   snapshotProjection,
 } from '../../lib/index.ts';
@@ -40,35 +39,33 @@ const totals = deltaProjection({
       : { kind: 'skip' },
   onGap: 'fill',
 });
-const projectionConsumer = (backend: Backend) =>
-  eventHandler({ consumer: 'reading', events: countJob, projections: [results, totals] }, backend);
-const mailConsumer = (backend: Backend) =>
-  eventHandler(
-    {
-      consumer: 'mailing',
-      table: 'mail',
-      events: countJob,
-      handle: async (event) =>
-        done({
-          writes: [
-            {
-              table: 'mail',
-              key: { pk: event.job.key, sk: 'mail' },
-              when: [],
-              kind: 'update',
-              add: { sent: 1 },
-            },
-          ],
-        }),
-    },
-    backend,
-  );
+const projectionConsumer = defineConsumer({
+  name: 'reading',
+  events: countJob,
+  projections: [results, totals],
+});
+const mailConsumer = defineConsumer({
+  name: 'mailing',
+  inbox: { table: 'mail' },
+  events: countJob,
+  handle: async (event) =>
+    done({
+      writes: [
+        {
+          table: 'mail',
+          key: { pk: event.job.key, sk: 'mail' },
+          when: [],
+          kind: 'update',
+          add: { sent: 1 },
+        },
+      ],
+    }),
+});
 
 const startEnvironment = (seed = 1) =>
   startLocal({
     jobs: [countJob],
-    consumers: { reading: projectionConsumer, mailing: mailConsumer },
-    tables: ['read', 'mail'],
+    consumers: [projectionConsumer, mailConsumer],
     seed,
   });
 const names = Array.from({ length: 8 }, (_, i) => `job-${i}`);

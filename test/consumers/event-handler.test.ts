@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { inboxWrite } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
-import { done, eventHandler, minutes, retryLater, type Write } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer, done, minutes, retryLater, type Write } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
@@ -37,17 +38,17 @@ function createCounter(
   overrides: { readonly onUnknownEvent?: 'ignore' | 'poison' } = {},
 ) {
   const seen: { id: string; trace: string | undefined; replay: boolean }[] = [];
-  const handler = eventHandler(
-    {
-      consumer: 'counter',
-      table: 'own',
+  const handler = createHandler(
+    defineConsumer({
+      name: 'counter',
+      inbox: { table: 'own' },
       events: copyJob,
       ...overrides,
       async handle({ id, trace, replay }) {
         seen.push({ id, trace, replay });
         return done({ writes: [incrementCount] });
       },
-    },
+    }),
     backend,
   );
   return { handler, seen };
@@ -123,16 +124,16 @@ describe('a consumer with a handle function', () => {
   it('records an event even if there are no writes', async () => {
     const backend = createTestBackend();
     let runs = 0;
-    const handler = eventHandler(
-      {
-        consumer: 'counter',
-        table: 'own',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'counter',
+        inbox: { table: 'own' },
         events: copyJob,
         async handle() {
           runs += 1;
           return done();
         },
-      },
+      }),
       backend,
     );
 
@@ -144,13 +145,13 @@ describe('a consumer with a handle function', () => {
 
   it('does not record an event that is deferred with retryLater', async () => {
     const backend = createTestBackend();
-    const handler = eventHandler(
-      {
-        consumer: 'c',
-        table: 'own',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
+        inbox: { table: 'own' },
         events: copyJob,
         handle: async () => retryLater({ after: minutes(1) }),
-      },
+      }),
       backend,
     );
 
@@ -278,17 +279,17 @@ describe('events that are selected by schemas', () => {
     z.object({ rows: z.number() }),
     z.object({ worth: z.number() }).transform(({ worth }) => ({ rows: worth })),
   ]);
-  const createHandler = (backend: TestBackend, seen: number[]) =>
-    eventHandler(
-      {
-        consumer: 'foreign',
-        table: 'own',
+  const createConsumerHandler = (backend: TestBackend, seen: number[]) =>
+    createHandler(
+      defineConsumer({
+        name: 'foreign',
+        inbox: { table: 'own' },
         events: { 'copy.succeeded': rows },
         async handle(event) {
           seen.push(event.data.rows);
           return done();
         },
-      },
+      }),
       backend,
     );
 
@@ -296,7 +297,7 @@ describe('events that are selected by schemas', () => {
     const backend = createTestBackend();
     const seen: number[] = [];
 
-    await deliverEvents(backend, createHandler(backend, seen), [
+    await deliverEvents(backend, createConsumerHandler(backend, seen), [
       first,
       { ...second, data: { rows: 7 } },
     ]);
@@ -308,7 +309,7 @@ describe('events that are selected by schemas', () => {
     const backend = createTestBackend();
     const seen: number[] = [];
 
-    await deliverEvents(backend, createHandler(backend, seen), [
+    await deliverEvents(backend, createConsumerHandler(backend, seen), [
       { ...first, data: { secret: 'x' } },
     ]);
 
@@ -323,12 +324,12 @@ describe('events that are selected by schemas', () => {
 describe('a consumer with projections', () => {
   it('detects duplicates without an inbox', async () => {
     const backend = createTestBackend();
-    const handler = eventHandler(
-      {
-        consumer: 'c',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
         events: copyJob,
         projections: [statesProjection(), sumsProjection()],
-      },
+      }),
       backend,
     );
 
@@ -352,12 +353,12 @@ describe('a consumer with projections', () => {
     const backend = createTestBackend();
     const job = createCopyJobRow('a', { events: 2 });
     await storeJobs(backend, job);
-    const handler = eventHandler(
-      {
-        consumer: 'c',
+    const handler = createHandler(
+      defineConsumer({
+        name: 'c',
         events: copyJob,
         projections: [sumsProjection('block'), statesProjection()],
-      },
+      }),
       backend,
     );
 
@@ -369,8 +370,8 @@ describe('a consumer with projections', () => {
 
   it('reports an unknown event, and moves the cursors past it', async () => {
     const backend = createTestBackend();
-    const handler = eventHandler(
-      { consumer: 'c', events: copyJob, projections: [sumsProjection('block')] },
+    const handler = createHandler(
+      defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection('block')] }),
       backend,
     );
 
@@ -431,7 +432,7 @@ describe('creating a consumer', () => {
       'setting-invalid',
     ],
   ])('fails for %s', (_, settings, code) => {
-    expect(() => eventHandler(settings as never, createTestBackend())).toThrow(
+    expect(() => createHandler(defineConsumer(settings as never), createTestBackend())).toThrow(
       expect.objectContaining({ code }),
     );
   });
@@ -440,8 +441,8 @@ describe('creating a consumer', () => {
     const store = new MemoryStore({ own: {}, [tables.messages]: {} });
     const backend = { ...createTestBackend(), store };
     const start = (onGap: 'fill' | 'block') => () =>
-      eventHandler(
-        { consumer: 'c', events: copyJob, projections: [sumsProjection(onGap)] },
+      createHandler(
+        defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection(onGap)] }),
         backend,
       );
 

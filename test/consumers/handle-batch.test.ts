@@ -1,7 +1,9 @@
 import { expect, expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
-import { defineJob, eventHandler, permanent, type SqsHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer, defineJob, permanent, type SqsHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -23,7 +25,10 @@ async function publishEvents(inputs: readonly number[]): Promise<readonly string
       bodies.push(...Records.map(({ body }) => body));
       return { batchItemFailures: [] };
     };
-  await using local = await startLocal({ jobs: [job], consumers: { collect } });
+  await using local = await startLocal({
+    jobs: [job],
+    consumers: [subscribeHandler('collect', collect)],
+  });
   for (const input of inputs) {
     await local.jobs.submit(job, { key: String(input), input });
     await local.runUntilIdle();
@@ -35,16 +40,16 @@ it('passes the events of a group to handleBatch, without duplicates and other ty
   const bodies = await publishEvents([1, 0, 2]);
   const backend = new QueueBackend();
   const calls: number[][] = [];
-  const handler = eventHandler(
-    {
-      consumer: 'index',
-      table: 'own',
+  const handler = createHandler(
+    defineConsumer({
+      name: 'index',
+      inbox: { table: 'own' },
       events: { 'count.succeeded': z.number() },
       async handleBatch(events) {
         expectTypeOf(events[0]?.data).toEqualTypeOf<number | undefined>();
         calls.push(events.map(({ data }) => data));
       },
-    },
+    }),
     backend,
   );
   const Records = [...bodies, ...bodies].map((body, index) => sqsRecord(`A${index}`, { body }));

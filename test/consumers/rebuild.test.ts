@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { RebuildCursor } from '../../lib/consumers/rebuild.ts';
-import { eventHandler, seconds, snapshotProjection } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer, seconds, snapshotProjection } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
@@ -42,8 +43,8 @@ describe('a rebuild', () => {
   it('continues after the events that a delta has applied, and changes nothing the second time', async () => {
     const backend = createTestBackend();
     await storeJobs(backend, createCopyJobRow('a'));
-    const live = eventHandler(
-      { consumer: 'c', events: copyJob, projections: [sumsProjection('block')] },
+    const live = createHandler(
+      defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection('block')] }),
       backend,
     );
     await deliverEvents(backend, live, getEnvelopes(createCopyJobRow('a')).slice(0, 2));

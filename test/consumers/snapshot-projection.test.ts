@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { SnapshotChange } from '../../lib/consumers/snapshot-projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { durations } from '../../lib/core/resources.ts';
-import { eventHandler, snapshotProjection } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer, snapshotProjection } from '../../lib/index.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
   copyJob,
@@ -17,13 +18,13 @@ const [first, second, third] = events as [Envelope, Envelope, Envelope];
 const key = { pk: 'shelf', sk: 'row' };
 
 /** Creates a consumer with one snapshot projection. `change` receives the event's id. */
-const createHandler = (
+const createConsumerHandler = (
   backend: TestBackend,
   change: (id: string) => SnapshotChange | { readonly kind: 'skip' },
 ) =>
-  eventHandler(
-    {
-      consumer: 'c',
+  createHandler(
+    defineConsumer({
+      name: 'c',
       events: copyJob,
       projections: [
         snapshotProjection({
@@ -33,7 +34,7 @@ const createHandler = (
           change: ({ id }) => change(id),
         }),
       ],
-    },
+    }),
     backend,
   );
 
@@ -48,7 +49,7 @@ describe('a snapshot projection', () => {
   it('stores the newest state with its job, incarnation and version', async () => {
     const backend = createTestBackend();
 
-    await deliverEvents(backend, createHandler(backend, putEventId), events);
+    await deliverEvents(backend, createConsumerHandler(backend, putEventId), events);
 
     expect(readRow(backend)).toEqual({
       ...key,
@@ -61,7 +62,7 @@ describe('a snapshot projection', () => {
 
   it('keeps the newer state, and reports duplicate and stale events separately', async () => {
     const backend = createTestBackend();
-    const handler = createHandler(backend, putEventId);
+    const handler = createConsumerHandler(backend, putEventId);
 
     expect(await deliverEvents(backend, handler, [second, second, first])).toEqual([
       true,
@@ -81,7 +82,7 @@ describe('a snapshot projection', () => {
     const [recreated] = getEnvelopes(createCopyJobRow('a', { events: 1, incarnation: '01B' })) as [
       Envelope,
     ];
-    const handler = createHandler(backend, putEventId);
+    const handler = createConsumerHandler(backend, putEventId);
 
     await deliverEvents(backend, handler, [third, recreated, third]);
 
@@ -90,7 +91,7 @@ describe('a snapshot projection', () => {
 
   it('leaves a tombstone that only a newer event can replace', async () => {
     const backend = createTestBackend();
-    const handler = createHandler(backend, (id) =>
+    const handler = createConsumerHandler(backend, (id) =>
       id === second.id ? { kind: 'remove', key } : putEventId(id),
     );
 
@@ -113,7 +114,7 @@ describe('a snapshot projection', () => {
     expect(
       await deliverEvents(
         backend,
-        createHandler(backend, () => ({ kind: 'skip' })),
+        createConsumerHandler(backend, () => ({ kind: 'skip' })),
         [first],
       ),
     ).toEqual([true]);
@@ -130,7 +131,7 @@ describe('a snapshot projection', () => {
       const backend = createTestBackend();
       const other = getEnvelopes(createCopyJobRow('b', { events, incarnation })).at(-1) as Envelope;
 
-      await deliverEvents(backend, createHandler(backend, putEventId), [first, other]);
+      await deliverEvents(backend, createConsumerHandler(backend, putEventId), [first, other]);
 
       expect(getDeadLetterCodes(backend)).toEqual(['projection-key-shared']);
       expect(backend.telemetry.at(-1)).toMatchObject({
@@ -144,7 +145,7 @@ describe('a snapshot projection', () => {
     const backend = createTestBackend();
     await backend.store.commit([{ table: 'own', key, when: [], kind: 'put', fields: { mine: 1 } }]);
 
-    await deliverEvents(backend, createHandler(backend, putEventId), [first]);
+    await deliverEvents(backend, createConsumerHandler(backend, putEventId), [first]);
 
     expect(getDeadLetterCodes(backend)).toEqual(['projection-key-shared']);
     expect(readRow(backend)).toEqual({ ...key, mine: 1 });
@@ -154,7 +155,11 @@ describe('a snapshot projection', () => {
     'rejects the reserved field %s',
     async (field) => {
       const backend = createTestBackend();
-      const handler = createHandler(backend, () => ({ kind: 'put', key, fields: { [field]: 1 } }));
+      const handler = createConsumerHandler(backend, () => ({
+        kind: 'put',
+        key,
+        fields: { [field]: 1 },
+      }));
 
       await deliverEvents(backend, handler, [first]);
 
@@ -173,7 +178,7 @@ describe('a snapshot projection', () => {
 
     await deliverEvents(
       backend,
-      createHandler(backend, () => change as never),
+      createConsumerHandler(backend, () => change as never),
       [first],
     );
 

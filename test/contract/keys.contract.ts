@@ -1,12 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { rebuildProjections, type Store } from '../../lib/backend/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Condition,
+  defineConsumer,
   defineTable,
   deltaProjection,
   done,
-  eventHandler,
   fifoHandler,
   type PrimaryKey,
   snapshotProjection,
@@ -190,13 +191,13 @@ export function keysContract(
 
       it("saves a consumer's writes once per event", async () => {
         const backend = createBackend();
-        const handler = eventHandler(
-          {
-            consumer: 'c',
+        const handler = createHandler(
+          defineConsumer({
+            name: 'c',
             events: copyJob,
-            table: holdsRecords ? table : 'messages',
+            inbox: { table: holdsRecords ? table : 'messages' },
             handle: async () => done({ writes: [increment(8)] }),
-          },
+          }),
           backend,
         );
 
@@ -206,8 +207,8 @@ export function keysContract(
 
       it('projects events that arrive in the wrong order', async () => {
         const backend = createBackend();
-        const handler = eventHandler(
-          { consumer: 'c', events: copyJob, projections: defineProjections(9, 10) },
+        const handler = createHandler(
+          defineConsumer({ name: 'c', events: copyJob, projections: defineProjections(9, 10) }),
           backend,
         );
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
-import { applyProjection } from '../../lib/consumers/event-handler.ts';
+import { applyProjection } from '../../lib/consumers/process-event.ts';
 import { getProjectionDefinition } from '../../lib/consumers/projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { deltaProjection, snapshotProjection } from '../../lib/index.ts';

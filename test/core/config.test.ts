@@ -7,12 +7,12 @@ const asConfig = (config: object): Config => config as Config;
 const unknownSetting = (name: string) =>
   expect.objectContaining({
     code: 'setting-unknown',
-    message: `the config has the unknown setting "${name}". Use one of consumers, jobs, queues, tables`,
+    message: `the config has the unknown setting "${name}". Use one of consumers, entries, jobs, queues, wrap`,
   });
 
 describe('a config', () => {
   it('is returned unchanged', () => {
-    const config: Config = { jobs: [], consumers: {}, queues: {}, tables: ['own'] };
+    const config: Config = { jobs: [], consumers: [], queues: [], wrap: 'wrap.ts', entries: {} };
 
     expect(defineConfig(config)).toBe(config);
     expect(defineConfig({})).toEqual({});

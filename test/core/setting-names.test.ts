@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
 import {
+  defineConsumer,
   defineJob,
+  defineQueue,
   deltaProjection,
-  eventHandler,
   fifoHandler,
-  jobHandler,
   scheduleHandler,
   snapshotProjection,
   streamHandler,
@@ -63,9 +63,9 @@ describe('an unknown setting', () => {
   it.each(
     Object.entries({
       fifoHandler: () => fifoHandler(settings),
-      eventHandler: () => eventHandler(settings, backend),
+      defineConsumer: () => defineConsumer(settings),
+      defineQueue: () => defineQueue(settings),
       streamHandler: () => streamHandler(settings),
-      jobHandler: () => jobHandler([], backend, settings),
       scheduleHandler: () => scheduleHandler(backend, settings),
       snapshotProjection: () => snapshotProjection(settings),
       deltaProjection: () => deltaProjection(settings),
@@ -75,7 +75,7 @@ describe('an unknown setting', () => {
       onAws: () => onAws(settings),
       startWorker: () => startWorker(settings),
       startLocal: () => startLocal(settings),
-      simulate: () => simulate([], { seeds: 1, scenario() {}, typo: 1 } as never),
+      simulate: () => simulate({ jobs: [], seeds: 1, scenario() {}, typo: 1 } as never),
       logObserver: () => logObserver(console, settings),
       metricsObserver: () => metricsObserver({} as never, settings),
       tracingObserver: () => tracingObserver(settings),
@@ -88,6 +88,8 @@ describe('an unknown setting', () => {
   });
 
   it.each(['retry', 'inbox'])('is refused inside the %s of a handler', (name) => {
-    expect(() => fifoHandler({ [name]: settings } as never, backend)).toThrow(`"${name}.typo"`);
+    expect(() =>
+      fifoHandler({ parse: String, handle() {}, [name]: settings } as never, backend),
+    ).toThrow(`"${name}.typo"`);
   });
 });

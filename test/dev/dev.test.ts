@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { createPlan } from '../../lib/dev/plan.ts';
-import { createJobs, defineJob, done, fifoHandler, minutes, seconds } from '../../lib/index.ts';
+import { createJobs, defineJob, defineQueue, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type Project, startProject, waitUntil } from './project.ts';
 
@@ -36,34 +36,41 @@ function waitForSuccess({ backend }: Project, key: string) {
   );
 }
 
-/** Returns the source of a config whose queues have these handler factories. */
-function configWithQueues(factories: Record<string, string>, tables: string[] = []): string {
-  const queues = Object.entries(factories).map(([name, factory]) => `'${name}.fifo': ${factory}`);
-  return `export default defineConfig({ tables: ${JSON.stringify(tables)}, queues: { ${queues} } });`;
+/** Returns the source of a queue. Its default timeout is so long that even a slow machine never reaches it. */
+function queueSource(name: string, settings: string, timeout = seconds(120)): string {
+  return `defineQueue({ name: '${name}', parse: String, timeout: ${timeout}, ${settings} })`;
 }
 
-/** Returns the source of a handler factory that logs an expression for each message. */
+/** Returns the source of a config whose queues have these settings, and use these tables. */
+function configWithQueues(settings: Record<string, string>, tables: string[] = []): string {
+  const queues = Object.entries(settings).map(([name, own]) => queueSource(name, `uses, ${own}`));
+  return `
+    import { object, string } from 'valibot';
+    const item = object({ id: string() });
+    const uses = ${JSON.stringify(tables)}.map((name) => defineTable({ name, item, partitionKey: 'id' }));
+    export default defineConfig({ queues: [${queues}] });`;
+}
+
+/** Returns the source of a `handle` that logs an expression for each message. */
 function loggingHandler(expression = 'body'): string {
-  return `(backend) => fifoHandler({ parse: String, handle: async ({ body }) => { log(${expression}); return done(); } }, backend)`;
+  return `async handle({ body }) { log(${expression}); }`;
 }
 
-/** The source of a handler factory that waits for its abort signal. */
-const waitingHandler = `(backend) => fifoHandler({
-  parse: String,
-  async handle({ body, attempt }, { signal }) {
-    log(body + ' attempt ' + attempt);
-    await new Promise((resolve) => signal.addEventListener('abort', resolve));
-    log('aborted');
-    throw signal.reason;
-  },
-}, backend)`;
+/** The source of a `handle` that waits for its abort signal. */
+const waitingHandler = `async handle({ body, attempt }, { signal }) {
+  log(body + ' attempt ' + attempt);
+  await new Promise((resolve) => signal.addEventListener('abort', resolve));
+  log('aborted');
+  throw signal.reason;
+}`;
 
 describe('a dev server with a job and a consumer', () => {
   let project: Project;
   beforeAll(async () => {
     project = await startProject(`${copyJobSource}
-      const relay = ${loggingHandler(`JSON.parse(body).type + ' ' + JSON.parse(body).jobkey`)};
-      export default defineConfig({ jobs: [copy], consumers: { relay } });`);
+      const handle = async ({ type, job }) => log(type + ' ' + job.key);
+      const relay = defineConsumer({ name: 'relay', events: copy, handle });
+      export default defineConfig({ jobs: [copy], consumers: [relay] });`);
   });
   afterAll(() => project[Symbol.asyncDispose]());
 
@@ -107,7 +114,7 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
   });
 
   it('kills a worker that blocks at a reload, and runs its message with the new code', async () => {
-    const own = `() => async () => { log('stuck'); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0); }`;
+    const own = `async handle() { log('stuck'); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0); }`;
     await using project = await startProject(configWithQueues({ own }));
     await project.send('own.fifo', 'A1');
     await waitUntil(() => project.readLog().includes('stuck'));
@@ -124,8 +131,7 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
       .replace('100_000', '6_000')
       .replace('async run', `timeout: ${minutes(15)}, async run`);
     await using project = await startProject(
-      `${job} export default defineConfig({ jobs: [copy], queues: { 'own.fifo': ${waitingHandler} } });`,
-      { timeout: seconds(6) },
+      `${job} export default defineConfig({ jobs: [copy], queues: [${queueSource('own', waitingHandler, seconds(6))}] });`,
     );
 
     await Promise.all([submit(project, 'slow'), project.send('own.fifo', 'A1')]);
@@ -136,15 +142,12 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
   });
 
   it('keeps each group in order across two workers when a message fails', async () => {
-    const own = `(backend) => fifoHandler({
+    const own = `
       retry: { baseDelay: 1, maxDelay: 1 },
-      parse: String,
       async handle({ body, attempt }) {
         log(body);
         if (body === 'A1' && attempt === 1) throw new Error('once');
-        return done();
-      },
-    }, backend)`;
+      }`;
     await using project = await startProject(configWithQueues({ own }), { workers: 2 });
 
     for (const body of ['A1', 'A2', 'B1', 'B2', 'A3']) await project.send('own.fifo', body);
@@ -167,8 +170,7 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
   });
 
   it('reports a handler that can’t be created, and runs the others', async () => {
-    const bad =
-      '(backend) => fifoHandler({ concurrency: 0, parse: String, handle: async () => done() }, backend)';
+    const bad = 'concurrency: 0, async handle() {}';
     await using project = await startProject(configWithQueues({ good: loggingHandler(), bad }));
 
     await project.send('good.fifo', 'A1');
@@ -211,7 +213,7 @@ describe('a reload', () => {
 
   it('hands running work to the new workers, and counts no crash or failure', async () => {
     await using project = await startProject(
-      `${copyJobSource} export default defineConfig({ jobs: [copy], queues: { 'own.fifo': ${waitingHandler} } });`,
+      `${copyJobSource} export default defineConfig({ jobs: [copy], queues: [${queueSource('own', waitingHandler)}] });`,
     );
     await Promise.all([submit(project, 'slow'), project.send('own.fifo', 'A1')]);
     await waitUntil(() => project.readLog().length === 2);
@@ -326,7 +328,7 @@ describe('a reload', () => {
 });
 
 describe('a config is rejected', () => {
-  const factory = () => fifoHandler({ parse: String, handle: async () => done() });
+  const defineIdleQueue = (name: string) => defineQueue({ name, parse: String, async handle() {} });
 
   it.each([
     ['throws', `throw new Error('not today');`, /not today/],
@@ -337,14 +339,16 @@ describe('a config is rejected', () => {
   });
 
   it('if two queues have the same name', () => {
-    expect(() => createPlan({ consumers: { a: factory }, queues: { 'a.fifo': factory } })).toThrow(
-      'two queues of the config are named "a"',
+    const job = defineJob({ name: 'a', input: v.null(), run: () => Promise.reject(new Error()) });
+
+    expect(() => createPlan({ jobs: [job], queues: [defineIdleQueue('commands-a')] })).toThrow(
+      'two queues of the config are named "commands-a"',
     );
   });
 
   it('if SQS would not accept a queue’s name', () => {
-    expect(() => createPlan({ queues: { 'a b': factory } })).toThrow(
-      'letters, digits, dashes and underscores, got "a b"',
+    expect(() => createPlan({ queues: [defineIdleQueue('a'.repeat(49))] })).toThrow(
+      'takes names of up to 48 characters',
     );
   });
 });

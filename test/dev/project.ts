@@ -6,13 +6,11 @@ import { vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { startDev } from '../../lib/dev/dev.ts';
 import type { DevEvent } from '../../lib/dev/events.ts';
-import { seconds } from '../../lib/index.ts';
 import { compileCacheEnv, emulatorEndpoint } from '../support/cli.ts';
 
 export type Project = Awaited<ReturnType<typeof startProject>>;
 
-/** The timeout is so long that even a slow machine never reaches it. */
-const defaults = { workers: 1, timeout: seconds(120) };
+const defaults = { workers: 1 };
 
 /** Starts a dev server for the given source of a config. That source can call `log(line)`, which `readLog` returns. */
 export async function startProject(source: string, settings: Partial<typeof defaults> = {}) {
@@ -21,7 +19,7 @@ export async function startProject(source: string, settings: Partial<typeof defa
   const logFile = join(folder, 'log');
   const preamble = `
     import { appendFileSync } from 'node:fs';
-    import { defineConfig, defineJob, done, fifoHandler } from 'lanekeeper';
+    import { defineConfig, defineConsumer, defineJob, defineQueue, defineTable } from 'lanekeeper';
     const log = (line) => appendFileSync(${JSON.stringify(logFile)}, line + '\\n');`;
   const writeConfig = (text: string) => writeFileSync(config, `${preamble}\n${text}`);
   writeFileSync(logFile, '');
@@ -77,6 +75,15 @@ export async function startProject(source: string, settings: Partial<typeof defa
       removeFolder();
     },
   };
+}
+
+/** Returns the source of a config whose FIFO queues do nothing. It works in any folder. */
+export function configWithIdleQueues(...names: readonly string[]): string {
+  const library = new URL('../../lib/queue/define-queue.ts', import.meta.url);
+  return `
+    import { defineQueue as defineIdleQueue } from '${library}';
+    const idle = (name) => defineIdleQueue({ name, parse: String, async handle() {} });
+    export default { queues: ${JSON.stringify(names)}.map(idle) };`;
 }
 
 /** Creates a folder inside this package, so that its files can import `lanekeeper`. */

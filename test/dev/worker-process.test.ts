@@ -5,14 +5,14 @@ import { describe, expect, it, vi } from 'vitest';
 import { type Duration, seconds } from '../../lib/core/time.ts';
 import { readPlan } from '../../lib/dev/worker-process.ts';
 import { compileCacheEnv } from '../support/cli.ts';
-import { startProject, waitUntil } from './project.ts';
+import { configWithIdleQueues, startProject, waitUntil } from './project.ts';
 
 /** Reads the plan of a config that runs `code` while it loads. */
 function load(code: string, loadTimeout?: Duration) {
   // The spaces in the path are part of the test.
   const folder = mkdtempSync(join(tmpdir(), 'lanekeeper worker '));
   const config = join(folder, 'a config.mjs');
-  writeFileSync(config, `${code}\nexport default { queues: { own: () => async () => {} } };`);
+  writeFileSync(config, `${code}\n${configWithIdleQueues('own')}`);
   const env = { ...process.env, ...compileCacheEnv };
   return readPlan({ config, env, loadTimeout, emit() {}, onImport() {} }).finally(() =>
     rmSync(folder, { recursive: true }),
@@ -43,7 +43,7 @@ describe('a process with the project’s code', () => {
   it('starts although the config calls process.send', async () => {
     const code = `for (const message of [null, 0, 'ready', [], { kind: 'failed' }]) process.send(message);`;
 
-    expect(await load(code)).toMatchObject({ queues: ['own'] });
+    expect(await load(code)).toMatchObject({ queues: [{ name: 'own.fifo' }] });
   });
 
   it('gives up if the config never finishes loading', async () => {
@@ -52,9 +52,7 @@ describe('a process with the project’s code', () => {
 });
 
 it('reports broken code once, however often a crashed worker restarts', async () => {
-  await using project = await startProject(
-    'export default { queues: { own: () => async () => {} } };',
-  );
+  await using project = await startProject(configWithIdleQueues('own'));
   project.writeConfig(`log('loading'); throw new Error('broken');`);
 
   process.kill(Number(project.getEvents('worker-started')[0]?.pid), 'SIGKILL');

@@ -5,6 +5,7 @@ import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
 import * as backend from '../../lib/backend/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import * as lanekeeper from '../../lib/index.ts';
 import * as local from '../../lib/local/index.ts';
 import { listFiles } from './pages.ts';
@@ -35,7 +36,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
   if (source === undefined) throw new Error(`no guide has an example src/${name}`);
   const packages: Record<string, object> = {
     lanekeeper,
-    'lanekeeper/aws': { onAws: () => options.backend },
+    'lanekeeper/aws': { createHandler, onAws: () => options.backend },
     'lanekeeper/backend': backend,
     'lanekeeper/local': local,
     'node:crypto': crypto,

@@ -1,9 +1,8 @@
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
-import type { Backend, Job } from '../../lib/index.ts';
+import type { Backend, Consumer, Job } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { connectionRefused, fakeServer, loadExample, loadHandler, repeat } from './examples.ts';
+import { connectionRefused, fakeServer, loadExample, repeat } from './examples.ts';
 
 const { invoice } = loadExample<{ invoice: Job }>('invoice.ts');
 const order = { customerId: 'customer-7', cents: 1200 };
@@ -163,8 +162,8 @@ describe('"Write a result file"', () => {
 describe('"React to a finished job"', () => {
   it('retries the mail with the id of the event, and skips a duplicate and a failed job', async () => {
     const requests = fakeServer(200, 503);
-    const mailer = loadHandler('mailer-function.ts');
-    await using local = await startLocal({ jobs: [invoice], consumers: { mailer } });
+    const { mailer } = loadExample<{ mailer: Consumer }>('mailer.ts');
+    await using local = await startLocal({ jobs: [invoice], consumers: [mailer] });
     local.faults.deliverTwice('mailer.fifo');
 
     await runJob(local, invoice);
@@ -194,8 +193,8 @@ describe('"Build a projection"', () => {
   }
 
   it('has the rows that the page shows, although an event arrives twice', async () => {
-    const { overview } = loadExample<{ overview: HandlerFactory }>('overview.ts');
-    await using local = await startLocal({ ...settings, consumers: { overview } });
+    const { overview } = loadExample<{ overview: Consumer }>('overview.ts');
+    await using local = await startLocal({ ...settings, consumers: [overview] });
     local.faults.deliverTwice('overview.fifo');
 
     await runInvoices(local);

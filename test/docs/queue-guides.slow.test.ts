@@ -20,7 +20,7 @@ const payment = { paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
 
 /** Starts a queue whose messages are all in the group `customer-7`. */
 async function startQueue(handler: HandlerFactory, bodies: readonly Json[]) {
-  const local = await startLocal({ queues: { 'shop.fifo': handler }, tables: ['balances'] });
+  const local = await startLocal({ handlers: { 'shop.fifo': handler }, tables: ['balances'] });
   const queue = local.queue('shop.fifo');
   for (const body of bodies) await queue.send(body, { group: 'customer-7' });
   return { ...local, queue };

@@ -7,6 +7,7 @@ import { formatSchedules, readSchedules } from '../../lib/cli/schedules.ts';
 import { days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
@@ -119,7 +120,10 @@ describe('"Clean up however the job ends"', () => {
   async function startShop(edit = (code: string) => code) {
     const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
     const { cleanUp } = loadExample<{ cleanUp: HandlerFactory }>('clean-up.ts');
-    const local = await startLocal({ jobs: [purchase], consumers: { 'clean-up': cleanUp } });
+    const local = await startLocal({
+      jobs: [purchase],
+      consumers: [subscribeHandler('clean-up', cleanUp)],
+    });
     onTestFinished(() => local[Symbol.asyncDispose]());
     return { local, purchase };
   }

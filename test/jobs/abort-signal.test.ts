@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Attempt, createJobs, jobHandler, minutes, seconds } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Attempt, createJobs, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
@@ -41,7 +42,7 @@ async function recordAbortReasons(
   await submitCommands(backend, job, 'A1');
   await advanceUntilSettled(
     backend,
-    jobHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), createContext(backend)),
+    createHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), createContext(backend)),
   );
   return { reasons, abortEvents };
 }

@@ -1,8 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
-import { createJobs, defineJob, jobHandler, minutes, permanent, seconds } from '../../lib/index.ts';
-import { getDefinition, wrapRun } from '../../lib/jobs/define-job.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, defineJob, minutes, permanent, seconds } from '../../lib/index.ts';
+import { wrapRun } from '../../lib/jobs/define-job.ts';
+import { getDefinition } from '../../lib/jobs/get-definition.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import { advanceClock, deliverLastCommand } from './helpers.ts';
 
@@ -478,19 +480,19 @@ describe('defining a job', () => {
     );
   });
 
-  it('is required by jobHandler, which also refuses two jobs with the same name', () => {
+  it('is required by createHandler, which also refuses two jobs with the same name', () => {
     const job = defineJob({ ...settings, name: 'x' });
     const fake = { name: 'x', timeout: job.timeout } as typeof job;
 
-    expect(() => jobHandler(fake, createTestBackend())).toThrow(
-      expect.objectContaining({ code: 'job-not-defined' }),
+    expect(() => createHandler(fake, createTestBackend())).toThrow(
+      expect.objectContaining({ code: 'definition-invalid' }),
     );
     for (const none of [[], undefined, [undefined]])
-      expect(() => jobHandler(none as never, createTestBackend())).toThrow(
-        expect.objectContaining({ code: 'job-not-defined' }),
+      expect(() => createHandler(none as never, createTestBackend())).toThrow(
+        expect.objectContaining({ code: 'definition-invalid' }),
       );
     expect(() =>
-      jobHandler([job, defineJob({ ...settings, name: 'x' })], createTestBackend()),
+      createHandler([job, defineJob({ ...settings, name: 'x' })], createTestBackend()),
     ).toThrow(expect.objectContaining({ code: 'job-name-twice' }));
   });
 });

@@ -1,10 +1,10 @@
 import type { SQSRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Attempt,
   type Backend,
   createJobs,
-  jobHandler,
   minutes,
   permanent,
   seconds,
@@ -37,7 +37,9 @@ const deliver = (
   job: CountJob,
   ...records: readonly SQSRecord[]
 ) =>
-  jobHandler(job, backend)(createSqsEvent(...records), createContext(backend)).then(getFailedIds);
+  createHandler(job, backend)(createSqsEvent(...records), createContext(backend)).then(
+    getFailedIds,
+  );
 
 /** Whether the commit ends an attempt. */
 const isEnd = ([write]: readonly Write[]): boolean =>
@@ -133,7 +135,7 @@ describe('a lease', () => {
     );
     const records = await submitCommands(backend, job, 'A1');
 
-    await jobHandler(job, backend)(createSqsEvent(...records), createContext(backend, timeLeft));
+    await createHandler(job, backend)(createSqsEvent(...records), createContext(backend, timeLeft));
 
     expect(lease).toBe(since + runs + seconds(5) + seconds(2));
   });

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../lib/core/failure.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   createJobs,
   defineJob,
-  jobHandler,
   minutes,
   permanent,
   seconds,
@@ -36,7 +36,7 @@ async function getLastCommand(backend: TestBackend, id = 'A1') {
 }
 
 const deliver = (backend: TestBackend, job: CountJob, record: ReturnType<typeof createRecord>) =>
-  jobHandler(job, backend)(createSqsEvent(record), createContext(backend));
+  createHandler(job, backend)(createSqsEvent(record), createContext(backend));
 
 describe('a worker', () => {
   it('needs one write each to submit, claim and complete a job, and no read', async () => {
@@ -61,7 +61,7 @@ describe('a worker', () => {
 
     await createJobs(countingBackend).submit(job, { key: 'a', input: { n: 1 } });
     const record = await getLastCommand(backend);
-    const response = await jobHandler(job, countingBackend)(
+    const response = await createHandler(job, countingBackend)(
       createSqsEvent(record),
       createContext(backend),
     );
@@ -130,7 +130,7 @@ describe('a worker', () => {
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
 
-    const handler = jobHandler(job, lazy);
+    const handler = createHandler(job, lazy);
     const atStart = [...touched];
     const response = await handler(createSqsEvent(record), createContext(backend));
 
@@ -144,7 +144,7 @@ describe('a worker', () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
-    const first = jobHandler(
+    const first = createHandler(
       countJob(async () => {
         const response = await deliver(backend, job, record);
         expect(getFailedIds(response)).toEqual(['A1']);
@@ -176,7 +176,7 @@ describe('a worker', () => {
     const record = await submitJob(backend, countJob(completeWithInput));
     const other = defineJob({ name: 'other', input: v.object({}), run: async () => {} });
 
-    const response = await jobHandler(other, backend)(
+    const response = await createHandler(other, backend)(
       createSqsEvent(record),
       createContext(backend),
     );
@@ -250,7 +250,7 @@ describe('a worker', () => {
       const job = countJob(completeWithInput);
       const good = await submitJob(backend, job);
 
-      const response = await jobHandler(job, backend)(
+      const response = await createHandler(job, backend)(
         createSqsEvent(createRecord('B1', { body }), good),
         createContext(backend),
       );
@@ -726,7 +726,7 @@ describe('a worker that has lost its job', () => {
       },
       { retry: { classify: (error) => void errors.push(error) } },
     );
-    const handler = jobHandler(job, backend);
+    const handler = createHandler(job, backend);
 
     await handler(createSqsEvent(await submitJob(backend, job)), createContext(backend));
 

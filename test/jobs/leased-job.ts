@@ -1,7 +1,8 @@
 import type { Clock } from '../../lib/backend/index.ts';
 import { type WorkerLink, withWorkerLink } from '../../lib/batch/worker-link.ts';
 import { hours, type Instant, minutes, seconds } from '../../lib/core/time.ts';
-import { createJobs, jobHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs } from '../../lib/index.ts';
 import { TimeDriver } from '../../lib/local/time-driver.ts';
 import type { CommitResult, Store } from '../../lib/ports/store.ts';
 import { outageError } from '../../lib/queue/commit.ts';
@@ -73,7 +74,7 @@ export class LeasedJob {
     const event = createSqsEvent(...(await submitCommands(this.backend, this.#job, 'A1')));
     const backend = { ...this.backend, clock: this.#clock, store: this.#createStore() };
     const context = withWorkerLink(createContext(this.backend, hours(11)), this.#createLink());
-    void jobHandler(this.#job, backend)(event, context).then(({ batchItemFailures }) =>
+    void createHandler(this.#job, backend)(event, context).then(({ batchItemFailures }) =>
       this.#log(batchItemFailures.length === 0 ? 'deleted' : 'returned'),
     );
     await this.advance(0);

@@ -1,12 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Attempt,
   createJobs,
   days,
+  defineConsumer,
   defineJob,
-  eventHandler,
   fifoHandler,
   hours,
   minutes,
@@ -14,6 +15,7 @@ import {
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 
 const large = 'x'.repeat(250_000);
 const text = { contentType: 'text/plain' };
@@ -93,9 +95,12 @@ describe('an object that S3 does not find yet', () => {
         const result = await createJobs(backend).result(job, 'a');
         if (result.kind === 'ready') for await (const chunk of result.open()) chunks.push(chunk);
       }
-      return eventHandler({ consumer: 'reader', table: 'messages', events: job, handle }, backend);
+      return createHandler(defineConsumer({ name: 'reader', events: job, handle }), backend);
     };
-    await using local = await startLocal({ jobs: [job], consumers: { reader } });
+    await using local = await startLocal({
+      jobs: [job],
+      consumers: [subscribeHandler('reader', reader)],
+    });
     using _hidden = hideObjects(local);
 
     await local.jobs.submit(job, { key: 'a', input: '' });
@@ -112,7 +117,7 @@ describe('an object that S3 does not find yet', () => {
     async (_, duration, kind) => {
       const handle = vi.fn(async () => {}).mockRejectedValueOnce(permanent('bug', 'not fixed yet'));
       await using local = await startLocal({
-        queues: {
+        handlers: {
           'q.fifo': (backend) =>
             fifoHandler({ schema: v.string(), poison: 'park', handle }, backend),
         },

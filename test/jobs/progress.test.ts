@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Attempt, jobHandler, seconds, type Write } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { type Attempt, seconds, type Write } from '../../lib/index.ts';
 import {
   createContext,
   createSqsEvent,
@@ -19,7 +20,7 @@ async function runAndReadNote(
     note = backend.job('count', 'A1')['progress'];
   });
   const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
-  await advanceUntilSettled(backend, jobHandler(job, backend)(event, createContext(backend)));
+  await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
   expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
   return note;
 }

@@ -1,14 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
-import {
-  createJobs,
-  defineJob,
-  jobHandler,
-  minutes,
-  seconds,
-  type Write,
-} from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, defineJob, minutes, seconds, type Write } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import {
   createContext,
@@ -45,7 +39,7 @@ const order: Write = {
 /** Submits and runs job `A1`, and returns the ids of the messages that SQS would redeliver. */
 async function runJob(backend: TestBackend, job: CountJob, store: Store = backend.store) {
   const [record] = await submitCommands(backend, job, 'A1');
-  const handler = jobHandler(job, { ...backend, store });
+  const handler = createHandler(job, { ...backend, store });
   const response = await advanceUntilSettled(
     backend,
     handler(createSqsEvent(record ?? findCommand(backend, 'A1')), createContext(backend)),
@@ -207,7 +201,7 @@ describe('a command', () => {
       eventSourceARN: 'arn:aws:sqs:eu-west-1:000000000000:queue',
     }));
 
-    const response = await jobHandler(job, backend)(
+    const response = await createHandler(job, backend)(
       createSqsEvent(...records),
       createContext(backend),
     );
@@ -281,7 +275,7 @@ describe('a lease', () => {
     });
     await submitCommands(backend, job as never, 'A1');
 
-    await jobHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
+    await createHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
 
     const view = await createJobs(backend).get(job, 'A1');
     expect(view).toMatchObject({ data: backend.clock.now() + minutes(15) + seconds(1 + 7) });

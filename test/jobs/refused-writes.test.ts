@@ -1,12 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
-import {
-  createJobs,
-  jobHandler,
-  minutes,
-  type TelemetryEvent,
-  type Write,
-} from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, minutes, type TelemetryEvent, type Write } from '../../lib/index.ts';
 import { buildRefusalWrite } from '../../lib/jobs/history.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import type { Row } from '../../lib/ports/store.ts';
@@ -139,7 +134,7 @@ async function runSupersededJob(backend: TestBackend, commit: Store['commit'], n
   });
   await submitCommands(backend, job, 'A1');
   const store = Object.assign(Object.create(backend.store) as Store, { commit });
-  const handler = jobHandler(job, { ...backend, store });
+  const handler = createHandler(job, { ...backend, store });
   const started = backend.clock.now();
   const response = await advanceUntilSettled(
     backend,

@@ -50,7 +50,8 @@ describe('jobs with a shared queue', () => {
   });
 
   it('keep their guarantees under random faults', async () => {
-    const result = await simulate(jobs, {
+    const result = await simulate({
+      jobs,
       seeds: 25,
       async scenario(local) {
         for (const job of jobs)

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { type Backend, defineJob, done, fifoHandler, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 
 const exportJob = defineJob({
   name: 'export',
@@ -28,7 +29,10 @@ describe('a worker that was frozen just before it completed', () => {
         },
         backend,
       );
-    await using local = await startLocal({ jobs: [exportJob], consumers: { consumer } });
+    await using local = await startLocal({
+      jobs: [exportJob],
+      consumers: [subscribeHandler('consumer', consumer)],
+    });
     const frozen = local.faults.freeze({ at: 'complete', when: 'before' });
     await local.jobs.submit(exportJob, { key: 'a', input: { dataset: 'movies' } });
     await local.clock.advance(minutes(20));

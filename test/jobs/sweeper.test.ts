@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   days,
   defineJob,
   hours,
-  jobHandler,
   minutes,
   permanent,
   seconds,
@@ -28,7 +28,7 @@ describe('the cost of a sweep', () => {
     const job = countJob(completeWithInput);
     const names = Array.from({ length: 40 }, (_, i) => `${String.fromCodePoint(65 + i)}1`);
     for (const record of await submitCommands(backend, job, ...names))
-      await jobHandler(job, backend)(createSqsEvent(record), createContext(backend));
+      await createHandler(job, backend)(createSqsEvent(record), createContext(backend));
     await runRelay(backend);
     advanceClock(backend, days(2));
     const touched: string[] = [];

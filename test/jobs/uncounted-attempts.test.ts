@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, jobHandler, seconds } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineJob, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import {
@@ -28,7 +29,7 @@ describe.each([
       { retry: { maxAttempts: 1 }, timeout },
     );
     const event = createSqsEvent(...(await submitCommands(backend, job, ...names)));
-    await advanceUntilSettled(backend, jobHandler(job, backend)(event, createContext(backend)));
+    await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
     return names.map((name) => backend.job('count', name));
   }
 
@@ -101,7 +102,7 @@ describe('the command of a job', () => {
       const key = jobRowKey(createJobId('count', 'A1'));
       await backend.store.commit([{ kind: 'update', table: 'jobs', key, when: [], set }]);
 
-      const response = await jobHandler(job, backend)(event, createContext(backend));
+      const response = await createHandler(job, backend)(event, createContext(backend));
 
       expect(getFailedIds(response)).toEqual([]);
       expect(backend.sent.at(-1)).toMatchObject({

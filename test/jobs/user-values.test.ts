@@ -3,9 +3,9 @@ import { z } from 'zod';
 import {
   createJobs,
   days,
+  defineConsumer,
   defineJob,
   done,
-  eventHandler,
   isFailure,
   type Job,
   type JobRequest,
@@ -66,10 +66,7 @@ const places: Record<string, (value: never) => Promise<unknown>> = {
     const projections = [snapshotProjection({ name: 'list', events: job, table: 'own', change })];
     await using local = await startLocal({
       jobs: [job],
-      tables: ['own'],
-      consumers: {
-        list: (backend) => eventHandler({ consumer: 'list', events: job, projections }, backend),
-      },
+      consumers: [defineConsumer({ name: 'list', events: job, projections })],
     });
     await local.jobs.submit(job, { key: 'a', input: null });
     await local.runUntilIdle();

@@ -46,6 +46,6 @@ export const put = (fields: never): Write => ({
 export async function startQueue(handle: () => Promise<MessageAnswer>) {
   return startLocal({
     tables: ['own'],
-    queues: { 'a.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
+    handlers: { 'a.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
   });
 }

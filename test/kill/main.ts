@@ -11,7 +11,7 @@ import { onAws } from '../../lib/aws/index.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import { createPlan } from '../../lib/dev/plan.ts';
 import { prepareResources } from '../../lib/dev/resources.ts';
-import { type Backend, createJobs, days, hours } from '../../lib/index.ts';
+import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
@@ -74,8 +74,10 @@ try {
 /** Creates the resources and starts the workers. Relay and timer run in this process. */
 async function deploy() {
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
+  // Only its queue is used.
+  const audit = defineConsumer({ name: 'audit', events: exportJob, async handle() {} });
   const { tables, bucket, targets, queues } = await prepareResources(
-    { ...createPlan({ jobs: [exportJob] }), consumers: ['audit'] },
+    createPlan({ jobs: [exportJob], consumers: [audit] }),
     { endpoint, prefix: `kill-${process.pid}`, env: {} },
   );
   const backend = onAws({

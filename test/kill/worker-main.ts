@@ -4,8 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQSRecord } from 'aws-lambda';
 import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
-import { jobHandler, seconds } from '../../lib/index.ts';
-import { getDefinition, wrapRun } from '../../lib/jobs/define-job.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { seconds } from '../../lib/index.ts';
+import { wrapRun } from '../../lib/jobs/define-job.ts';
+import { getDefinition } from '../../lib/jobs/get-definition.ts';
 import { runWorkerProcess } from '../../lib/worker/start-worker.ts';
 import type { QueueHandler } from '../../lib/worker/worker.ts';
 import { leaseDuration, type Report, reportDescriptor } from './workers.ts';
@@ -27,7 +29,7 @@ const job = wrapRun(getDefinition(exportJob), async (attempt, run) => {
   await pause();
   return ending;
 });
-const runJob = jobHandler(job, onAws());
+const runJob = createHandler(job, onAws());
 
 const handleCommand: QueueHandler = (event, context) => {
   const { body } = event.Records[0] as SQSRecord;

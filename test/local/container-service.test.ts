@@ -7,19 +7,18 @@ import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   defineJob,
-  type FifoHandlerSettings,
   fifoHandler,
   hours,
-  type MessageAnswer,
   minutes,
   permanent,
+  type QueueSettings,
   retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
 
-type Handle = NonNullable<FifoHandlerSettings<{ name: string }, MessageAnswer>['handle']>;
+type Handle = NonNullable<QueueSettings<{ name: string }>['handle']>;
 
 const schema = v.object({ name: v.string() });
 
@@ -28,7 +27,7 @@ async function startOrders(factory: HandlerFactory, ...names: readonly string[])
   const local = await startLocal({
     runOn: 'container',
     workers: 1,
-    queues: { 'orders.fifo': factory },
+    handlers: { 'orders.fifo': factory },
   });
   const orders = local.queue('orders.fifo');
   for (const name of names) await orders.send({ name }, { group: name.charAt(0) });
@@ -107,7 +106,7 @@ describe('a queue handler in a container', () => {
     };
     await using local = await startLocal({
       runOn: 'container',
-      queues: { 'orders.fifo': factory },
+      handlers: { 'orders.fifo': factory },
     });
     // Step 4 is the response to the read. After the thaw, it arrives before any timer fires.
     const frozen = local.faults.freeze({ functionName: 'orders', worker: 1, step: 4 });

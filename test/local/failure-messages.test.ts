@@ -21,7 +21,7 @@ const order = defineJob({
 async function startFailing(error: Error) {
   const own = (backend: Backend) =>
     fifoHandler({ parse: String, handle: () => Promise.reject(error) }, backend);
-  const local = await startLocal({ queues: { 'own.fifo': own } });
+  const local = await startLocal({ handlers: { 'own.fifo': own } });
   for (const body of [1, 2]) await local.queue('own.fifo').send(body, { group: 'a' });
   return local;
 }
@@ -64,7 +64,8 @@ describe('the message of a failure', () => {
   });
 
   it('is in the trace of a simulation', async () => {
-    const result = await simulate([order], {
+    const result = await simulate({
+      jobs: [order],
       seeds: 1,
       faults: [],
       scenario: async (local) => void (await local.jobs.submit(order, { key: 'a', input: null })),

@@ -36,7 +36,7 @@ describe('a local handler without a backend', () => {
       };
       await using local = await startLocal({
         timeout: seconds(30),
-        queues: { 'meters.fifo': createHandler },
+        handlers: { 'meters.fifo': createHandler },
       });
 
       await local.queue('meters.fifo').send(1, { group: 'a' });
@@ -51,7 +51,7 @@ describe('a local handler without a backend', () => {
       if (body === '1') await new Promise(() => {});
     };
     await using local = await startLocal({
-      queues: { 'meters.fifo': () => fifoHandler({ ...silent, handle }) },
+      handlers: { 'meters.fifo': () => fifoHandler({ ...silent, handle }) },
     });
     const queue = local.queue('meters.fifo');
 
@@ -66,7 +66,7 @@ describe('a local handler without a backend', () => {
 describe('a message without a group', () => {
   it('is accepted by a standard queue, and refused by a FIFO queue', async () => {
     const create = (backend: Backend) => fifoHandler({ parse: String, async handle() {} }, backend);
-    await using local = await startLocal({ queues: { thumbs: create, 'orders.fifo': create } });
+    await using local = await startLocal({ handlers: { thumbs: create, 'orders.fifo': create } });
 
     await local.queue('thumbs').send(1);
     await expect(local.queue('orders.fifo').send(1)).rejects.toMatchObject({
@@ -85,7 +85,7 @@ describe('fractions of a millisecond', () => {
     let runs = 0;
     const handle = async () => (++runs === 1 ? retryLater({ after }) : done());
     await using local = await startLocal({
-      queues: { 'ticks.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
+      handlers: { 'ticks.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
     });
 
     await local.queue('ticks.fifo').send(1, { group: 'a' });

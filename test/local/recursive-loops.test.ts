@@ -25,7 +25,7 @@ async function countDown(
       backend,
     );
   const queues = Object.entries(routes).map(([name, next]) => [name, forwardTo(next)] as const);
-  await using local = await startLocal({ queues: Object.fromEntries(queues) });
+  await using local = await startLocal({ handlers: Object.fromEntries(queues) });
   await local.queue(Object.keys(routes)[0] ?? '').send(start, { group: 'A' });
   const result = await local.runUntilIdle({ timeout: hours(1) });
   return { ...result, runs };

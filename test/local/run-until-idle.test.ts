@@ -79,7 +79,7 @@ describe('runUntilIdle', () => {
   });
 
   it('reports a message that is still being retried at the timeout', async () => {
-    await using local = await startLocal({ queues: { 'orders.fifo': failingHandler } });
+    await using local = await startLocal({ handlers: { 'orders.fifo': failingHandler } });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
 
     expect(await local.runUntilIdle({ timeout: seconds(1) })).toEqual({
@@ -138,7 +138,7 @@ describe('runUntilIdle', () => {
 describe('local.queue', () => {
   it('returns a queue by its name', async () => {
     await using local = await startLocal({
-      queues: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
+      handlers: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
     });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
     await local.queue('plain').send('B1', { group: 'B' });
@@ -152,7 +152,7 @@ describe('local.queue', () => {
 
   it('throws for an unknown name and lists the existing queues', async () => {
     await using local = await startLocal({
-      queues: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
+      handlers: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
     });
 
     expect(() => local.queue('order' as never)).toThrow(
@@ -190,7 +190,7 @@ describe('a local environment with the real clock', () => {
   it('is stuck if work takes longer than the timeout', async () => {
     await using local = await startLocal({
       clock: 'real',
-      queues: { 'orders.fifo': failingHandler },
+      handlers: { 'orders.fifo': failingHandler },
     });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
 
@@ -204,7 +204,7 @@ describe('a local environment with the real clock', () => {
     const local = await startLocal({
       clock: 'real',
       jobs: [loopJob],
-      queues: {
+      handlers: {
         'broken.fifo': () => () => Promise.reject(new Error('broken')),
         'sleepy.fifo': (backend: Backend) => async () => {
           await backend.clock.sleep(minutes(1));

@@ -12,6 +12,7 @@ import {
   transient,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 
 const importJob = defineJob({
   name: 'import',
@@ -61,7 +62,7 @@ async function runWithFaults(seed: number) {
   await using local = await startLocal({
     seed,
     jobs: [importJob, mailJob],
-    consumers: { consumer },
+    consumers: [subscribeHandler('consumer', consumer)],
     workers: 3,
     observe: (event) => void telemetry.push(serializeEvent(event)),
   });

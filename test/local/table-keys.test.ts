@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { inboxWrite } from '../../lib/backend/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
+  defineConsumer,
   defineJob,
   defineTable,
   deltaProjection,
-  eventHandler,
   snapshotProjection,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
@@ -69,8 +70,8 @@ describe('a table with its own keys', () => {
       table: shop,
       change: () => ({ kind: 'remove', key: { PK: 'a', SK: 'b' } }),
     });
-    const handler = eventHandler(
-      { consumer: 'c', events: copyJob, projections: [projection] },
+    const handler = createHandler(
+      defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );
     await deliverEvents(backend, handler, getEnvelopes(createCopyJobRow('a', { events: 1 })));
@@ -131,8 +132,13 @@ describe('a table with its own keys', () => {
 
     expect(() => inboxWrite('c', { id: 'e' }, { table: orders })).toThrow(advice);
     expect(() =>
-      eventHandler(
-        { consumer: 'c', events: copyJob, table: orders, handle: async () => {} },
+      createHandler(
+        defineConsumer({
+          name: 'c',
+          events: copyJob,
+          inbox: { table: orders },
+          handle: async () => {},
+        }),
         createBackend(),
       ),
     ).toThrow(advice);
@@ -141,10 +147,10 @@ describe('a table with its own keys', () => {
   it('refuses an inbox in the table jobs, where no role may write it', () => {
     const table = 'jobs';
     const advice = `table "${table}" can't hold an inbox. Use the table "messages"`;
-    const settings = { consumer: 'c', events: copyJob, table, handle: async () => {} };
+    const settings = { name: 'c', events: copyJob, inbox: { table }, handle: async () => {} };
 
     expect(() => inboxWrite('c', { id: 'e' }, { table })).toThrow(advice);
-    expect(() => eventHandler(settings, createBackend())).toThrow(advice);
+    expect(() => createHandler(defineConsumer(settings), createBackend())).toThrow(advice);
   });
 
   it.each([
@@ -163,7 +169,10 @@ describe('a table with its own keys', () => {
       });
 
     expect(() =>
-      eventHandler({ consumer: 'c', events: copyJob, projections: [define()] }, createBackend()),
+      createHandler(
+        defineConsumer({ name: 'c', events: copyJob, projections: [define()] }),
+        createBackend(),
+      ),
     ).toThrow(message);
   });
 });

@@ -45,7 +45,8 @@ describe('the start time of the manual clock', () => {
   it('can be set for a simulation', async () => {
     const starts = new Set<number>();
 
-    const result = await simulate([defineReport()], {
+    const result = await simulate({
+      jobs: [defineReport()],
       seeds: 2,
       now,
       scenario: async (local) => void starts.add(local.clock.now()),
@@ -93,8 +94,8 @@ describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock 
       await local.clock.sleep(minutes(20));
       ends.push(local.clock.now() - +now);
     }
-    const queues = { 'orders.fifo': () => fifoHandler({ parse: String, handle }) };
-    await using local = await startLocal({ queues, runOn, now, timeout: minutes(25) });
+    const handlers = { 'orders.fifo': () => fifoHandler({ parse: String, handle }) };
+    await using local = await startLocal({ handlers, runOn, now, timeout: minutes(25) });
     const pauses = countPauses();
     await local.queue('orders.fifo').send('a', { group: 'a' });
 
@@ -140,7 +141,8 @@ describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock 
       await sleep;
     });
 
-    const result = await simulate([report], {
+    const result = await simulate({
+      jobs: [report],
       seeds: 1,
       faults: [],
       runOn,

@@ -2,8 +2,10 @@
 // real time, with the real lease of 3 minutes. A second worker, which has no outage, waits for a chance to take over.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createJobs, jobHandler, minutes, type Observer } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, minutes, type Observer } from '../../lib/index.ts';
 import { readJobRow } from '../../lib/jobs/job-row.ts';
+import { overrideBackend } from '../../lib/ports/backend.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { setup } from '../aws/emulator.ts';
 import { stopClock } from '../aws/support/clocks.ts';
@@ -33,7 +35,10 @@ async function runThroughOutage(): Promise<void> {
   const observe: Observer = ({ kind }) => void kinds.push(kind);
   const stop = new AbortController();
   const start = (via: typeof backend) =>
-    startWorker({ queues: { [url]: jobHandler(job, via, { observe }) }, signal: stop.signal });
+    startWorker({
+      queues: { [url]: createHandler(job, overrideBackend(via, { observe })) },
+      signal: stop.signal,
+    });
 
   const workers = [start(connectVia(proxy.url))];
   const leasesLeft: number[] = [];

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { eventHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer } from '../../lib/index.ts';
 import type { MemoryStore } from '../../lib/local/memory-store.ts';
 import type { Store } from '../../lib/ports/store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
@@ -33,12 +34,12 @@ const other = createCopyJobRow('b');
 const sixEvents = getEnvelopes(job);
 
 const createConsumer = (backend: TestBackend) =>
-  eventHandler(
-    {
-      consumer: 'c',
+  createHandler(
+    defineConsumer({
+      name: 'c',
       events: copyJob,
       projections: [statesProjection(), sumsProjection()],
-    },
+    }),
     backend,
   );
 const readState = (store: MemoryStore, id: string) =>
@@ -65,8 +66,8 @@ describe('a snapshot that gets six events of two incarnations in every order', (
   it('always shows the newest event so far, despite duplicates', async () => {
     for (const order of permutations(twoIncarnations)) {
       const backend = createTestBackend();
-      const handler = eventHandler(
-        { consumer: 'c', events: copyJob, projections: [statesProjection()] },
+      const handler = createHandler(
+        defineConsumer({ name: 'c', events: copyJob, projections: [statesProjection()] }),
         backend,
       );
       let newest = -1;

@@ -6,11 +6,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
-  type Backend,
   createJobs,
+  defineConsumer,
   defineJob,
   done,
-  eventHandler,
   fifoHandler,
   type Observer,
 } from '../../lib/index.ts';
@@ -29,23 +28,18 @@ const greet = defineJob({
 /** Starts a job's worker, and a consumer that records the trace of each event. */
 async function startGreetJob(observe?: Observer) {
   const traces: (string | undefined)[] = [];
-  const mailer = (backend: Backend) =>
-    eventHandler(
-      {
-        consumer: 'mailer',
-        table: 'mail',
-        events: greet,
-        async handle(event) {
-          traces.push(event.trace);
-          return done();
-        },
-      },
-      backend,
-    );
+  const mailer = defineConsumer({
+    name: 'mailer',
+    inbox: { table: 'mail' },
+    events: greet,
+    async handle(event) {
+      traces.push(event.trace);
+      return done();
+    },
+  });
   const local = await startLocal({
     jobs: [greet],
-    consumers: { mailer },
-    tables: ['mail'],
+    consumers: [mailer],
     ...(observe === undefined ? {} : { observe }),
   });
   return { local, heard: traces };

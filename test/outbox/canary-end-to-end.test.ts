@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { canaryJobName, durations } from '../../lib/core/resources.ts';
 import { hours, minutes, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 
 const isLate = ({ latency }: { readonly latency: number }): boolean =>
@@ -58,14 +59,12 @@ describe('the canary in a local environment', () => {
     await using local = await startLocal({
       canary: true,
       jobs: [fullPathJob],
-      consumers: {
-        audit:
-          () =>
-          async ({ Records }) => {
-            sources.push(...Records.map(({ body }) => JSON.parse(body).source));
-            return { batchItemFailures: [] };
-          },
-      },
+      consumers: [
+        subscribeHandler('audit', () => async ({ Records }) => {
+          sources.push(...Records.map(({ body }) => JSON.parse(body).source));
+          return { batchItemFailures: [] };
+        }),
+      ],
     });
     await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
 

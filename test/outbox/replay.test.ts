@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { addDuration, formatIsoTime, milliseconds } from '../../lib/core/time.ts';
-import { type Backend, defineJob, done, eventHandler, minutes, seconds } from '../../lib/index.ts';
+import {
+  type Backend,
+  defineConsumer,
+  defineJob,
+  done,
+  minutes,
+  seconds,
+} from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
@@ -18,23 +25,19 @@ const countJob = defineJob({
 /** Starts a local environment with three finished jobs in one group, and two consumers that log their events. */
 async function startWithJobs() {
   const handled: string[] = [];
-  const consumer = (name: string) => (backend: Backend) =>
-    eventHandler(
-      {
-        consumer: name,
-        table: 'own',
-        events: countJob,
-        async handle(event) {
-          handled.push(`${name} ${event.job.key}`);
-          return done();
-        },
+  const consumer = (name: string) =>
+    defineConsumer({
+      name,
+      inbox: { table: 'own' },
+      events: countJob,
+      async handle(event) {
+        handled.push(`${name} ${event.job.key}`);
+        return done();
       },
-      backend,
-    );
+    });
   const local = await startLocal({
     jobs: [countJob],
-    consumers: { mail: consumer('mail'), audit: consumer('audit') },
-    tables: ['own'],
+    consumers: [consumer('mail'), consumer('audit')],
   });
   for (const jobKey of ['a', 'b', 'c']) {
     await local.jobs.submit(countJob, { key: jobKey, input: { n: 1 } });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { replayEvents } from '../../lib/backend/index.ts';
-import { createJobs, days, hours, jobHandler, minutes, permanent } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { createJobs, days, hours, minutes, permanent } from '../../lib/index.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import { countJob, findCommand } from '../support/count-job.ts';
 import {
@@ -49,7 +50,7 @@ describe('an event that its target rejects', () => {
       await createJobs(backend).retry(failing, 'a');
       await runRelay(backend);
       const event = createSqsEvent(findCommand(backend, 'a'));
-      await jobHandler(failing, backend)(event, createContext(backend));
+      await createHandler(failing, backend)(event, createContext(backend));
     }
 
     await runRelay(backend);

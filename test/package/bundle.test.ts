@@ -72,7 +72,7 @@ describe('the bundle', () => {
 
   it('of a job handler contains no package except canonicalize', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { complete, defineJob, fail, jobHandler } from 'lanekeeper';",
+      "export { complete, defineJob, fail } from 'lanekeeper';",
     );
 
     expect(folders).not.toContain('local');
@@ -82,12 +82,24 @@ describe('the bundle', () => {
 
   it('of a job handler on AWS imports the SDK at run time', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { complete, defineJob, jobHandler } from 'lanekeeper'; export { onAws } from 'lanekeeper/aws';",
+      "export { complete, defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
     );
 
     expect(folders).not.toContain('local');
     expect(packages).toEqual(['canonicalize', 'ulid']);
     expect(imports).toContain('@aws-sdk/client-dynamodb');
+  });
+
+  it.each([
+    ['defineQueue', ['consumers', 'jobs']],
+    ['defineJob', ['consumers']],
+  ])('of %s and createHandler contains nothing of %j', async (name, foreignFolders) => {
+    const { folders } = await createBundle(
+      `export { ${name} } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';`,
+    );
+
+    expect(folders).toContain('definitions');
+    expect(folders.filter((folder) => foreignFolders.includes(folder))).toEqual([]);
   });
 
   it.each(['worker', 'api'])(

@@ -37,7 +37,7 @@ async function startOrders(
       },
       backend,
     );
-  const local = await startLocal({ queues: { [name]: createHandler } });
+  const local = await startLocal({ handlers: { [name]: createHandler } });
   const orders = local.queue(name);
   for (const body of bodies) await orders.send(body, { group: body.charAt(0) });
   return { ...local, orders, bug, processed };
@@ -140,7 +140,7 @@ it('does not take a message for poison if outages keep the end of some runs from
   }
   const createHandler = (backend: Backend) =>
     fifoHandler({ parse: String, retry: { maxAttempts: 1 }, handle }, backend);
-  await using local = await startLocal({ queues: { 'orders.fifo': createHandler } });
+  await using local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
   await local.queue('orders.fifo').send(1, { group: 'A' });
 
   await local.runUntilIdle();

@@ -47,8 +47,8 @@ async function startOrders(
       },
       backend,
     );
-  const queues = { 'orders.fifo': createHandler };
-  const local = await startLocal({ queues, tables: ['own'], runOn, workers: 1 });
+  const handlers = { 'orders.fifo': createHandler };
+  const local = await startLocal({ handlers, tables: ['own'], runOn, workers: 1 });
   const orders = local.queue('orders.fifo');
   async function run(...names: string[]): Promise<void> {
     await Promise.all(names.map((name) => orders.send(name, { group: name.charAt(0) })));
@@ -66,7 +66,7 @@ async function startOrders(
 const succeed: Work = async () => {};
 const once = { retry: { maxAttempts: 1 } };
 const inbox: DeliverySettings<string> = {
-  inbox: { consumer: 'orders', table: 'own', id: ({ body }) => body },
+  inbox: { table: 'own', id: ({ body }) => body },
 };
 const logKey = { pk: 'log', sk: 'row' };
 const appendToLog = (name: string): Write => ({

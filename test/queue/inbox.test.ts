@@ -181,7 +181,7 @@ describe('an inbox', () => {
     const backend = new QueueBackend(createTestClock());
 
     const { runs, failed } = await deliverEach(backend, deliveredTwice, {
-      inbox: { consumer: 'orders', table: 'own' },
+      inbox: { table: 'own' },
     });
 
     expect(failed).toEqual([[], []]);
@@ -192,7 +192,6 @@ describe('an inbox', () => {
   it('detects a message that was sent twice by a custom id', async () => {
     const backend = new QueueBackend(createTestClock());
     const inbox: Inbox<string> = {
-      consumer: 'orders',
       table: 'own',
       id: ({ body }) => body,
     };
@@ -209,7 +208,7 @@ describe('an inbox', () => {
     const handler = fifoHandler(
       {
         schema: z.object({ order: z.string() }),
-        inbox: { consumer: 'orders', table: 'own', id: ({ body }) => body.order },
+        inbox: { table: 'own', id: ({ body }) => body.order },
         async handle({ body }) {
           runs.push(body.order);
           return done();
@@ -244,7 +243,7 @@ describe('an inbox', () => {
     ],
   ])('fails the message if its custom id is %s', async (_, id) => {
     const backend = new QueueBackend(createTestClock());
-    const inbox = { consumer: 'orders', table: 'own', id: id as () => string };
+    const inbox = { table: 'own', id: id as () => string };
 
     const { runs, failed } = await deliverEach(backend, [sqsRecord('A1'), sqsRecord('B1')], {
       inbox,
@@ -255,12 +254,13 @@ describe('an inbox', () => {
     expect(backend.store.all('own')).toEqual([]);
   });
 
-  it('lets another consumer process the same message', async () => {
+  it('lets another queue process a message with the same id', async () => {
     const backend = new QueueBackend(createTestClock());
 
-    await deliverEach(backend, [sqsRecord('A1')], { inbox: { consumer: 'a', table: 'own' } });
-    const other = await deliverEach(backend, [sqsRecord('A1')], {
-      inbox: { consumer: 'b', table: 'own' },
+    await deliverEach(backend, [sqsRecord('A1')], { inbox: { table: 'own' } });
+    const eventSourceARN = 'arn:aws:sqs:eu-west-1:123456789012:other.fifo';
+    const other = await deliverEach(backend, [{ ...sqsRecord('A1'), eventSourceARN }], {
+      inbox: { table: 'own' },
     });
 
     expect(other.runs).toEqual(['A1']);

@@ -24,7 +24,7 @@ describe.each(reactions)('a handler that gets the abort signal and %s', (reactio
   it.each(['thumbs', 'thumbs.fifo'])(
     'uses no attempt if other messages of %s took the time',
     async (name) => {
-      await using local = await startLocal({ queues: { [name]: createHandler(reaction) } });
+      await using local = await startLocal({ handlers: { [name]: createHandler(reaction) } });
       for (let i = 0; i < 100; i++) await local.queue(name).send(25, { group: 'A' });
 
       await local.runUntilIdle();
@@ -35,7 +35,7 @@ describe.each(reactions)('a handler that gets the abort signal and %s', (reactio
   );
 
   it('uses an attempt if the message had nearly the whole invocation', async () => {
-    await using local = await startLocal({ queues: { 'thumbs.fifo': createHandler(reaction) } });
+    await using local = await startLocal({ handlers: { 'thumbs.fifo': createHandler(reaction) } });
     for (const body of [5, 70]) await local.queue('thumbs.fifo').send(body, { group: 'A' });
 
     await local.runUntilIdle();

@@ -31,7 +31,7 @@ describe('a handler on a local queue', () => {
   it('dead-letters a message that always fails, and counts no attempt for the message behind it', async () => {
     const runs: Run[] = [];
     const orders = createRecordingHandler(runs, { duration: 10, fails: 'A1' });
-    await using local = await startLocal({ queues: { 'orders.fifo': orders } });
+    await using local = await startLocal({ handlers: { 'orders.fifo': orders } });
     const queue = local.queue('orders.fifo');
     for (const id of ['A1', 'A2', 'B1']) await queue.send(id, { group: id.slice(0, 1) });
 
@@ -52,7 +52,7 @@ describe('a handler on a local queue', () => {
     const runs: Run[] = [];
     const orders = createRecordingHandler(runs, { duration: seconds(19) });
     await using local = await startLocal({
-      queues: { 'orders.fifo': orders },
+      handlers: { 'orders.fifo': orders },
       timeout: minutes(1),
     });
     const queue = local.queue('orders.fifo');

@@ -27,7 +27,7 @@ describe('a partner that is down for two hours', () => {
       received.push(body);
     }
     await using local = await startLocal({
-      queues: { 'orders.fifo': (backend) => fifoHandler({ parse, handle }, backend) },
+      handlers: { 'orders.fifo': (backend) => fifoHandler({ parse, handle }, backend) },
     });
     await sendAll(local, ...createBodies(0, 500));
     await local.clock.advance(hours(2));
@@ -56,7 +56,7 @@ describe('a partner that is down for two hours', () => {
     }
     const createHandler = (backend: Backend) =>
       fifoHandler({ parse, handle }, { ...backend, functionLimits, store: new MemoryStore({}) });
-    await using local = await startLocal({ queues: { 'orders.fifo': createHandler } });
+    await using local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
     await sendAll(local, ...createBodies(0, 30));
 
     await local.clock.advance(hours(2));
@@ -83,7 +83,9 @@ it.each([
     return undefined;
   }
   await using local = await startLocal({
-    queues: { 'orders.fifo': (backend) => fifoHandler({ parse, poison: 'park', handle }, backend) },
+    handlers: {
+      'orders.fifo': (backend) => fifoHandler({ parse, poison: 'park', handle }, backend),
+    },
   });
   await sendAll(local, ...createBodies(0, 1_100));
   await local.runUntilIdle();

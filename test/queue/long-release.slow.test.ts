@@ -30,7 +30,7 @@ async function startParked(bodies: readonly string[], duration: Duration) {
       },
       backend,
     );
-  const local = await startLocal({ queues: { 'orders.fifo': createHandler } });
+  const local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
   await sendAll(local, ...bodies);
   await local.runUntilIdle();
   isBroken = false;

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { BatchSettings } from '../../lib/batch/options.ts';
 import type { FunctionLimits } from '../../lib/core/queue-limits.ts';
 import { milliseconds } from '../../lib/core/time.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   done,
   fifoHandler,
   hours,
-  jobHandler,
   minutes,
   type RetrySettings,
   seconds,
@@ -54,11 +54,6 @@ describe('creating a fifoHandler', () => {
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([
-    [
-      'an inbox that its role may not use',
-      [{ inbox: { consumer: 'mail', table: 'messages' } }, { inboxName: 'audit' }],
-      /^consumer "mail" may use only the inbox "audit". Add inboxName: 'mail' /,
-    ],
     [
       'a margin as long as the timeout',
       [{ margin: minutes(1) }],
@@ -146,10 +141,10 @@ describe('creating a fifoHandler', () => {
   });
 });
 
-describe('creating a jobHandler', () => {
+describe('creating the handler of a job', () => {
   const prepareHandler = (
     limits: AttemptSettings,
-    { retry, ...settings }: BatchSettings & { retry?: RetrySettings } = {},
+    { retry }: { retry?: RetrySettings } = {},
     overrides: Partial<FunctionLimits> = {},
   ) => {
     const backend: Backend = {
@@ -157,11 +152,7 @@ describe('creating a jobHandler', () => {
       functionLimits: { ...functionLimits, ...overrides },
     };
     return () =>
-      jobHandler(
-        [countJob(completeWithInput, { ...limits, ...(retry && { retry }) })],
-        backend,
-        settings,
-      );
+      createHandler([countJob(completeWithInput, { ...limits, ...(retry && { retry }) })], backend);
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([
@@ -177,7 +168,7 @@ describe('creating a jobHandler', () => {
     ],
     [
       'a margin as long as the timeout',
-      [{}, { margin: minutes(2) }],
+      [{}, {}, { margin: minutes(2) }],
       /^margin \(120 s\) leaves no time to work within 60 s: shorten /,
     ],
   ])('refuses %s, with both values and the fix', (_, args, message) => {

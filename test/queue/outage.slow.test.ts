@@ -36,7 +36,7 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream', 'lambda'])(
       async (poison) => {
         await using local = await startLocal({
           jobs: [fullPathJob],
-          queues: { 'orders.fifo': createOrdersHandler(poison) },
+          handlers: { 'orders.fifo': createOrdersHandler(poison) },
           tables: ['own'],
         });
         const queue = local.queue('orders.fifo');

@@ -53,7 +53,7 @@ async function runScenario(
 ) {
   const fails = { left: options.fails };
   await using local = await startLocal({
-    queues: { 'orders.fifo': createParkingHandler(fails) },
+    handlers: { 'orders.fifo': createParkingHandler(fails) },
     tables: ['own'],
     batchSize: 3,
   });

@@ -51,7 +51,7 @@ export const startOrders = (
   overrides: Partial<LocalSettings<'orders.fifo', 'manual'>> = {},
 ) =>
   startLocal({
-    queues: { 'orders.fifo': createParkingHandler(behaviour) },
+    handlers: { 'orders.fifo': createParkingHandler(behaviour) },
     tables: ['own'],
     ...overrides,
   });

@@ -65,7 +65,7 @@ describe.each([4, 10])('a poison message with maxAttempts %s', (maxAttempts) => 
       const runs: Run[] = [];
       const options = { poison, retry: { maxAttempts, maxDelay: minutes(2) }, ...failOn('A1') };
       await using local = await startLocal({
-        queues: { 'orders.fifo': createRecordingHandler(runs, options) },
+        handlers: { 'orders.fifo': createRecordingHandler(runs, options) },
       });
       const queue = local.queue('orders.fifo');
       await sendAll(local, 'A1', ...waiting);
@@ -120,7 +120,7 @@ describe('one poison group among a thousand good ones', () => {
         duration: seconds(1),
         errorFor: (body) => (poison.includes(body) ? permanent('bad', 'bad') : undefined),
       });
-      await using local = await startLocal({ queues: { 'orders.fifo': handler } });
+      await using local = await startLocal({ handlers: { 'orders.fifo': handler } });
       const queue = local.queue('orders.fifo');
       for (let group = 0; group < 1_000; group++)
         await queue.send(`good-${group}`, { group: `g${group}` });

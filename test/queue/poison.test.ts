@@ -242,15 +242,10 @@ describe('a fifoHandler', () => {
     ],
     [
       'an inbox in an unknown table',
-      () => handler({ inbox: { consumer: 'c', table: 'none' } }),
+      () => handler({ inbox: { table: 'none' } }),
       'inbox needs the table "none"',
     ],
-    ['an empty consumer name', () => handler({ inbox: { consumer: '', table: 'own' } }), 'got ""'],
-    [
-      'a consumer name that contains #',
-      () => handler({ inbox: { consumer: 'a#b', table: 'own' } }),
-      'got "a#b"',
-    ],
+    ['an inbox that is false', () => handler({ inbox: false as never }), 'must be an object'],
   ])('is refused at start with %s', (_, create, message) => {
     expect(create).toThrowError(
       expect.objectContaining({ message: expect.stringContaining(message) }),

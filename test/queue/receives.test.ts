@@ -66,8 +66,8 @@ async function startVideos(videos: readonly Video[], settings: Settings = {}) {
       handle: async (message) => void (await handle(message)),
     });
   };
-  const queues = { 'videos.fifo': createHandler };
-  const local = await startLocal({ queues, runOn, maxReceiveCount });
+  const handlers = { 'videos.fifo': createHandler };
+  const local = await startLocal({ handlers, runOn, maxReceiveCount });
   const queue = local.queue('videos.fifo');
   for (const body of videos.keys())
     await queue.send(body, { group: `customer-${isUnrelated ? body : 7}` });
@@ -203,8 +203,8 @@ it('the suspects of a container do not use up their receives while they take tur
       },
       backend,
     );
-  const queues = { videos: createHandler };
-  await using local = await startLocal({ queues, runOn: 'container', maxReceiveCount: 10 });
+  const handlers = { videos: createHandler };
+  await using local = await startLocal({ handlers, runOn: 'container', maxReceiveCount: 10 });
   for (const body of countTo(10)) await local.queue('videos').send(body);
 
   await local.runUntilIdle();

@@ -74,8 +74,10 @@ describe.each(['lambda', 'container'] as const)(
   (runOn) => {
     async function run(names: string[], work: Work, settings: DeliverySettings<string> = {}) {
       const calls: string[] = [];
-      const queues = { mails: (backend: Backend) => createHandler(backend, calls, work, settings) };
-      await using local = await startLocal({ queues, tables: ['own'], runOn, workers: 1 });
+      const handlers = {
+        mails: (backend: Backend) => createHandler(backend, calls, work, settings),
+      };
+      await using local = await startLocal({ handlers, tables: ['own'], runOn, workers: 1 });
       const mails = local.queue('mails');
       // A container passes its first message alone.
       for (const round of [['warm-up'], names]) {

@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
-import { defineJob, done, eventHandler, fifoHandler } from '../../lib/index.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineConsumer, defineJob, done, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   contextWithoutDeadline,
@@ -16,7 +17,7 @@ const job = defineJob({
   run: async () => {},
 });
 const parking = { poison: 'park', handle: async () => done() } as const;
-const consumer = { consumer: 'audit', table: 'messages', events: job };
+const consumer = { name: 'audit', events: job };
 const refusal = {
   code: 'fifo-queue-needed',
   message: expect.stringContaining('needs a FIFO queue, but "orders" is a standard queue'),
@@ -24,10 +25,15 @@ const refusal = {
 
 describe.each<[string, HandlerFactory]>([
   ['a fifoHandler that parks', (backend) => fifoHandler({ ...parking, parse: String }, backend)],
-  ['an eventHandler that parks', (backend) => eventHandler({ ...parking, ...consumer }, backend)],
+  [
+    'a consumer that parks',
+    (backend) => createHandler(defineConsumer({ ...parking, ...consumer }), backend),
+  ],
 ])('%s on a standard queue', (_, createHandler) => {
   it('is refused when the local environment starts', async () => {
-    await expect(startLocal({ queues: { orders: createHandler } })).rejects.toMatchObject(refusal);
+    await expect(startLocal({ handlers: { orders: createHandler } })).rejects.toMatchObject(
+      refusal,
+    );
   });
 
   it('fails the whole invocation if only the event shows the queue', async () => {

@@ -61,7 +61,7 @@ describe.each([
     };
     const local = await startLocal({
       jobs: [plan, step],
-      queues: { 'plans.fifo': createHandler },
+      handlers: { 'plans.fifo': createHandler },
       tables: ['own'],
     });
     onTestFinished(async () => local[Symbol.asyncDispose]());

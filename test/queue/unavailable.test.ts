@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { markAsOwn } from '../../lib/core/own-errors.ts';
 import {
   days,
+  defineConsumer,
   defineJob,
   done,
-  eventHandler,
   fifoHandler,
   hours,
   httpFailure,
@@ -32,7 +32,7 @@ const partnerDown = unavailable('partner-down', 'the partner is down');
 async function startShop(settings: DeliverySettings<string> = {}, headers = {}) {
   const partner = { status: 503, received: [] as string[], attempts: new Set<number>() };
   const local = await startLocal({
-    queues: {
+    handlers: {
       'updates.fifo': (backend) =>
         fifoHandler(
           {
@@ -197,15 +197,14 @@ describe('unavailable(…)', () => {
   it('holds the event of a consumer until maxUnavailable is over', async () => {
     const ship = defineJob({ name: 'ship', input: z.null(), run: async () => {} });
     const settings = {
-      consumer: 'mail',
-      table: 'messages',
+      name: 'mail',
       events: ship,
       retry: { maxUnavailable: minutes(20) },
       handle: () => Promise.reject(partnerDown),
     };
     await using local = await startLocal({
       jobs: [ship],
-      consumers: { mail: (backend) => eventHandler(settings, backend) },
+      consumers: [defineConsumer(settings)],
     });
     await local.jobs.submit(ship, { key: 'a', input: null });
 

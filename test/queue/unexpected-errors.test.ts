@@ -31,7 +31,7 @@ const timeout = minutes(5);
 async function startOrders(poison: PoisonPolicy, handle: () => Promise<MessageAnswer>) {
   const createHandler = (backend: Backend) =>
     fifoHandler({ parse: String, poison, handle }, backend);
-  const local = await startLocal({ queues: { 'orders.fifo': createHandler } });
+  const local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
   await local.queue('orders.fifo').send(1, { group: 'A' });
   await local.runUntilIdle({ timeout });
   return local;

@@ -1,12 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  defineJob,
-  done,
-  type FifoHandlerSettings,
-  fifoHandler,
-  type PlainAnswer,
-} from '../../lib/index.ts';
+import { defineJob, done, type FifoHandlerSettings, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   createContext,
@@ -14,6 +8,7 @@ import {
   createSqsEvent,
   createTestBackend,
 } from '../support/backend.ts';
+import { subscribeHandler } from '../support/consumers.ts';
 
 const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => {} });
 
@@ -34,10 +29,7 @@ describe('a mistake that types would have caught', () => {
   );
 
   it('is refused: a handler without a handle function', () => {
-    const settings = { parse: (text: string) => text } as unknown as FifoHandlerSettings<
-      string,
-      PlainAnswer
-    >;
+    const settings = { parse: (text: string) => text } as unknown as FifoHandlerSettings<string>;
 
     expect(() => fifoHandler(settings)).toThrow('handle for one message at a time, or handleBatch');
     expect(() => fifoHandler({ parse: String, handle: 'ship' as never })).toThrow(
@@ -69,8 +61,8 @@ describe('a mistake that types would have caught', () => {
     const createHandler = () => fifoHandler({ parse: (text) => text, handle: async () => done() });
 
     const starting = startLocal({
-      consumers: { orders: createHandler },
-      queues: { 'orders.fifo': createHandler },
+      consumers: [subscribeHandler('orders', createHandler)],
+      handlers: { 'orders.fifo': createHandler },
     });
 
     await expect(starting).rejects.toMatchObject({ code: 'queue-name-twice' });

@@ -32,7 +32,7 @@ describe.each<[string, Write]>([
           backend,
         );
       await using local = await startLocal({
-        queues: { 'sums.fifo': createHandler },
+        handlers: { 'sums.fifo': createHandler },
         tables: ['own'],
       });
       await local.backend.store.commit([rightWrite]);

@@ -124,7 +124,7 @@ describe('a monitored function', () => {
       throw permanent('broken', 'it is broken');
     };
     await using local = await startLocal({
-      queues: {
+      handlers: {
         'orders.fifo': (backend) =>
           fifoHandler(
             { parse: String, poison: 'park', observe: fail, handle: fail },
@@ -143,7 +143,7 @@ describe('a monitored function', () => {
     const missing = Object.assign(new Error('no such key'), { name: 'NoSuchKey' });
     const handle = vi.fn(async () => done()).mockRejectedValueOnce(missing);
     await using local = await startLocal({
-      queues: {
+      handlers: {
         'orders.fifo': () => fifoHandler({ parse: String, handle, observe: onAws().observe }),
       },
     });

@@ -1,11 +1,10 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Attempt,
+  defineConsumer,
   defineJob,
-  eventHandler,
   fifoHandler,
   minutes,
   permanent,
@@ -92,9 +91,8 @@ describe('the log of an unexpected error', () => {
   it('has the file and line in a consumer, also when it becomes a dead letter', async () => {
     const job = defineJob({ name: 'work', input: v.string(), run: async () => {} });
     const handle = async () => readMissingField();
-    const mail: HandlerFactory = (backend) =>
-      eventHandler({ consumer: 'mail', table: 'messages', events: job, handle }, backend);
-    await using local = await startLocal({ jobs: [job], consumers: { mail } });
+    const mail = defineConsumer({ name: 'mail', events: job, handle });
+    await using local = await startLocal({ jobs: [job], consumers: [mail] });
 
     await local.jobs.submit(job, { key: 'a', input: '' });
     await local.runUntilIdle();

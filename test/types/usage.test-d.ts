@@ -13,19 +13,18 @@ import type {
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { onAws, transactItem } from '../../lib/aws/index.ts';
+import { createHandler, onAws, transactItem } from '../../lib/aws/index.ts';
 import { inboxWrite, rebuildProjections } from '../../lib/backend/index.ts';
 import {
   type Backend,
   createJobs,
+  defineConsumer,
   defineJob,
   deltaProjection,
   done,
   type EventOf,
-  eventHandler,
   fifoHandler,
   isFailure,
-  jobHandler,
   minutes,
   permanent,
   retryLater,
@@ -93,8 +92,8 @@ const bareJob = defineJob({
 const Order = z.object({ id: z.string(), total: z.coerce.number() });
 type Order = z.infer<typeof Order>;
 
-export const worker = jobHandler(exportJob, backend);
-export const several = jobHandler([exportJob, importJob, bareJob], backend, { concurrency: 4 });
+export const worker = createHandler(exportJob, backend);
+export const several = createHandler([exportJob, importJob, bareJob], backend);
 const jobs = createJobs(backend);
 
 export async function api(request: { id: string; body: { dataset: string } }) {
@@ -143,7 +142,7 @@ export const orders = (own: Backend) =>
       schema: Order,
       unwrap: 'sns',
       poison: 'park',
-      inbox: { consumer: 'orders', table: 'orders', id: (order) => order.body.id },
+      inbox: { table: 'orders', id: (order) => order.body.id },
       retry: {
         maxAttempts: 6,
         classify: (error) =>
@@ -263,57 +262,45 @@ const totals = deltaProjection({
       : { kind: 'skip' },
   onGap: 'fill',
 });
-const catalogue = (own: Backend) =>
-  eventHandler(
-    {
-      consumer: 'catalogue',
-      events: exportJob,
-      projections: [catalogueRows, totals],
-    },
-    own,
-  );
-export const mail = (own: Backend) =>
-  eventHandler(
-    {
-      consumer: 'mail',
-      table: 'mail',
-      events: [exportJob, importJob],
-      async handle(event) {
-        if (event.type !== 'import.succeeded') return done();
-        return done({
-          writes: [
-            {
-              kind: 'put',
-              table: 'mail',
-              key: { pk: event.id, sk: 'mail' },
-              fields: { lines: event.data.lines },
-              when: [{ kind: 'absent', guard: 'sent' }],
-            },
-          ],
-        });
-      },
-    },
-    own,
-  );
-export const foreign = (own: Backend) =>
-  eventHandler(
-    {
-      consumer: 'billing',
-      table: 'billing',
-      onUnknownEvent: 'poison',
-      events: {
-        'export.succeeded': z.union([
-          z.object({ rows: z.number() }),
-          z.object({ count: z.number() }).transform((old) => ({ rows: old.count })),
-        ]),
-      },
-      async handle(event) {
-        const rows: number = event.data.rows;
-        return rows > 0 ? done() : retryLater({ after: seconds(30) });
-      },
-    },
-    own,
-  );
+const catalogue = defineConsumer({
+  name: 'catalogue',
+  events: exportJob,
+  projections: [catalogueRows, totals],
+});
+export const mail = defineConsumer({
+  name: 'mail',
+  inbox: { table: 'mail' },
+  events: [exportJob, importJob],
+  async handle(event) {
+    if (event.type !== 'import.succeeded') return done();
+    return done({
+      writes: [
+        {
+          kind: 'put',
+          table: 'mail',
+          key: { pk: event.id, sk: 'mail' },
+          fields: { lines: event.data.lines },
+          when: [{ kind: 'absent', guard: 'sent' }],
+        },
+      ],
+    });
+  },
+});
+export const foreign = defineConsumer({
+  name: 'billing',
+  inbox: { table: 'billing' },
+  onUnknownEvent: 'poison',
+  events: {
+    'export.succeeded': z.union([
+      z.object({ rows: z.number() }),
+      z.object({ count: z.number() }).transform((old) => ({ rows: old.count })),
+    ]),
+  },
+  async handle(event) {
+    const rows: number = event.data.rows;
+    return rows > 0 ? done() : retryLater({ after: seconds(30) });
+  },
+});
 export const resynced = deltaProjection({
   events: exportJob,
   name: 'resynced',
@@ -343,9 +330,8 @@ export async function placeOrder() {
 export async function aStaleWorkerChangesNothing() {
   await using local = await startLocal({
     jobs: [exportJob],
-    consumers: { catalogue },
-    queues: { 'orders.fifo': orders },
-    tables: ['catalogue'],
+    consumers: [catalogue],
+    handlers: { 'orders.fifo': orders },
   });
   const frozen = local.faults.freeze({ at: 'complete', when: 'before' });
   await local.jobs.submit(exportJob, { key: 'a', input: { dataset: 'movies' } });

@@ -1,23 +1,8 @@
 import type { Context, DynamoDBStreamEvent } from 'aws-lambda';
 import { it } from 'vitest';
 import { z } from 'zod';
-import {
-  type Backend,
-  createJobs,
-  defineJob,
-  deltaProjection,
-  done,
-  eventHandler,
-  type Failure,
-  fifoHandler,
-  jobHandler,
-  permanent,
-  retryLater,
-  seconds,
-  snapshotProjection,
-  streamHandler,
-  transient,
-} from '../../lib/index.ts';
+import { createHandler } from '../../lib/aws/index.ts';
+import { type Backend, createJobs, defineConsumer, defineJob, deltaProjection, done, type Failure, fifoHandler, permanent, retryLater, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 declare const backend: Backend;
@@ -110,18 +95,18 @@ it('rejects wrong arguments of handlers', () => {
   // @ts-expect-error maxAttempts belongs in retry
   defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => {} });
   // @ts-expect-error retry is a setting of the job
-  jobHandler(shipJob, backend, { retry: {} });
+  createHandler(shipJob, backend, { retry: {} });
   // @ts-expect-error a job must come from defineJob
-  jobHandler({ name: 'ship', timeout: shipJob.timeout }, backend);
+  createHandler({ name: 'ship', timeout: shipJob.timeout }, backend);
   // @ts-expect-error the function must be called
-  jobHandler(shipJob, createBackend);
+  createHandler(shipJob, createBackend);
   // @ts-expect-error a worker reads a queue, not a table's stream
-  void jobHandler(shipJob, backend)(stream, context);
+  void createHandler(shipJob, backend)(stream, context);
 });
 
 it('rejects wrong uses of the local environment', async () => {
   const handler = () => fifoHandler({ schema: Order, async handle() { return done(); } });
-  await using real = await startLocal({ jobs: [shipJob], clock: 'real', queues: { 'orders.fifo': handler } });
+  await using real = await startLocal({ jobs: [shipJob], clock: 'real', handlers: { 'orders.fifo': handler } });
   // @ts-expect-error a real clock can't be moved
   await real.clock.advance(seconds(1));
   // @ts-expect-error no such queue
@@ -151,31 +136,29 @@ it('rejects invalid poison and inbox settings', () => {
   // @ts-expect-error a policy without a backend
   fifoHandler({ schema: Order, poison: 'dead-letter', async handle() { return done(); } });
   // @ts-expect-error an inbox without a backend
-  fifoHandler({ schema: Order, inbox: { consumer: 'orders', table: 'orders' }, async handle() { return done(); } });
+  fifoHandler({ schema: Order, inbox: { table: 'orders' }, async handle() { return done(); } });
   // @ts-expect-error writes without a backend
   fifoHandler({ schema: Order, async handle() { return done({ writes: [] }); } });
   // @ts-expect-error an unknown policy
   fifoHandler({ schema: Order, poison: 'drop', async handle() { return done(); } }, backend);
   // @ts-expect-error an id made of a field that the body lacks
-  fifoHandler({ schema: Order, inbox: { consumer: 'orders', table: 'orders', id: ({ body }) => body.idd }, async handle() { return done(); } }, backend);
+  fifoHandler({ schema: Order, inbox: { table: 'orders', id: ({ body }) => body.idd }, async handle() { return done(); } }, backend);
 });
 
 it('rejects invalid consumers and projections', () => {
   // @ts-expect-error handle and projections together
-  eventHandler({ consumer: 'c', events: shipJob, projections: [], async handle() { return done(); } }, backend);
+  defineConsumer({ name: 'c', events: shipJob, projections: [], async handle() { return done(); } });
   // @ts-expect-error neither of them
-  eventHandler({ consumer: 'c', table: 'c', events: shipJob }, backend);
+  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob });
   // @ts-expect-error a type that this job never has
-  eventHandler({ consumer: 'c', table: 'c', events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? done() : done(); } }, backend);
+  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? done() : done(); } });
   // @ts-expect-error data before the type is known
-  eventHandler({ consumer: 'c', table: 'c', events: shipJob, async handle(event) { return event.data.parcels ? done() : done(); } }, backend);
+  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.data.parcels ? done() : done(); } });
   // @ts-expect-error change must return skip explicitly
   snapshotProjection({ events: shipJob, name: 's', table: 't', change(event) { if (event.type === 'ship.failed') return { kind: 'skip' }; } });
-  // @ts-expect-error a delta must say what it does about a gap
-  deltaProjection({ events: shipJob, name: 'd', table: 't', change: () => ({ kind: 'skip' }) });
   // @ts-expect-error an unknown value for onGap
   deltaProjection({ events: shipJob, name: 'd', table: 't', change: () => ({ kind: 'skip' }), onGap: 'wait' });
   const shipProjection = snapshotProjection({ events: shipJob, name: 's', table: 't', change: () => ({ kind: 'skip' }) });
   // @ts-expect-error a projection of other events
-  eventHandler({ consumer: 'c', events: { 'other.happened': Order }, projections: [shipProjection] }, backend);
+  defineConsumer({ name: 'c', events: { 'other.happened': Order }, projections: [shipProjection] });
 });

@@ -1,5 +1,5 @@
 import { durations } from '../../core/resources.ts';
-import { getDefinition } from '../../jobs/define-job.ts';
+import { getDefinition } from '../../jobs/get-definition.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listNeededKeys } from '../../jobs/result-objects.ts';
 import { getIncarnationPrefix } from '../../jobs/row-format.ts';

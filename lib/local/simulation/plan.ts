@@ -1,5 +1,6 @@
 import { sha256 } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
+import { toQueueName } from '../../definitions/definition.ts';
 import { groupByQueue } from '../../jobs/shared-queues.ts';
 import type { Random } from '../../ports/clock.ts';
 import type { Faults } from '../faults.ts';
@@ -110,10 +111,10 @@ export function createRandom(seed: number): SeededRandom {
 }
 
 function listQueueNames<Action>(scenario: Scenario<Action>): readonly string[] {
-  const { jobs = [], consumers = {}, queues = {} } = scenario.getSettings([]);
+  const { jobs = [], consumers = [], queues = [], handlers = {} } = scenario.getSettings([]);
   return [
     ...[...groupByQueue(jobs).keys()].map(commandQueueName),
-    ...Object.keys(consumers).map((name) => `${name}.fifo`),
-    ...Object.keys(queues),
+    ...[...consumers, ...queues].map(toQueueName),
+    ...Object.keys(handlers),
   ];
 }

@@ -11,7 +11,12 @@ import {
   zero,
 } from '../../core/time.ts';
 import { listKeyAttributes, resolveTable } from '../../ports/table.ts';
-import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
+import {
+  assembleParts,
+  type LocalParts,
+  listUserTables,
+  type SimulationHooks,
+} from '../assemble.ts';
 import { findScheduleDueTime } from '../rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';
 import { isInSandbox } from '../test-clock.ts';
@@ -235,7 +240,7 @@ async function advanceWhile({ local }: RunContext, step: Duration, condition: ()
 
 async function readEndState({ store, bucket, settings }: LocalParts): Promise<EndState> {
   const state = new Map<string, string>();
-  for (const table of [...Object.values(tables), ...(settings.tables ?? [])].map(resolveTable))
+  for (const table of [...Object.values(tables), ...listUserTables(settings)].map(resolveTable))
     for (const row of store.rawRows(table.name)) {
       const key = listKeyAttributes(table).map(({ name }) => row[name]);
       state.set(`the row ${key.join(' ')} of table ${table.name}`, toJson(row));

@@ -1,34 +1,25 @@
 import { inspect } from 'node:util';
-import type { HandlerFactory } from '../../batch/sqs-handler.ts';
 import { permanent } from '../../core/failure.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
-import { getDefinition, type Job } from '../../jobs/define-job.ts';
+import { checkConfig } from '../../definitions/check-config.ts';
+import { type Config, configNames } from '../../definitions/config.ts';
 import type { Random } from '../../ports/clock.ts';
-import type { TableReference } from '../../ports/table.ts';
 import type { Faults } from '../faults.ts';
+import type { LocalSettings } from '../start-local.ts';
 import { formatDiagram, formatTrace, selectKeyLines } from './format-trace.ts';
 import { createRandom, type Plan, type Scenario, type SimulatedEnvironment } from './plan.ts';
 import { runPlan, runSeed } from './run.ts';
 
-/** Options of {@link simulate}. */
-export interface SimulateSettings {
+/** Options of {@link simulate}: a config, some options of `startLocal`, and the scenario. */
+export interface SimulateSettings
+  extends Config,
+    Pick<LocalSettings<string, 'manual'>, 'handlers' | 'tables' | 'runOn' | 'now'> {
   /** How many consecutive seeds to run. */
   readonly seeds: number;
   /** Set it to a failed seed, with `seeds: 1`, to repeat that run. @default 1 */
   readonly firstSeed?: number;
   /** The faults to choose from. Without `slow`, no delay is long enough to cause a timeout. @default all faults */
   readonly faults?: readonly (keyof Faults)[];
-  /** Event consumers by name, as in `startLocal`. @default none */
-  readonly consumers?: Readonly<Record<string, HandlerFactory>>;
-  /** Handlers of your own queues by queue name, as in `startLocal`. @default none */
-  readonly queues?: Readonly<Record<string, HandlerFactory>>;
-  /** Additional tables that your handlers use. @default none */
-  readonly tables?: readonly TableReference[];
-  /** Where your handlers run, as in `startLocal`. @default 'lambda' */
-  readonly runOn?: 'lambda' | 'container';
-  /** The time at which each run starts. @default 1 January 2026, 00:00 UTC */
-  // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
-  readonly now?: Date;
   /** Submits jobs, sends messages and may advance the clock. `random` returns the same values for the same seed. */
   scenario(local: SimulatedEnvironment, random: Random): Promise<void>;
   /** Runs when no work is left. Throw to fail the run. lanekeeper's own guarantees are always checked. @default none */
@@ -78,7 +69,8 @@ export const allFaults: readonly (keyof Faults)[] = [
  *
  * @throws Failure `setting-invalid`, and the failures of `startLocal`
  * @example
- * const result = await simulate([greet], {
+ * const result = await simulate({
+ *   jobs: [greet],
  *   seeds: 500,
  *   faults: ['crash', 'freeze', 'loseResponse'],
  *   async scenario(local) {
@@ -87,12 +79,9 @@ export const allFaults: readonly (keyof Faults)[] = [
  * });
  * if (result.kind === 'failed') throw new Error(`${result.reason}\n${result.diagram}`);
  */
-export async function simulate(
-  jobs: readonly Job[],
-  settings: SimulateSettings,
-): Promise<SimulationResult> {
-  validateSettings(jobs, settings);
-  const scenario = createScenario(jobs, settings);
+export async function simulate(settings: SimulateSettings): Promise<SimulationResult> {
+  validateSettings(settings);
+  const scenario = createScenario(settings);
   const { seeds, firstSeed = 1 } = settings;
   const counts: Record<string, number> = {};
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
@@ -108,10 +97,9 @@ export async function simulate(
   return { kind: 'passed', counts };
 }
 
-function validateSettings(jobs: readonly Job[], settings: SimulateSettings): void {
+function validateSettings(settings: SimulateSettings): void {
   const { seeds, firstSeed = 1, faults = allFaults, scenario, check = () => {} } = Object(settings);
   const areKnownFaults = Array.isArray(faults) && faults.every((name) => allFaults.includes(name));
-  ensure(Array.isArray(jobs), 'jobs must be a list of jobs made by defineJob', jobs);
   ensure(Number.isSafeInteger(seeds) && seeds >= 1, 'seeds must be a positive integer', seeds);
   ensure(
     Number.isSafeInteger(firstSeed) && firstSeed >= 0,
@@ -125,16 +113,15 @@ function validateSettings(jobs: readonly Job[], settings: SimulateSettings): voi
     seeds: true,
     firstSeed: true,
     faults: true,
-    consumers: true,
-    queues: true,
+    ...configNames,
+    handlers: true,
     tables: true,
     runOn: true,
     now: true,
     scenario: true,
     check: true,
   });
-  // `getDefinition` throws for a job that was not made by `defineJob`.
-  for (const job of jobs) getDefinition(job);
+  checkConfig(settings);
 }
 
 function ensure(isValid: boolean, rule: string, value: unknown): void {
@@ -142,30 +129,16 @@ function ensure(isValid: boolean, rule: string, value: unknown): void {
 }
 
 /** The user's function is the only action. The plan stores it as the seed of its `random` argument. */
-function createScenario(jobs: readonly Job[], settings: SimulateSettings): Scenario<number> {
-  const {
-    consumers = {},
-    queues = {},
-    tables = [],
-    runOn = 'lambda',
-    faults = allFaults,
-    now,
-  } = settings;
+function createScenario(settings: SimulateSettings): Scenario<number> {
+  const { seeds: _, firstSeed: _first, faults = allFaults, scenario, check, ...rest } = settings;
   return {
-    getSettings: () => ({
-      jobs,
-      consumers,
-      queues,
-      tables,
-      runOn,
-      ...(now !== undefined && { now }),
-    }),
+    getSettings: () => rest,
     faults,
     generate: (random) => ({ actions: [Math.floor(random.fraction() * 2 ** 31)] }),
     formatAction: () => 'scenario',
     start: (local) => ({
-      perform: (seed) => settings.scenario(local, createRandom(seed)),
-      check: async () => settings.check?.(local),
+      perform: (seed) => scenario.call(settings, local, createRandom(seed)),
+      check: async () => check?.call(settings, local),
     }),
   };
 }

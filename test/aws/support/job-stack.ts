@@ -1,6 +1,7 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
-import { type Duration, type Job, jobHandler } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/definitions/create-handler.ts';
+import type { Duration, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/deployment.ts';
 import { timerHandler } from '../../../lib/timer/timer-handler.ts';
 import { stopClock } from './clocks.ts';
@@ -33,7 +34,7 @@ export async function createJobStack(jobs: readonly Job[]) {
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
     /** Gives the commands to a worker until the queue is empty. */
     async runCommands(): Promise<void> {
-      const handler = jobHandler(jobs, stopClock(backend));
+      const handler = createHandler(jobs, stopClock(backend));
       for (let Records = await receiveCommands(); Records.length > 0; ) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a command');

@@ -3,7 +3,9 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { onAws } from '../../../lib/aws/index.ts';
-import { type Duration, defineJob, jobHandler, seconds } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/definitions/create-handler.ts';
+import { type Duration, defineJob, seconds } from '../../../lib/index.ts';
+import { withMargin } from '../../support/margin.ts';
 import { mebibytes } from './fixtures.ts';
 
 export type WorkerCommand =
@@ -37,7 +39,7 @@ const countJob = defineJob({
 });
 
 const backend = onAws({ ...JSON.parse(process.env['WORKER_SETTINGS'] ?? '{}'), observe() {} });
-const handler = jobHandler(countJob, backend, { margin: seconds(1) });
+const handler = createHandler(countJob, withMargin(backend, seconds(1)));
 
 process.on('message', (command: WorkerCommand) => {
   if (command.kind === 'continue') waitingJobs.shift()?.();

@@ -2,13 +2,13 @@ import { setImmediate } from 'node:timers/promises';
 import type { DynamoDBStreamEvent } from 'aws-lambda';
 import { tables, targets } from '../../../lib/core/resources.ts';
 import { addDuration, zero } from '../../../lib/core/time.ts';
+import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   createJobs,
   type Duration,
   hours,
   type Job,
-  jobHandler,
   minutes,
 } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/deployment.ts';
@@ -110,7 +110,7 @@ export class Stage {
     const observe: Backend['observe'] = ({ kind }) => {
       if (kind === 'job-claimed') this.started.push(command.key);
     };
-    const handler = jobHandler(this.#kinds, { ...this.backend(), observe });
+    const handler = createHandler(this.#kinds, { ...this.backend(), observe });
     const batch = createSqsEvent(createRecord('A1', { body: command.body }));
     await handler(batch, createContext(this.#base, minutes(15)));
     await this.work(key);

@@ -16,8 +16,7 @@ async function startSample(runOn: 'lambda' | 'container', { loses = '' } = {}) {
   const local = await startLocal({
     runOn,
     jobs: [job],
-    consumers: { catalogue: lost.hideFrom(catalogue) },
-    tables: ['catalogue'],
+    consumers: [lost.hideFrom(catalogue)],
   });
   const jobKeys: string[] = [];
   return {

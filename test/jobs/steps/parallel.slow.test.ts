@@ -25,7 +25,8 @@ const parallelJob = stepsJob(
 );
 
 it('gives parallel steps and waits the same results under random faults', async () => {
-  const result = await simulate([parallelJob], {
+  const result = await simulate({
+    jobs: [parallelJob],
     seeds: 40,
     faults: ['crash', 'loseResponse', 'deliverTwice', 'arriveLate', 'arriveTwice'],
     async scenario({ jobs, clock }, random) {

@@ -2,9 +2,9 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   type Backend,
+  defineConsumer,
   defineJob,
   done,
-  eventHandler,
   fifoHandler,
   type Job,
   minutes,
@@ -53,7 +53,8 @@ const simulatePayment = (
   pay: Job<string, { cents: number }>,
   overrides: Partial<SimulateSettings> = {},
 ): Promise<SimulationResult> =>
-  simulate([pay], {
+  simulate({
+    jobs: [pay],
     seeds: 100,
     async scenario(local) {
       bank.open((text) => local.note(text));
@@ -120,7 +121,8 @@ describe('a simulation', () => {
       input: v.object({}),
       run: async () => ({ lot: getValue() }),
     });
-    const result = await simulate([lotteryJob], {
+    const result = await simulate({
+      jobs: [lotteryJob],
       seeds: 1,
       async scenario({ jobs }) {
         await jobs.submit(lotteryJob, { key: 'a', input: {} });
@@ -138,7 +140,8 @@ describe('a simulation', () => {
   it('advances the clock when the scenario sleeps', async () => {
     const pay = definePayJob(() => {});
     const durations: number[] = [];
-    const result = await simulate([pay], {
+    const result = await simulate({
+      jobs: [pay],
       seeds: 1,
       async scenario({ clock }) {
         const start = clock.now();
@@ -155,20 +158,19 @@ describe('a simulation', () => {
     const pay = definePayJob(() => {});
     const write = (pk: string) =>
       ({ table: 'own', key: { pk, sk: 'row' }, when: [], kind: 'update', add: { n: 1 } }) as const;
-    const result = await simulate([pay], {
+    const result = await simulate({
+      jobs: [pay],
       seeds: 50,
       tables: ['own'],
-      consumers: {
-        books: (backend: Backend) =>
-          eventHandler(
-            {
-              ...{ consumer: 'books', table: 'own', events: pay },
-              handle: async () => done({ writes: [write('paid')] }),
-            },
-            backend,
-          ),
-      },
-      queues: {
+      consumers: [
+        defineConsumer({
+          name: 'books',
+          inbox: { table: 'own' },
+          events: pay,
+          handle: async () => done({ writes: [write('paid')] }),
+        }),
+      ],
+      handlers: {
         'orders.fifo': (backend: Backend) =>
           fifoHandler(
             { parse: JSON.parse, handle: async () => done({ writes: [write('ordered')] }) },

@@ -17,7 +17,8 @@ async function simulateOrder(
     calls.push([idempotencyKey, step]);
     return { id: `${step}-1` };
   });
-  const result = await simulate([order], {
+  const result = await simulate({
+    jobs: [order],
     ...settings,
     async scenario(local, random) {
       calls = [];
@@ -81,7 +82,8 @@ describe('a simulation', () => {
       },
     });
 
-    const result = await simulate([remind], {
+    const result = await simulate({
+      jobs: [remind],
       seeds: 3,
       faults: [],
       scenario: ({ clock }) => clock.advance(minutes(25)),

@@ -1,9 +1,8 @@
 import {
-  type Backend,
+  defineConsumer,
   deltaProjection,
   done,
   type EventOf,
-  eventHandler,
   snapshotProjection,
   type Write,
 } from '../../../lib/index.ts';
@@ -48,28 +47,20 @@ const jobsByLogger = {
 
 type LoggerName = keyof typeof jobsByLogger;
 
-export const consumers = {
-  projector: createProjector,
-  mailer: (backend: Backend) => createLogger(backend, 'mailer'),
-  archiver: (backend: Backend) => createLogger(backend, 'archiver'),
-} as const;
+export const consumers = [
+  defineConsumer({ name: 'projector', events: allJobs, projections: [latestEvents, totals] }),
+  defineLogger('mailer'),
+  defineLogger('archiver'),
+];
 
-function createProjector(backend: Backend) {
-  const projections = [latestEvents, totals];
-  return eventHandler({ consumer: 'projector', events: allJobs, projections }, backend);
-}
-
-/** Creates a consumer that appends the id of each event to a log for its job. */
-function createLogger(backend: Backend, consumer: LoggerName) {
-  return eventHandler(
-    {
-      consumer,
-      table: consumerTable,
-      events: jobsByLogger[consumer],
-      handle: async (event) => done({ writes: [buildLogWrite(consumer, event)] }),
-    },
-    backend,
-  );
+/** Defines a consumer that appends the id of each event to a log for its job. */
+function defineLogger(name: LoggerName) {
+  return defineConsumer({
+    name,
+    inbox: { table: consumerTable },
+    events: jobsByLogger[name],
+    handle: async (event) => done({ writes: [buildLogWrite(name, event)] }),
+  });
 }
 
 function buildLogWrite(logger: LoggerName, { id, job }: TaskEvent): Write {

@@ -13,7 +13,6 @@ import {
   fifoHandler,
   type Message,
   type MessageAnswer,
-  type MessageConsumer,
   permanent,
   retryLater,
   unavailable,
@@ -22,6 +21,7 @@ import {
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import type { PoisonPolicy } from '../../../lib/queue/options.ts';
+import type { MessageCode } from '../../../lib/queue/queue-context.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
 export type QueueName = 'parking.fifo' | 'dead-lettering.fifo';
@@ -55,7 +55,7 @@ export function createQueues(
 ): Readonly<Record<QueueName, HandlerFactory>> {
   const createFactory = (queue: QueueName, poison: PoisonPolicy) => (backend: Backend) => {
     const parse = (text: string) => JSON.parse(text) as Body;
-    const code: MessageConsumer<Body, MessageAnswer> =
+    const code: MessageCode<Message<Body>> =
       method === 'handle'
         ? { handle: (message) => handleMessage(backend, queue, message) }
         : { handleBatch: (messages) => handleBatch(backend, queue, messages) };

@@ -35,7 +35,7 @@ export const scenario: Scenario<Action> = {
     }).map((job) => (usesContainers(actions) ? { ...job, timeout: minutes(15) } : job)),
     runOn: usesContainers(actions) ? 'container' : 'lambda',
     consumers,
-    queues: createQueues(
+    handlers: createQueues(
       actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle',
     ),
     ...findReceiveLimit(actions),

@@ -1,7 +1,7 @@
 import { addDuration, toDate } from '../../../lib/core/time.ts';
 import type { Job } from '../../../lib/index.ts';
-import { getDefinition } from '../../../lib/jobs/define-job.ts';
 import { createEngine } from '../../../lib/jobs/early-send.ts';
+import { getDefinition } from '../../../lib/jobs/get-definition.ts';
 import { checkRequest } from '../../../lib/jobs/job-request.ts';
 import { createJobId, type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { createDraft, submitJob } from '../../../lib/jobs/submit.ts';

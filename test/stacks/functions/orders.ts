@@ -8,7 +8,7 @@ export const handler = fifoHandler(
   {
     parse: String,
     poison: 'park',
-    inbox: { consumer: 'orders', table: 'messages' },
+    inbox: true,
     async handle() {
       if (hasFailed) return done();
       hasFailed = true;

@@ -1,5 +1,5 @@
 import { onAws } from '../../../lib/aws/index.ts';
-import { jobHandler } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import { allJobs } from './jobs.ts';
 
-export const handler = jobHandler(allJobs, onAws());
+export const handler = createHandler(allJobs, onAws());

@@ -35,7 +35,7 @@ variable "jobs" {
 }
 
 variable "consumers" {
-  description = "The consumers of events, by the name in their eventHandler."
+  description = "The consumers of events, by the name in their defineConsumer."
   type = map(object({
     timeout         = optional(number)
     memory_size     = optional(number)

@@ -1,0 +1,181 @@
+import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
+import { checkHandleFunction } from '../batch/shared-call.ts';
+import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
+import type { Message } from '../batch/sqs-messages.ts';
+import { settingFailure } from '../core/failure.ts';
+import { tables } from '../core/resources.ts';
+import { checkSettingNames } from '../core/setting-names.ts';
+import {
+  type Consumer,
+  type DefinitionSettings,
+  definitionSettingNames,
+  resolveDefinition,
+} from '../definitions/definition.ts';
+import type { JobEvent } from '../jobs/job-event.ts';
+import type { Backend } from '../ports/backend.ts';
+import { inboxIdOfEvent } from '../queue/inbox.ts';
+import {
+  checkDeliverySettings,
+  type DeliverySettings,
+  type Inbox,
+  requireTable,
+  resolveDeliveryPolicy,
+  retryNames,
+} from '../queue/options.ts';
+import { createMessageProcessor } from '../queue/process-message.ts';
+import type { MessageCode, QueueContext, UsesSetting } from '../queue/queue-context.ts';
+import type { Usable } from '../tables/uses.ts';
+import { createEventSource, type EventFrom, type EventSelection } from './event-source.ts';
+import {
+  type ConsumerPolicy,
+  createCustomHandler,
+  createProjectionHandler,
+} from './process-event.ts';
+import {
+  getProjectionDefinition,
+  type Projection,
+  type ProjectionDefinition,
+  requireProjectionTables,
+} from './projection.ts';
+
+/**
+ * Defines a consumer of the events of jobs. List the result in the `consumers` of your config. Events may reach its
+ * queue directly, or through SNS or EventBridge.
+ *
+ * Duplicates have no effect on `writes` and projections. Failures are retried as in `fifoHandler`. A message that is
+ * not an event is poison at once. An event whose data doesn't match its schema holds its group for
+ * `retry.maxUnavailable`, because a newer consumer may be able to read it.
+ *
+ * @throws Failure `setting-unknown`, `setting-invalid`, `job-not-defined` or `projection-not-defined`
+ * @example
+ * export const overview = defineConsumer({ name: 'overview', events: exportJob, projections: [board] });
+ */
+export function defineConsumer<const S extends EventSelection, const Used extends Usable = never>(
+  settings: ConsumerSettings<S, Used>,
+): Consumer;
+export function defineConsumer(settings: AnySettings): Consumer {
+  checkSettingNames<object>('defineConsumer', settings, settingNames);
+  const { name, onUnknownEvent = 'ignore' } = settings;
+  const projections = resolveProjections(settings.projections ?? []);
+  const definition = resolveDefinition('consumer', settings, [
+    settings.inbox?.table,
+    ...projections.flatMap((each) => [
+      each.table,
+      each.kind === 'delta' ? each.cursorTable : undefined,
+    ]),
+  ]);
+  checkCode(settings);
+  checkDeliverySettings(settings);
+  if (onUnknownEvent !== 'ignore' && onUnknownEvent !== 'poison')
+    throw settingFailure(
+      `onUnknownEvent must be 'ignore' or 'poison', got ${JSON.stringify(onUnknownEvent)}`,
+    );
+  const resolved = {
+    name,
+    source: createEventSource(settings.events),
+    projections,
+    onUnknownEvent,
+  };
+  return Object.freeze<Consumer>({
+    kind: 'consumer',
+    ...definition,
+    fillsGaps: projections.some(fillsGaps),
+    '~createHandler': (backend) => createConsumerHandler(settings, resolved, backend),
+  });
+}
+
+/** Options of {@link defineConsumer}. Its inbox and its replays go by its `name`. */
+export type ConsumerSettings<S, Used = never> = DefinitionSettings &
+  BatchSettings &
+  Pick<DeliverySettings, 'retry' | 'poison'> & {
+    /** The events to process: a job, a list of jobs, or a schema for each event type. */
+    readonly events: S;
+    /** What happens to an event that neither `events` nor a projection selects. @default 'ignore' */
+    readonly onUnknownEvent?: 'ignore' | 'poison';
+  } & (OwnCode<EventFrom<S>, Used> | Projections<EventFrom<S>>);
+
+type OwnCode<Event, Used> = MessageCode<Event, QueueContext<NoInfer<Used>>> &
+  UsesSetting<Used> & {
+    /** Where and for how long the processed events are recorded. @default 36 days in the table `messages` */
+    readonly inbox?: Omit<Inbox<never>, 'id'>;
+    readonly projections?: never;
+  };
+
+/** Projections can't be combined with your own code, because they detect duplicates in another way. */
+interface Projections<Event> {
+  readonly projections: readonly Projection<Event>[];
+  readonly handle?: never;
+  readonly handleBatch?: never;
+  readonly inbox?: never;
+  readonly uses?: never;
+}
+
+type AnySettings = ConsumerSettings<EventSelection, Usable>;
+
+const settingNames = {
+  ...definitionSettingNames,
+  ...batchSettingNames,
+  events: true,
+  onUnknownEvent: true,
+  handle: true,
+  handleBatch: true,
+  projections: true,
+  uses: true,
+  inbox: { table: true, retention: true },
+  retry: retryNames,
+  poison: true,
+};
+
+function resolveProjections(projections: readonly Projection<never>[]) {
+  const definitions = projections.map(getProjectionDefinition);
+  const names = definitions.map(({ name }) => name);
+  const duplicate = names.find((name, index) => names.indexOf(name) < index);
+  if (duplicate === undefined) return definitions;
+  throw settingFailure(
+    `two projections are named "${duplicate}", so they would share their cursors. Rename one of them`,
+  );
+}
+
+function checkCode(settings: AnySettings): void {
+  const { name, handle, handleBatch, projections, inbox, uses } = settings;
+  if (((handle ?? handleBatch) === undefined) === (projections === undefined))
+    throw settingFailure(
+      `consumer "${name}" needs exactly one of handle, handleBatch and projections`,
+    );
+  if (projections === undefined) checkHandleFunction(settings);
+  else if ((inbox ?? uses) !== undefined)
+    throw settingFailure(
+      `consumer "${name}" has projections, which name their own tables. Remove inbox and uses`,
+    );
+}
+
+const fillsGaps = (projection: ProjectionDefinition): boolean =>
+  projection.kind === 'delta' && projection.gapPolicy.fillsFromJob;
+
+/** @throws Failure `table-unknown` or `target-missing` if the backend lacks something that the consumer needs */
+function createConsumerHandler(
+  settings: AnySettings,
+  resolved: Omit<ConsumerPolicy, 'policy'>,
+  backend: Backend,
+): SqsHandler {
+  const { name, projections } = resolved;
+  for (const projection of projections) {
+    requireProjectionTables(projection, backend);
+    if (fillsGaps(projection))
+      requireTable(tables.jobs, `onGap: 'fill' of projection "${projection.name}"`, backend);
+  }
+  const owner = `consumer "${name}"`;
+  const { table = tables.messages } = settings.inbox ?? {};
+  const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent, name);
+  const inbox = settings.projections ? undefined : { ...settings.inbox, table, id, consumer: name };
+  if (inbox !== undefined) requireTable(table, owner, backend);
+  const policy = { ...resolveDeliveryPolicy(settings, backend), inbox };
+  const consumer = { ...resolved, policy };
+  const handler =
+    settings.projections === undefined
+      ? createCustomHandler(consumer, settings, { owner, uses: settings.uses ?? [] })
+      : createProjectionHandler(consumer);
+  return createSqsHandler(settings, policy.backend, (queue, batch) =>
+    createMessageProcessor(policy, handler, queue, batch),
+  );
+}

@@ -1,0 +1,154 @@
+import { done, type MessageAnswer } from '../batch/answers.ts';
+import { classifyError } from '../batch/classify-error.ts';
+import type { Message } from '../batch/sqs-messages.ts';
+import type { Envelope } from '../core/cloud-event.ts';
+import { isFailure, permanent } from '../core/failure.ts';
+import type { InvocationScope } from '../core/invocation-scope.ts';
+import type { JobEvent } from '../jobs/job-event.ts';
+import type { BatchHandler } from '../queue/handle-batch.ts';
+import type { DeliveryPolicy } from '../queue/options.ts';
+import type { MessageHandler, NotProcessed } from '../queue/process-message.ts';
+import { bindCode, type MessageCode } from '../queue/queue-context.ts';
+import type { User } from '../tables/uses.ts';
+import { applyDelta } from './delta-projection.ts';
+import { type EventSource, parseEventBody } from './event-source.ts';
+import type { ProjectionContext, ProjectionDefinition, ProjectionResult } from './projection.ts';
+import { applySnapshot } from './snapshot-projection.ts';
+
+/** The resolved settings of a consumer, with its backend. */
+export interface ConsumerPolicy {
+  readonly name: string;
+  readonly policy: DeliveryPolicy;
+  readonly source: EventSource;
+  readonly projections: readonly ProjectionDefinition[];
+  readonly onUnknownEvent: 'ignore' | 'poison';
+}
+
+/** Passes events to the user's code. The steps in lib/queue check and write the inbox. */
+export function createCustomHandler(
+  consumer: ConsumerPolicy,
+  code: MessageCode<never>,
+  user: User,
+): MessageHandler | BatchHandler {
+  return {
+    async parse(message: Message<string>) {
+      const envelope = parseEventBody(message.body);
+      if (consumer.source.selects(envelope.type))
+        return { ...message, body: await consumer.source.parse(envelope) };
+      handleUnknownEvent(consumer, envelope);
+      return undefined;
+    },
+    onDuplicate: ({ body }) => emitSkippedEvent(consumer, 'event-duplicate', body as JobEvent),
+    ...bindCode(code, ({ body }) => body as never, consumer.policy.backend, user),
+  };
+}
+
+/** Passes events to projections. They need no inbox, because the conditions of their writes stop duplicates. */
+export function createProjectionHandler(consumer: ConsumerPolicy): MessageHandler {
+  return {
+    parse: async (message) => ({ ...message, body: parseEventBody(message.body) }),
+    handle: ({ body }, context) => projectEvent(consumer, body as Envelope, context),
+  };
+}
+
+/** Validates an event, applies it to all projections, and decides what happens to its message. */
+async function projectEvent(
+  consumer: ConsumerPolicy,
+  envelope: Envelope,
+  scope: InvocationScope,
+): Promise<MessageAnswer | NotProcessed> {
+  // Invalid data throws here, before any projection has changed.
+  if (consumer.source.selects(envelope.type)) await consumer.source.parse(envelope);
+
+  const { results, errors } = await applyToAllProjections(consumer, envelope, scope);
+
+  // A gap takes priority over errors, because an error could dead-letter this event and widen the gap. `redeliver`
+  // keeps the message from using up `maxAttempts`. The outcome `failed` logs which events are missing.
+  const failure = results.find((result) => result.kind === 'blocked')?.failure;
+  if (failure !== undefined) {
+    const delay = consumer.policy.retry.maxDelay;
+    return { kind: 'redeliver', outcome: { kind: 'failed', failure, delay } };
+  }
+  // The event is retried as long as that may help one of the projections.
+  if (errors.length > 0) throw errors.find(isOutage) ?? errors.find(isRetryable) ?? errors[0];
+
+  // This check comes late, because a delta projection must see unknown events too, or it would take them for missing.
+  if (isUnknownEvent(consumer, envelope)) {
+    handleUnknownEvent(consumer, envelope);
+    return { kind: 'skipped', outcome: { kind: 'done' } };
+  }
+  if (isDuplicate(results)) return { kind: 'skipped', outcome: { kind: 'done', duplicate: true } };
+  return done();
+}
+
+/** Each projection commits on its own, so an error in one doesn't keep the event from the others. */
+async function applyToAllProjections(
+  consumer: ConsumerPolicy,
+  envelope: Envelope,
+  scope: InvocationScope,
+) {
+  const { backend } = consumer.policy;
+  const results: ProjectionResult[] = [];
+  const errors: unknown[] = [];
+  for (const projection of consumer.projections) {
+    try {
+      const result = await applyProjection({ backend, scope }, projection, envelope);
+      results.push(result);
+      if (result.kind === 'duplicate' || result.kind === 'stale')
+        emitSkippedEvent(consumer, `event-${result.kind}`, envelope, projection.name);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  return { results, errors };
+}
+
+/** Applies an event to one projection. This is safe however often and in whatever order events arrive. */
+export function applyProjection(
+  context: ProjectionContext,
+  projection: ProjectionDefinition,
+  envelope: Envelope,
+): Promise<ProjectionResult> {
+  return projection.kind === 'snapshot'
+    ? applySnapshot(context, projection, envelope)
+    : applyDelta(context, projection, envelope);
+}
+
+function isOutage(error: unknown): boolean {
+  return classifyError(error).kind === 'outage';
+}
+
+function isRetryable(error: unknown): boolean {
+  return !isFailure(error) || error.action !== 'give-up';
+}
+
+function isUnknownEvent(consumer: ConsumerPolicy, { type }: Envelope): boolean {
+  return ![consumer, ...consumer.projections].some(({ source }) => source.selects(type));
+}
+
+/** @throws Failure `event-unknown` if `onUnknownEvent` is `poison` */
+function handleUnknownEvent(consumer: ConsumerPolicy, envelope: Envelope): void {
+  if (consumer.onUnknownEvent === 'poison')
+    throw permanent(
+      'event-unknown',
+      `consumer "${consumer.name}" does not accept events of type "${envelope.type}". Add the type to events, or set onUnknownEvent: 'ignore'`,
+      { facts: { consumer: consumer.name, type: envelope.type, event: envelope.id } },
+    );
+  emitSkippedEvent(consumer, 'event-ignored', envelope);
+}
+
+function isDuplicate(results: readonly ProjectionResult[]): boolean {
+  const kinds = results.map((result) => result.kind);
+  return kinds.includes('duplicate') && !kinds.includes('applied');
+}
+
+function emitSkippedEvent(
+  consumer: ConsumerPolicy,
+  kind: 'event-duplicate' | 'event-stale' | 'event-ignored',
+  { id, type }: Pick<JobEvent, 'id' | 'type'>,
+  projection?: string,
+): void {
+  const { clock, observe } = consumer.policy.backend;
+  const fields = { consumer: consumer.name, event: id, type, ...(projection && { projection }) };
+  observe({ kind, at: clock.now(), ...fields });
+}

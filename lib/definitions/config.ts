@@ -1,0 +1,50 @@
+import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
+import type { Job } from '../jobs/define-job.ts';
+import type { Consumer, Queue } from './definition.ts';
+
+/** The parts of a project, as `lanekeeper.config.ts` lists them. Only tools read it, deployed functions don't. */
+export interface Config {
+  /** Each job gets its own queue and function, unless it has a `sharedQueue`. @default none */
+  readonly jobs?: readonly Job[];
+  /** The results of `defineQueue`. Each gets a queue and a function. @default none */
+  readonly queues?: readonly Queue[];
+  /** The results of `defineConsumer`. Each gets a function, and a FIFO queue that receives all events. @default none */
+  readonly consumers?: readonly Consumer[];
+  /**
+   * A file whose default export replaces `createHandler` in all generated entries, for example to add middy. The path
+   * is relative to the config. Only deployed functions load the file.
+   *
+   * @default none
+   */
+  readonly wrap?: string;
+  /**
+   * Your own entry files, by the name of their job, queue or consumer. Each exports a `handler`, and replaces the
+   * generated entry. The paths are relative to the config.
+   *
+   * @default none
+   */
+  readonly entries?: Readonly<Record<string, string>>;
+}
+
+export const configNames: SettingNames<Config> = {
+  jobs: true,
+  queues: true,
+  consumers: true,
+  wrap: true,
+  entries: true,
+};
+
+/**
+ * Types the default export of `lanekeeper.config.ts`. The stack, `lanekeeper build`, `lanekeeper dev`, the console and
+ * your tests all run on it.
+ *
+ * @throws Failure `setting-unknown` if the config has unknown fields
+ * @example
+ * import { defineConfig } from 'lanekeeper';
+ *
+ * export default defineConfig({ jobs: [greet] });
+ */
+export function defineConfig(config: Config): Config {
+  checkSettingNames('the config', config, configNames);
+  return config;
+}

@@ -1,0 +1,28 @@
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { permanent } from '../core/failure.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Definition } from './definition.ts';
+
+/** `createHandler` of `lanekeeper/aws`, for code that has a backend and must not load the AWS SDK. */
+export function createHandler(definition: Definition, backend: Backend): SqsHandler {
+  const definitions: readonly unknown[] = [definition].flat();
+  const [first] = definitions;
+  const create: unknown = Object(first)['~createHandler'];
+  if (typeof create !== 'function')
+    throw permanent(
+      'definition-invalid',
+      `createHandler needs the result of defineJob, defineQueue or defineConsumer, got ${describe(definition)}`,
+    );
+  if (definitions.length > 1 && definitions.some((each) => Object(each).kind !== 'job'))
+    throw permanent(
+      'definition-invalid',
+      'only jobs can share a handler. Call createHandler for each queue and each consumer',
+    );
+  return create(backend, definitions);
+}
+
+function describe(value: unknown): string {
+  if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : describe(value[0]);
+  const { kind, name } = Object(value);
+  return kind === 'job' ? `only the declaration of job "${name}"` : typeof value;
+}

@@ -1,0 +1,88 @@
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { settingFailure } from '../core/failure.ts';
+import {
+  type FunctionSettings,
+  functionSettingNames,
+  resolveFunctionSettings,
+} from '../core/function-settings.ts';
+import { isName } from '../core/ids.ts';
+import type { SettingNames } from '../core/setting-names.ts';
+import type { Job } from '../jobs/define-job.ts';
+import type { Backend } from '../ports/backend.ts';
+import {
+  isBuiltInTable,
+  type ResolvedTable,
+  resolveTable,
+  type TableReference,
+} from '../ports/table.ts';
+import { checkUses, type Usable } from '../tables/uses.ts';
+
+/** What one function runs: a job, the jobs of a shared queue, a queue or a consumer. */
+export type Definition = Job | readonly Job[] | Queue | Consumer;
+
+/** The result of `defineQueue`. `In` is the JSON that a sender puts into a message. */
+export interface Queue<In = unknown> extends MessageDefinition {
+  readonly kind: 'queue';
+  readonly fifo: boolean;
+  /** Only for the compiler. It doesn't exist at run time. */
+  readonly '~types'?: { readonly in: In };
+}
+
+/** The result of `defineConsumer`. */
+export interface Consumer extends MessageDefinition {
+  readonly kind: 'consumer';
+  /** Whether a projection reads missing events from the table `jobs`. */
+  readonly fillsGaps: boolean;
+}
+
+/** What queues and consumers have in common. */
+export interface MessageDefinition extends Required<FunctionSettings> {
+  readonly name: string;
+  readonly uses: readonly Usable[];
+  /** Your tables that lanekeeper itself reads and writes: those of the inbox and of projections. */
+  readonly managedTables: readonly ResolvedTable[];
+  /**
+   * Call `createHandler` instead. A definition carries this function, so that a bundle has the code for its own kind
+   * of definition only.
+   */
+  readonly '~createHandler': (backend: Backend) => SqsHandler;
+}
+
+/** The settings that `defineQueue` and `defineConsumer` add to those of a handler. */
+export interface DefinitionSettings extends FunctionSettings {
+  /** 1 to 64 letters, digits and dashes. No other job, queue or consumer of the config may have it. */
+  readonly name: string;
+}
+
+export const definitionSettingNames: SettingNames<DefinitionSettings> = {
+  ...functionSettingNames,
+  name: true,
+};
+
+/** Checks and resolves what queues and consumers have in common. @throws Failure `setting-invalid` */
+export function resolveDefinition(
+  kind: 'queue' | 'consumer',
+  settings: DefinitionSettings & { readonly uses?: readonly Usable[] },
+  managedTables: readonly (TableReference | undefined)[],
+): Omit<MessageDefinition, '~createHandler'> {
+  const { name } = settings;
+  if (!isName(name))
+    throw settingFailure(
+      `the name of a ${kind} must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name)}`,
+    );
+  const owner = `${kind} "${name}"`;
+  return {
+    name,
+    uses: checkUses(owner, settings.uses),
+    managedTables: managedTables
+      .flatMap((table) => (table === undefined ? [] : resolveTable(table)))
+      .filter((table) => !isBuiltInTable(table.name)),
+    ...resolveFunctionSettings(owner, settings),
+  };
+}
+
+/** Returns the name of the SQS queue, without the prefix of a deployment. */
+export function toQueueName(definition: Queue | Consumer): string {
+  const isFifo = definition.kind === 'consumer' || definition.fifo;
+  return isFifo ? `${definition.name}.fifo` : definition.name;
+}

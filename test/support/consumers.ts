@@ -1,0 +1,9 @@
+import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import { resolveDefinition } from '../../lib/definitions/definition.ts';
+import type { Consumer } from '../../lib/index.ts';
+
+/** Gives the events to any handler, such as one that records their raw bodies. */
+export function subscribeHandler(name: string, factory: HandlerFactory): Consumer {
+  const definition = resolveDefinition('consumer', { name }, []);
+  return { ...definition, kind: 'consumer', fillsGaps: false, '~createHandler': factory };
+}
