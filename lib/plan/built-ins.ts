@@ -16,7 +16,7 @@ import {
 } from './job-access.ts';
 import { getBuiltInEntry } from './own-files.ts';
 import type { Plan, PlannedFunction, PlannedWorker, PlanSettings } from './plan.ts';
-import type { Project } from './project.ts';
+import { busConsumerName, type Project } from './project.ts';
 import {
   allowHandling,
   allowMessageState,
@@ -32,9 +32,6 @@ import {
   type Statement,
   type Targets,
 } from './statements.ts';
-
-/** The built-in consumer that forwards events to EventBridge. */
-export const busConsumerName = 'lanekeeper-bus';
 
 const bothTables: readonly string[] = [tables.jobs, tables.messages];
 

@@ -8,8 +8,8 @@ import {
   allowCalls,
   allowWork,
   findWorkerReach,
+  jobRows,
   listCommandTargets,
-  listJobRows,
 } from './job-access.ts';
 import type { JobDescription, Project, TableDescription, WorkerDescription } from './project.ts';
 import {
@@ -167,14 +167,14 @@ function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access
 
 function findHandlerAccess(id: string, worker: WorkerDescription, jobs: Project['jobs']): Access {
   const usedJobs = selectJobs(jobs, worker.usedJobs);
-  const readRows = listJobRows(selectJobs(jobs, worker.readJobs));
+  const { kind, name, readsJobs } = worker;
   return {
-    tables: [tables.messages, ...(usedJobs.length + readRows.length > 0 ? [tables.jobs] : [])],
+    tables: [tables.messages, ...(usedJobs.length > 0 || readsJobs ? [tables.jobs] : [])],
     targets: listCommandTargets(usedJobs),
     statements: [
-      ...allowMessageState(id, [worker.name]),
+      ...allowMessageState(id, kind === 'consumer' ? [name] : []),
       ...allowCalls(usedJobs, formatWorker(worker)),
-      ...(readRows.length > 0 ? [allowTable(tables.jobs, ['read'], readRows)] : []),
+      ...(readsJobs ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
     ],
   };
 }

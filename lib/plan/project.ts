@@ -2,6 +2,9 @@ import type { Duration } from '../core/time.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { KeyAttribute } from '../ports/table.ts';
 
+/** The built-in consumer that forwards events to EventBridge. */
+export const busConsumerName = 'lanekeeper-bus';
+
 /** A config as plain data, with the entry file of each function. `readProject` returns it. */
 export interface Project extends ConfigDescription {
   /** The absolute path of the config. */
@@ -35,8 +38,8 @@ export interface WorkerDescription {
   readonly fifo: boolean;
   readonly usedTables: Readonly<Record<string, 'read' | 'write'>>;
   readonly usedJobs: readonly string[];
-  /** The jobs whose rows a consumer reads, to fill a gap in their events. */
-  readonly readJobs: readonly string[];
+  /** Whether it is a consumer that reads the rows of jobs, to fill a gap in their events. */
+  readonly readsJobs: boolean;
 }
 
 export interface JobDescription {
@@ -53,6 +56,7 @@ export interface TableDescription {
   readonly name: string;
   readonly partitionKey: KeyAttribute;
   readonly sortKey?: KeyAttribute;
-  /** Set if the definition names one, or if an inbox or a projection keeps rows in the table that expire. */
-  readonly timeToLiveAttribute?: string;
+  readonly timeToLiveAttribute: string;
+  /** Whether an inbox or a projection keeps rows in it that must expire. */
+  readonly hasExpiringRows: boolean;
 }

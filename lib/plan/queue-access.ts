@@ -31,7 +31,7 @@ export function allowHandling(id: string): Statement[] {
 /**
  * Lets a handler count failures, use its inbox, and park and release its groups.
  *
- * @param inboxNames - the inbox of a definition has its name, and that of a `fifoHandler` has the name of its queue
+ * @param inboxNames - the inbox of a consumer has its name. Any other has the name of its queue
  */
 export function allowMessageState(id: string, inboxNames: readonly string[] = []): Statement[] {
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);

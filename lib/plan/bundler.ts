@@ -1,0 +1,71 @@
+import { createRequire } from 'node:module';
+import { relative, sep } from 'node:path';
+import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
+import { permanent } from '../core/failure.ts';
+
+/** The options of esbuild that decide how a project's imports are resolved and loaded. */
+export type ImportOptions = Pick<
+  BuildOptions,
+  'alias' | 'conditions' | 'define' | 'external' | 'inject' | 'loader' | 'mainFields' | 'tsconfig'
+>;
+
+/** Bundled CommonJS packages use these globals, which an ES module lacks. This declares no name, so none can collide. */
+export const defineCommonJsGlobals =
+  "globalThis.require??=process.getBuiltinModule('node:module').createRequire(import.meta.url);" +
+  'globalThis.__dirname??=import.meta.dirname;globalThis.__filename??=import.meta.filename;';
+
+/** Bundles with the project's esbuild, and returns what it has read. */
+export type Bundle = (options: BuildOptions) => Metafile;
+
+/**
+ * @param file - the config. Errors name it
+ * @throws Failure `package-missing` without esbuild. The result throws `config-invalid` for code that can't be bundled
+ */
+export function createBundler(file: string, imports: ImportOptions): Bundle {
+  const esbuild = loadEsbuild(file);
+  const isSource = import.meta.url.endsWith('.ts');
+  const defaults = {
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    mainFields: ['module', 'main'],
+    // In this repository, the package's name must lead to its sources.
+    ...(isSource && { conditions: ['lanekeeper-source', 'module'] }),
+    ...imports,
+    external: ['@aws-sdk/*', ...(imports.external ?? [])],
+    logLevel: 'silent',
+  } satisfies BuildOptions;
+  return (options) => {
+    try {
+      return esbuild.buildSync({ ...defaults, ...options, metafile: true }).metafile as Metafile;
+    } catch (cause) {
+      const { errors }: Partial<BuildFailure> = Object(cause);
+      if (errors === undefined) throw cause;
+      const lines = esbuild.formatMessagesSync(errors, { kind: 'error' }).join('').trimEnd();
+      throw permanent('config-invalid', `the code of ${file} can't be bundled:\n${lines}`);
+    }
+  };
+}
+
+/** @throws Failure `package-missing` */
+export function loadEsbuild(file: string): typeof import('esbuild') {
+  // In a monorepo, only the package of the stack may have it.
+  const require = [file, import.meta.url].map((from) => createRequire(from)).find(hasEsbuild);
+  if (require !== undefined) return require('esbuild');
+  const message = `reading ${file} needs esbuild. Run: npm install --save-dev esbuild`;
+  throw permanent('package-missing', message);
+}
+
+function hasEsbuild(require: NodeJS.Require): boolean {
+  try {
+    return require.resolve('esbuild') !== '';
+  } catch {
+    return false;
+  }
+}
+
+/** Formats a path for an import. It is relative, which keeps the hash of a bundle the same on every machine. */
+export function formatSpecifier(folder: string, file: string): string {
+  const path = relative(folder, file).replaceAll(sep, '/');
+  return JSON.stringify(path.startsWith('../') ? path : `./${path}`);
+}

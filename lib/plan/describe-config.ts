@@ -1,0 +1,131 @@
+// The child process of inspect-config.ts runs this file, and reports the result as JSON.
+
+import { permanent } from '../core/failure.ts';
+import { canaryJobName } from '../core/resources.ts';
+import { max } from '../core/time.ts';
+import {
+  checkConfig,
+  type Listed,
+  listDefinitions,
+  listTables,
+} from '../definitions/check-config.ts';
+import { type Config, defineConfig } from '../definitions/config.ts';
+import { describeJobs, listLineNames } from '../jobs/deployment.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
+import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
+import { busConsumerName, type ConfigDescription, type WorkerDescription } from './project.ts';
+
+export interface Inspection {
+  readonly description: ConfigDescription;
+  /** By the definition's name. One that only the config has is missing. */
+  readonly locations: Readonly<Record<string, Location | undefined>>;
+  readonly wrap: string | undefined;
+  readonly entries: Readonly<Record<string, string>>;
+}
+
+export interface Location {
+  readonly file: string;
+  readonly exportName: string;
+}
+
+type Module = readonly [file: string, exports: Readonly<Record<string, unknown>>];
+
+/**
+ * Describes a config, and finds the first of the modules that exports each of its definitions. That is the module that
+ * creates it, and not a barrel file, because each module comes after those that it imports.
+ */
+export function inspect(exported: unknown, modules: readonly Module[]): Inspection {
+  if (typeof exported !== 'object' || exported === null)
+    throw invalid(
+      'the default export must be the config: export default defineConfig({ jobs: [...] })',
+    );
+  const config = defineConfig(exported);
+  const locate = (definition: Listed): Location | undefined =>
+    modules.flatMap(([file, exports]) =>
+      Object.keys(exports)
+        .filter((name) => exports[name] === definition)
+        .map((exportName) => ({ file, exportName })),
+    )[0];
+  const description = describeConfig(config, (definition) => {
+    const file = locate(definition)?.file;
+    return file ? `${formatName(definition)} in ${file}` : formatName(definition);
+  });
+  const locations = listDefinitions(config).map((each) => [each.name, locate(each)]);
+  const { wrap, entries = {} } = config;
+  return { description, locations: Object.fromEntries(locations), wrap, entries };
+}
+
+/**
+ * @param describe - names a definition in errors
+ * @throws Failure `config-invalid`, `setting-invalid` or `schedule-invalid`
+ */
+export function describeConfig(config: Config, describe = formatName): ConfigDescription {
+  checkConfig(config, describe);
+  const { jobs = [], queues = [], consumers = [] } = config;
+  const definitions = listDefinitions(config);
+  if (definitions.length === 0)
+    throw invalid('the config needs at least one job, queue or consumer');
+  const reserved = definitions.find(({ name }) => [canaryJobName, busConsumerName].includes(name));
+  if (reserved) throw invalid(`the name of ${describe(reserved)} is reserved. Choose another`);
+
+  const filler = consumers.find(({ fillsGaps }) => fillsGaps);
+  if (filler && jobs.length === 0)
+    throw invalid(
+      `${describe(filler)} fills gaps from the jobs table, but the config has no jobs. Add them, or set another onGap`,
+    );
+
+  const handlers = [...queues, ...consumers];
+  const managed = handlers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
+  return {
+    workers: [
+      ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own, describe)),
+      ...handlers.map((each) => describeWorker(each.kind, each.name, [each], describe)),
+    ],
+    jobs: jobs.map((job) => ({
+      name: job.name,
+      worker: getQueueName(job),
+      ...listLineNames(job),
+      hasSchedules: Object.keys(getDefinition(job).schedules).length > 0,
+    })),
+    deployedJobs: describeJobs(jobs),
+    tables: listTables(definitions).map(({ access, ...table }) => ({
+      ...table,
+      hasExpiringRows: managed.includes(table.name),
+    })),
+  };
+}
+
+/** Jobs that share a function get the most that one of them needs. */
+function describeWorker(
+  kind: Listed['kind'],
+  name: string,
+  listed: readonly Listed[],
+  describe: typeof formatName,
+): WorkerDescription {
+  const definitions = listed.map((each) => (each.kind === 'job' ? getDefinition(each) : each));
+  const inContainer = definitions.find(({ runOn }) => runOn === 'container');
+  const onLambda = definitions.find(({ runOn }) => runOn === 'lambda');
+  if (inContainer && onLambda)
+    throw invalid(
+      `${describe(inContainer)} has runOn: 'container', but shares its queue with ${describe(onLambda)}. Give both the same runOn, or another sharedQueue`,
+    );
+  const used = definitions.flatMap(({ uses }) => uses);
+  return {
+    kind,
+    name,
+    definitions: definitions.map((each) => each.name),
+    timeout: definitions.map(({ timeout }) => timeout).reduce((a, b) => max(a, b)),
+    memorySize: Math.max(...definitions.map(({ memorySize }) => memorySize)),
+    runOn: inContainer ? 'container' : 'lambda',
+    fifo: listed.every((each) => each.kind !== 'queue' || each.fifo),
+    usedTables: Object.fromEntries(listTables(listed).map((table) => [table.name, table.access])),
+    usedJobs: [...new Set(used.flatMap((each) => (each.kind === 'job' ? each.name : [])))],
+    readsJobs: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
+  };
+}
+
+function formatName({ kind, name }: Listed): string {
+  return `${kind} "${name}"`;
+}
+
+const invalid = (message: string) => permanent('config-invalid', message);

@@ -1,0 +1,179 @@
+import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import type { Metafile } from 'esbuild';
+import { type Failure, permanent } from '../core/failure.ts';
+import { environmentVariables } from '../core/resources.ts';
+import { formatSpecifier } from './bundler.ts';
+import type { Inspection, Location } from './describe-config.ts';
+import type { ConfigSource } from './inspect-config.ts';
+import { getBuiltInEntry } from './own-files.ts';
+import type { Project, WorkerDescription } from './project.ts';
+
+/**
+ * Writes an entry for each worker that has no hand-written one, and one for all schedules. An entry imports the files
+ * of its definitions and not the config, so its bundle has no code of other jobs.
+ *
+ * @throws Failure `config-invalid`
+ */
+export function writeEntries(
+  source: ConfigSource,
+  inspection: Inspection,
+): Pick<Project, 'entries' | 'schedulesEntry'> {
+  const { workers, jobs } = inspection.description;
+  const names = workers.map(({ name }) => name);
+  const unknown = Object.keys(inspection.entries).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw configFailure(
+      source,
+      `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry, under that name`,
+    );
+  const entries = workers.map((worker) => [worker.name, chooseEntry(source, inspection, worker)]);
+  const scheduled = jobs.filter(({ hasSchedules }) => hasSchedules).map(({ name }) => name);
+  return {
+    entries: Object.fromEntries(entries),
+    schedulesEntry:
+      scheduled.length > 0 ? writeSchedulesEntry(source, inspection, scheduled) : undefined,
+  };
+}
+
+function chooseEntry(source: ConfigSource, inspection: Inspection, worker: WorkerDescription) {
+  const path = inspection.entries[worker.name];
+  if (path === undefined) return writeWorkerEntry(source, inspection, worker);
+  const entry = findFile(source, `entries.${worker.name}`, path);
+  checkEntry(source, inspection, worker, entry);
+  return entry;
+}
+
+function writeWorkerEntry(
+  source: ConfigSource,
+  inspection: Inspection,
+  { name, definitions, runOn }: WorkerDescription,
+): string {
+  const wrap = inspection.wrap && findFile(source, 'wrap', inspection.wrap);
+  const { imports, variables } = formatImports(source, inspection, definitions);
+  const handler = `createHandler(${variables.length > 1 ? `[${variables.join(', ')}]` : variables[0]})`;
+  const forContainer = [
+    "import { startWorker } from 'lanekeeper/worker';",
+    `await startWorker({ queues: { [process.env.${environmentVariables.queue}]: ${handler} } });`,
+  ];
+  return writeEntry(source, name, [
+    wrap
+      ? `import createHandler from ${formatSpecifier(source.folder, wrap)};`
+      : "import { createHandler } from 'lanekeeper/aws';",
+    ...imports,
+    ...(runOn === 'container' ? forContainer : [`export const handler = ${handler};`]),
+  ]);
+}
+
+function writeSchedulesEntry(
+  source: ConfigSource,
+  inspection: Inspection,
+  jobs: readonly string[],
+): string {
+  const { imports, variables } = formatImports(source, inspection, jobs);
+  // No definition has a dot in its name.
+  return writeEntry(source, 'built-in.schedules', [
+    `import { createSchedulesHandler } from ${formatSpecifier(source.folder, getBuiltInEntry('schedules'))};`,
+    ...imports,
+    `export const handler = createSchedulesHandler([${variables.join(', ')}]);`,
+  ]);
+}
+
+function formatImports(source: ConfigSource, inspection: Inspection, names: readonly string[]) {
+  const variables = names.map((_, index) => `definition${names.length > 1 ? index + 1 : ''}`);
+  const imports = names.map((name, index) => {
+    const { file, exportName } = locate(source, inspection, name);
+    return `import { ${exportName} as ${variables[index]} } from ${formatSpecifier(source.folder, file)};`;
+  });
+  return { imports, variables };
+}
+
+function locate(source: ConfigSource, { locations }: Inspection, name: string): Location {
+  const location = locations[name];
+  if (location !== undefined) return location;
+  throw configFailure(
+    source,
+    `no other file exports "${name}", so its function would have to load the whole config. Move the definition to a file of its own, export it there, and import it in the config`,
+  );
+}
+
+/** Leaves an unchanged file alone, so that `cdk watch` doesn't start again. */
+function writeEntry({ folder }: ConfigSource, name: string, lines: readonly string[]): string {
+  const entry = join(folder, `${name}.mjs`);
+  const code = `${lines.join('\n')}\n`;
+  if (!existsSync(entry) || readFileSync(entry, 'utf8') !== code) writeFileSync(entry, code);
+  return entry;
+}
+
+function findFile(source: ConfigSource, setting: string, path: string): string {
+  const file = resolve(dirname(source.file), path);
+  if (existsSync(file)) return realpathSync(file);
+  throw configFailure(
+    source,
+    `${setting} is "${path}", but there is no file ${file}. Give its path from the folder of the config`,
+  );
+}
+
+function checkEntry(
+  source: ConfigSource,
+  inspection: Inspection,
+  { kind, name, definitions, runOn }: WorkerDescription,
+  entry: string,
+): void {
+  const folder = dirname(source.file);
+  const metafile = source.bundle({ absWorkingDir: folder, entryPoints: [entry], write: false });
+  const { entryPoint = '', exports = [] } =
+    Object.values(metafile.outputs).find((output) => output.entryPoint) ?? {};
+  // The exports of CommonJS are not known before it runs.
+  const mayExport = exports.includes('handler') || metafile.inputs[entryPoint]?.format === 'cjs';
+  if (runOn === 'lambda' && !mayExport)
+    throw configFailure(
+      source,
+      `${entry}, the entry of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
+    );
+
+  const definitionFiles = Object.values(inspection.locations).map((location) => location?.file);
+  const reached = listImports(metafile, entryPoint, (path) =>
+    definitionFiles.includes(resolve(folder, path)),
+  ).map((path) => resolve(folder, path));
+  for (const definition of definitions) {
+    const location = locate(source, inspection, definition);
+    if (!importsDefinition(entry, reached, location))
+      throw configFailure(
+        source,
+        `${entry}, the entry of ${kind} "${name}", doesn't import ${location.exportName} from ${location.file}. Pass that to createHandler, or list the entry under the name of what it runs`,
+      );
+  }
+}
+
+/** Follows the imports of a file, but not through a definition. Otherwise an entry would pass for each job that its own uses. */
+function listImports(
+  { inputs }: Metafile,
+  root: string,
+  isDefinition: (path: string) => boolean,
+): readonly string[] {
+  const reached = new Set([root]);
+  for (const path of reached) {
+    const imports = path === root || !isDefinition(path) ? (inputs[path]?.imports ?? []) : [];
+    for (const imported of imports.filter(({ external }) => !external)) reached.add(imported.path);
+  }
+  return [...reached];
+}
+
+/** A file can have several definitions, so one of the other files must also mention the name of the export. */
+function importsDefinition(entry: string, reached: readonly string[], location: Location): boolean {
+  const { file, exportName } = location;
+  if (!reached.includes(file)) return false;
+  if (file === entry || exportName === 'default') return true;
+  return reached
+    .filter((path) => path === entry || (path !== file && /^(?!.*node_modules).*\.\w+$/.test(path)))
+    .some((path) =>
+      readFileSync(path, 'utf8')
+        .split(/[^\w$]+/)
+        .includes(exportName),
+    );
+}
+
+function configFailure({ file }: ConfigSource, message: string): Failure {
+  return permanent('config-invalid', `${file}: ${message}`);
+}

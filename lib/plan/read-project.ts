@@ -1,0 +1,37 @@
+import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { permanent } from '../core/failure.ts';
+import { createBundler, type ImportOptions } from './bundler.ts';
+import { writeEntries } from './entries.ts';
+import { inspectConfig } from './inspect-config.ts';
+import type { Project } from './project.ts';
+
+export interface ReadSettings {
+  /** The only variables that the config's code sees. Pass those that all functions get. @default none */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** Pass the options of the functions' own bundles. @default those of esbuild */
+  readonly imports?: ImportOptions;
+}
+
+/**
+ * Reads a config without importing it, and writes the entry of each function into `.lanekeeper/` beside it.
+ *
+ * @throws Failure `config-missing`, `config-invalid` or `package-missing`. Each names the file and the way out
+ */
+export function readProject(path: string, settings: ReadSettings = {}): Project {
+  const { environment = {}, imports = {} } = settings;
+  if (!existsSync(path))
+    throw permanent(
+      'config-missing',
+      `there is no file ${resolve(path)}. Create it with "export default defineConfig({ jobs: [...] })", or pass the path of your config`,
+    );
+  // esbuild reports real paths.
+  const file = realpathSync(path);
+  const folder = join(dirname(file), '.lanekeeper');
+  const source = { file, folder, bundle: createBundler(file, imports) };
+  mkdirSync(folder, { recursive: true });
+  if (!existsSync(join(folder, '.gitignore'))) writeFileSync(join(folder, '.gitignore'), '*\n');
+
+  const inspection = inspectConfig(source, environment);
+  return { ...inspection.description, file, ...writeEntries(source, inspection) };
+}
