@@ -5,4 +5,5 @@ import { exportJob } from './functions/export/job.ts';
 export default defineConfig({
   jobs: [exportJob],
   consumers: [catalogue],
+  wrap: 'functions/export/wrap.ts',
 });

@@ -4,7 +4,6 @@ import {
   aws_apigatewayv2_authorizers as authorizers,
   CfnOutput,
   Duration,
-  aws_dynamodb as dynamodb,
   aws_apigatewayv2_integrations as integrations,
   aws_lambda as lambda,
   aws_logs as logs,
@@ -13,8 +12,7 @@ import {
   Stack,
   Tags,
 } from 'aws-cdk-lib';
-import { type CanaryProps, Lanekeeper } from 'lanekeeper/infra';
-import { exportJob } from '../functions/export/job.ts';
+import { Lanekeeper, type LanekeeperProps } from 'lanekeeper/infra';
 import type { Stage } from './stage.ts';
 
 /** These files of the package `vega-datasets` are bundled with the worker. */
@@ -26,12 +24,14 @@ const datasets = [
   'birdstrikes.csv',
 ];
 
-/** Overrides for tests of the deployed stack. */
+/** Overrides for tests. */
 export interface ExportStackOptions {
+  /** @default 'lanekeeper.config.ts' */
+  readonly config?: string;
   /** The timeout of the worker and the consumer. @default 1 minute */
   readonly timeout?: Duration;
   /** @default on in the stage `prod` */
-  readonly canary?: CanaryProps;
+  readonly canary?: LanekeeperProps['canary'];
 }
 
 /**
@@ -40,7 +40,7 @@ export interface ExportStackOptions {
 export function createExportStack(
   app: App,
   stage: Stage,
-  { timeout, canary }: ExportStackOptions = {},
+  { timeout, canary, config = 'lanekeeper.config.ts' }: ExportStackOptions = {},
 ): Stack {
   const stack = new Stack(app, `lanekeeper-export-${stage}`, {
     description: 'The lanekeeper sample, which exports datasets as durable jobs',
@@ -48,30 +48,16 @@ export function createExportStack(
   Tags.of(stack).add('project', 'lanekeeper');
   Tags.of(stack).add('stage', stage);
   const bundling = getBundling(stage);
-  const timeoutProps = timeout === undefined ? {} : { timeout };
+  const environment = timeout && { TIMEOUT_SECONDS: String(timeout.toSeconds()) };
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
+    config,
     removalPolicy: getRemovalPolicy(stage),
     tracing: stage === 'prod',
     monitoring: stage === 'prod',
     ...(canary && { canary }),
-    functionDefaults: { bundling },
-    jobs: [
-      {
-        ...timeoutProps,
-        job: exportJob,
-        entry: 'functions/export/worker.ts',
-        environment: { DATASETS_FOLDER: 'datasets' },
-        memorySize: 1_024,
-        bundling: withDatasets(bundling),
-      },
-    ],
-    consumers: {
-      catalogue: {
-        ...timeoutProps,
-        entry: 'functions/export/catalogue-consumer.ts',
-        tables: { catalogue: createCatalogueTable(stack, stage) },
-        readsJobs: true,
-      },
+    functionDefaults: { bundling, ...(environment && { environment }) },
+    functions: {
+      export: { environment: { DATASETS_FOLDER: 'datasets' }, bundling: withDatasets(bundling) },
     },
   });
   const api = createApiFunction(stack, lanekeeper, stage);
@@ -109,19 +95,6 @@ function withDatasets(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions 
   };
 }
 
-/** The table has the same settings as lanekeeper's own tables. */
-function createCatalogueTable(stack: Stack, stage: Stage): dynamodb.Table {
-  return new dynamodb.Table(stack, 'Catalogue', {
-    partitionKey: { name: 'pk', type: dynamodb.AttributeType.STRING },
-    sortKey: { name: 'sk', type: dynamodb.AttributeType.STRING },
-    billingMode: dynamodb.BillingMode.PAY_PER_REQUEST,
-    timeToLiveAttribute: 'ttl',
-    pointInTimeRecoverySpecification: { pointInTimeRecoveryEnabled: true },
-    removalPolicy: getRemovalPolicy(stage),
-    deletionProtection: stage === 'prod',
-  });
-}
-
 function createApiFunction(stack: Stack, lanekeeper: Lanekeeper, stage: Stage): lambda.Function {
   const handler = new nodejs.NodejsFunction(stack, 'Api', {
     entry: 'functions/export/api.ts',
@@ -137,7 +110,7 @@ function createApiFunction(stack: Stack, lanekeeper: Lanekeeper, stage: Stage): 
     },
     logGroup: createLogGroup(stack, 'ApiLogs', stage),
   });
-  lanekeeper.grantSubmit(handler);
+  lanekeeper.grantSubmit(handler, ['export']);
   return handler;
 }
 

@@ -93,4 +93,3 @@ export type { StreamMessage } from './streams/records.ts';
 export { type StreamSettings, streamHandler } from './streams/stream-handler.ts';
 export { defineTable, type KeyOf, type Table } from './tables/define-table.ts';
 export type { Tables } from './tables/reader.ts';
-export { scheduleHandler } from './timer/schedule-handler.ts';

@@ -1,5 +1,5 @@
 import { defineConfig } from 'lanekeeper';
-import { greet } from './functions/greet/job.ts';
+import { greet } from './functions/greet.ts';
 
-/** The tests, `lanekeeper console --config` and `lanekeeper dev` run these jobs. */
+/** The stack deploys these jobs. The tests, `lanekeeper console --config` and `lanekeeper dev` run them too. */
 export default defineConfig({ jobs: [greet] });

@@ -4,11 +4,19 @@ import { deflateRawSync } from 'node:zlib';
 import { roundTo, sum } from '../measure.ts';
 import { type Bundle, createBundle, sdkPackages } from './bundle.ts';
 
+const reexport = (file: string) => `export { handler } from './${file}';`;
+
+/** Does what the generated entry of a definition does. */
+const wrap = (name: string, file: string) => `
+  import wrap from './functions/export/wrap.ts';
+  import { ${name} } from './functions/export/${file}';
+  export const handler = wrap(${name});`;
+
 const entries = {
-  'a small worker': 'bench/cold/worker.ts',
-  "the sample's worker": 'functions/export/worker.ts',
-  "the sample's API": 'functions/export/api.ts',
-  "the sample's consumer": 'functions/export/catalogue-consumer.ts',
+  'a small worker': reexport('bench/cold/worker.ts'),
+  "the sample's worker": wrap('exportJob', 'job.ts'),
+  "the sample's API": reexport('functions/export/api.ts'),
+  "the sample's consumer": wrap('catalogue', 'catalogue.ts'),
 };
 
 /** A bundled file belongs to the first category whose pattern matches its path. */
@@ -24,8 +32,7 @@ const categories = Object.entries({
 /** Measures each function in kB, in total and by category. */
 export async function measureSizes(folder: string): Promise<object> {
   const rows: Record<string, object> = {};
-  for (const [name, entry] of Object.entries(entries)) {
-    const code = `export { handler } from './${entry}';`;
+  for (const [name, code] of Object.entries(entries)) {
     const withoutSdk = await createBundle(code, join(folder, 'index.mjs'), sdkPackages);
     const withSdk = await createBundle(code, join(folder, 'with-sdk.mjs'), []);
     rows[name] = {

@@ -1,5 +1,5 @@
 import { defineConsumer, deltaProjection, snapshotProjection } from 'lanekeeper';
-import { exportJob } from './job.ts';
+import { exportJob, timeout } from './job.ts';
 
 const table = 'catalogue';
 
@@ -40,4 +40,5 @@ export const catalogue = defineConsumer({
   name: 'catalogue',
   events: exportJob,
   projections: [outcomes, totals],
+  timeout,
 });

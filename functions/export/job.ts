@@ -1,12 +1,15 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { defineJob } from 'lanekeeper';
+import { defineJob, seconds } from 'lanekeeper';
 import * as v from 'valibot';
 import { formatRows, type Summary } from './format-rows.ts';
 import { exportInput } from './input.ts';
 import { readDataset } from './read-dataset.ts';
 
 const contentTypes = { csv: 'text/csv; charset=utf-8', ndjson: 'application/x-ndjson' };
+
+/** How long one attempt of the job or the consumer may run. Tests of the deployed stack shorten it. */
+export const timeout = seconds(Number(process.env['TIMEOUT_SECONDS'] ?? 60));
 
 /** Streams a dataset from `folder`, selects rows and columns, and stores them as the job's result. */
 export function createExportJob(folder: string) {
@@ -15,6 +18,8 @@ export function createExportJob(folder: string) {
     input: v.strictObject({ ...exportInput.entries, groupId: v.optional(v.string()) }),
     // The exports of a group run one at a time, in the order of their submission.
     group: ({ groupId, dataset }) => groupId ?? dataset,
+    timeout,
+    memorySize: 1_024,
     async run(job) {
       // If the worker dies after this step, the next one gets the same file without exporting it again.
       const { file, summary } = await job.step('export', async () => {

@@ -74,16 +74,16 @@ export interface MonitoringSettings {
   readonly attemptTimeouts?: Readonly<Record<string, number>>;
 }
 
-/** The output that a `Lanekeeper` or an `OrderedWorker` adds to its stack. */
+/** The output that a `Lanekeeper` or a `QueueFunction` adds to its stack. */
 export interface ConstructResources {
   /** The path of the construct within its stack. */
   readonly construct: string;
   readonly tables: NameMap;
-  /** Empty for an `OrderedWorker` without message state. */
+  /** Empty for a `QueueFunction` without message state. */
   readonly bucket: string;
   readonly targets: NameMap;
   readonly mappings: NameMap;
-  /** The entries of `LANEKEEPER_JOBS`. An `OrderedWorker` has none. */
+  /** The entries of `LANEKEEPER_JOBS`. A `QueueFunction` has none. */
   readonly jobs?: NameMap;
   readonly monitoring?: MonitoringSettings;
 }

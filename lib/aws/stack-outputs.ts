@@ -20,7 +20,7 @@ interface StackResources {
 /**
  * Reads the names of a construct's resources from the outputs of its stack.
  *
- * @param address - `STACK/CONSTRUCT`, or `STACK` for its only `Lanekeeper`, or else its only `OrderedWorker`
+ * @param address - `STACK/CONSTRUCT`, or `STACK` for its only `Lanekeeper`, or else its only `QueueFunction`
  * @throws Failure if the stack can't be read, or the address doesn't stand for exactly one construct
  */
 export async function readStackResources(

@@ -11,8 +11,7 @@ import {
 } from './starter.ts';
 
 const addedFiles: readonly string[] = [
-  'functions/greet/job.ts',
-  'functions/greet/worker.ts',
+  'functions/greet.ts',
   'test/greet.test.ts',
   'lanekeeper.config.ts',
 ];
@@ -52,8 +51,7 @@ export function planExistingProject(folder: string, packageSpec: string): InitPl
     ],
     stackCode: [
       "import { Lanekeeper } from 'lanekeeper/infra';",
-      `import { greet } from '../functions/greet/job${extension}';`,
-      "new Lanekeeper(this, 'Lanekeeper', { jobs: [{ job: greet, entry: 'functions/greet/worker.ts' }] });",
+      "new Lanekeeper(this, 'Lanekeeper', { config: 'lanekeeper.config.ts' });",
     ],
   };
 }

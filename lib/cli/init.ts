@@ -96,6 +96,6 @@ function formatNextSteps(
   return [
     ...formatSection('Created:', [...files.keys()].map((name) => join(folder, name)).sort()),
     ...formatSection('Next, run:', [...changeFolder, ...commands]),
-    ...(stackCode === undefined ? [] : formatSection('Then add the job to your stack:', stackCode)),
+    ...(stackCode === undefined ? [] : formatSection('Then add this to your stack:', stackCode)),
   ];
 }

@@ -16,8 +16,6 @@ export interface FunctionLimits {
   readonly retention: Duration;
   /** The default for the time that a handler reserves before the deadline. */
   readonly margin: Duration;
-  /** The only inbox in the table `messages` that the function's role may use. @default any */
-  readonly inboxName?: string;
 }
 
 /**

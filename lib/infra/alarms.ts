@@ -9,10 +9,10 @@ import { getMaxMessageAge, thresholds } from '../core/metrics.ts';
 import { durations } from '../core/resources.ts';
 import { grantAlarmTopic } from './alarm-topic.ts';
 import type { Canary } from './canary.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
+import type { Deployment } from './deployment.ts';
+import type { LambdaQueue } from './lambda-queue.ts';
 import { getConstructName, getTotal } from './metrics.ts';
 import type { MonitoringProps } from './props.ts';
-import type { QueueFunction } from './queue-function.ts';
 
 /** Unless it says otherwise, an alarm fires when its metric reaches 1 in a period of 5 minutes. */
 interface AlarmDefinition extends Partial<cloudwatch.CreateAlarmOptions> {
@@ -67,41 +67,40 @@ export function createAlarms(
 }
 
 /** These alarms watch totals, so their number doesn't depend on the jobs and consumers. */
-export function defineAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
-  const { schedules, canary } = lanekeeper;
+export function defineAlarms(deployment: Deployment): AlarmDefinitions {
+  const { scope, topic, relay, timer, sweeper, schedules, doctor, canary } = deployment;
   return {
-    ...defineWorkerAlarms(lanekeeper),
-    ...defineParkingAlarm(lanekeeper),
-    ...defineJobAlarms(lanekeeper),
-    ...defineEventAlarms(lanekeeper),
-    ...defineTimerAlarms(lanekeeper),
-    ...(schedules && defineScheduleAlarm(schedules.function)),
-    ...defineSweeperAlarm(lanekeeper.sweeper.function),
-    ...defineDoctorAlarms(lanekeeper),
-    ...(canary && defineCanaryAlarm(lanekeeper, canary)),
+    ...defineWorkerAlarms(scope, topic),
+    ...defineParkingAlarm(scope),
+    ...(relay && { ...defineJobAlarms(scope), ...defineEventAlarms(scope) }),
+    ...(timer && defineTimerAlarms(scope)),
+    ...(schedules && defineScheduleAlarm(schedules)),
+    ...(sweeper && defineSweeperAlarm(sweeper)),
+    ...defineDoctorAlarms(scope, doctor),
+    ...(canary && defineCanaryAlarm(scope, canary)),
   };
 }
 
-function defineWorkerAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
+function defineWorkerAlarms(scope: Construct, topic: Deployment['topic']): AlarmDefinitions {
   return {
     MessagesWait: {
       ...holdFor(15),
-      metric: getTotal(lanekeeper, 'MessagesWait'),
+      metric: getTotal(scope, 'MessagesWait'),
       runbook: 'messages-wait',
       text: 'A message has waited for 15 minutes, a queue has 60,000 messages, or no container reads a queue.',
     },
     DeadLetters: {
       ...holdFor(15),
       metric: addUp({
-        queues: getTotal(lanekeeper, 'DeadLetters'),
-        undelivered: lanekeeper.topic.metricNumberOfNotificationsFailed(),
+        queues: getTotal(scope, 'DeadLetters'),
+        ...(topic && { undelivered: topic.metricNumberOfNotificationsFailed() }),
       }),
       runbook: 'dead-letters',
       text: 'A dead-letter queue has messages, or SNS could not deliver an event to a consumer.',
     },
     FunctionsFail: {
       ...holdFor(15),
-      metric: getTotal(lanekeeper, 'FunctionsFail'),
+      metric: getTotal(scope, 'FunctionsFail'),
       runbook: 'functions-fail',
       text: 'A worker or a consumer crashed or was throttled, or an invocation took 90% of its timeout.',
     },
@@ -124,10 +123,10 @@ export function defineParkingAlarm(scope: Construct): AlarmDefinitions {
   };
 }
 
-function defineJobAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
+function defineJobAlarms(scope: Construct): AlarmDefinitions {
   return {
     WritesAreRefused: {
-      metric: getTotal(lanekeeper, 'WritesAreRefused'),
+      metric: getTotal(scope, 'WritesAreRefused'),
       threshold: 10,
       runbook: 'refused-writes',
       text: 'DynamoDB refused ten writes of superseded attempts in 5 minutes, so workers lose their jobs while they run.',
@@ -135,43 +134,43 @@ function defineJobAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
     JobsNeedAttention: {
       // The sweeper reports every hour, and a run may take 15 minutes.
       ...holdFor(75),
-      metric: getTotal(lanekeeper, 'JobsNeedAttention'),
+      metric: getTotal(scope, 'JobsNeedAttention'),
       runbook: 'jobs-need-attention',
       text: 'A failed job holds up its group, a job is overdue or stuck, a row is missing or damaged, or jobs leave objects behind.',
     },
   };
 }
 
-function defineEventAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
+function defineEventAlarms(scope: Construct): AlarmDefinitions {
   return {
     EventsAreLate: {
       // The timer may wait an hour before it sends a rejected event again.
       ...holdFor(75),
-      metric: getTotal(lanekeeper, 'EventsAreLate'),
+      metric: getTotal(scope, 'EventsAreLate'),
       runbook: 'events-are-late',
       text: 'An event is still unpublished after 10 minutes, or its target rejects it.',
     },
     RelayMissesWork: {
       // The timer makes up for a crash of the relay, so only a lasting problem needs a person.
       evaluationPeriods: 3,
-      metric: getTotal(lanekeeper, 'RelayMissesWork'),
+      metric: getTotal(scope, 'RelayMissesWork'),
       runbook: 'relay',
       text: 'For 15 minutes the timer has done the work of the relay. Nothing is lost, but events and jobs are minutes late.',
     },
   };
 }
 
-function defineTimerAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
+function defineTimerAlarms(scope: Construct): AlarmDefinitions {
   return {
     TimerDoesNotRun: {
       ...whenMissingFor(5),
       // Lambda's count of invocations would not do, because the wake-up queue invokes the same function.
-      metric: getTotal(lanekeeper, 'timer-ran'),
+      metric: getTotal(scope, 'timer-ran'),
       runbook: 'timer',
       text: 'The timer has not finished a run for 5 minutes, so long waits don’t end, and lost commands and events are not sent again.',
     },
     TimerLeavesWork: {
-      metric: getTotal(lanekeeper, 'TimerLeavesWork'),
+      metric: getTotal(scope, 'TimerLeavesWork'),
       runbook: 'timer-failures',
       text: 'An index, a line or a schedule could not be handled, or ticks of a schedule got no job.',
     },
@@ -208,28 +207,28 @@ function defineSweeperAlarm(handler: lambda.Function): AlarmDefinitions {
   };
 }
 
-function defineDoctorAlarms(lanekeeper: Lanekeeper): AlarmDefinitions {
+function defineDoctorAlarms(scope: Construct, doctor: lambda.Function): AlarmDefinitions {
   return {
     DoctorFindsProblem: {
       ...holdFor(15),
-      metric: getTotal(lanekeeper, 'DoctorFindsProblem'),
+      metric: getTotal(scope, 'DoctorFindsProblem'),
       runbook: 'doctor',
       text: 'The doctor found a problem, such as a disabled mapping, or a scheduled task that does not run.',
     },
     DoctorDoesNotRun: {
       ...whenMissingFor(15),
-      metric: countSuccesses(lanekeeper.doctor.function),
+      metric: countSuccesses(doctor),
       runbook: 'doctor',
       text: 'The doctor has not finished a run for 15 minutes, so problems of queues and workers raise no alarm.',
     },
   };
 }
 
-function defineCanaryAlarm(lanekeeper: Lanekeeper, { timeout }: Canary): AlarmDefinitions {
+function defineCanaryAlarm(scope: Construct, { timeout }: Canary): AlarmDefinitions {
   const period = Duration.millis(2 * durations.canaryInterval);
   return {
     CanaryIsLate: {
-      metric: getTotal(lanekeeper, 'canary', { statistic: 'max', period }),
+      metric: getTotal(scope, 'canary', { statistic: 'max', period }),
       threshold: timeout.toMilliseconds(),
       runbook: 'canary',
       text: 'The event of the canary job did not arrive in time. Real jobs and events probably don’t get through either.',
@@ -237,8 +236,8 @@ function defineCanaryAlarm(lanekeeper: Lanekeeper, { timeout }: Canary): AlarmDe
   };
 }
 
-/** An `OrderedWorker` has one queue and no doctor, so its alarms watch the metrics of SQS and Lambda. */
-export function defineQueueAlarms(worker: QueueFunction, isFifo: boolean): AlarmDefinitions {
+/** A `QueueFunction` has one queue and no doctor, so its alarms watch the metrics of SQS and Lambda. */
+export function defineQueueAlarms(worker: LambdaQueue, isFifo: boolean): AlarmDefinitions {
   const maxAge = Duration.millis(getMaxMessageAge(worker.limits.timeout));
   return {
     MessagesWait: {

@@ -1,11 +1,7 @@
 import { aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
 import { assertRules, type Rule } from '../core/queue-limits.ts';
+import { defineCommonJsGlobals } from '../plan/bundler.ts';
 import type { FunctionOptions } from './function-options.ts';
-
-/** Bundled CommonJS packages use these globals, which an ES module lacks. This declares no name, so none can collide. */
-const defineCommonJsGlobals =
-  "globalThis.require??=process.getBuiltinModule('node:module').createRequire(import.meta.url);" +
-  'globalThis.__dirname??=import.meta.dirname;globalThis.__filename??=import.meta.filename;';
 
 /**
  * Fills in the defaults of the bundler. `owner` names the function in errors.

@@ -1,29 +1,35 @@
 import { isDeepStrictEqual } from 'node:util';
 import { aws_iam as iam, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import type { NameMap } from '../aws/settings.ts';
-import { permanent } from '../core/failure.ts';
-import { environmentVariables, jobIndexes, tables, targets } from '../core/resources.ts';
-import { allow, grantEncryption, grantIndex, grantObjects, listTargetArns } from './grants.ts';
-import { grantJobRows, jobRows, lineRows } from './job-grants.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
+import { isName } from '../core/ids.ts';
+import { mapValues } from '../core/json.ts';
+import { environmentVariables, tables, targets } from '../core/resources.ts';
+import { allowAllCalls, allowCalls } from '../plan/job-access.ts';
+import type { JobDescription } from '../plan/project.ts';
+import { allowNamed } from '../plan/statements.ts';
+import { combineGrants } from './grants.ts';
 import { type FormerKeys, grantFormerKeys } from './keys.ts';
+import { findLambdaQueue } from './lambda-queue.ts';
 import type { LanekeeperAttributes } from './props.ts';
-import { findQueueFunction } from './queue-function.ts';
 import { addQuotaChecks, addRoleSizeCheck } from './quotas.ts';
+import { grantStatements } from './resources.ts';
 import { maxEntries, type Settings } from './settings.ts';
 import { readEnvironment } from './template-values.ts';
 
 /** A `Lanekeeper` of this app or another, as the code that calls `createJobs` needs it. */
 export interface ILanekeeper {
   /**
-   * Lets a function or a role use `createJobs` for all jobs. It may also send their commands, so that they start
-   * sooner, unless the stack has `trustedSenders`.
+   * Lets a function or a role use `createJobs`. It may also send the jobs' commands, so that they start sooner,
+   * unless the stack has `trustedSenders`.
    *
    * A function of this app also gets the variables of `submitEnvironment`, even through its alias or version. The
-   * function of a job, a consumer or an `OrderedWorker` keeps its other tables.
+   * function of a job, a consumer or a `QueueFunction` keeps its other tables.
    *
-   * @throws Failure `settings-conflict` if the function already has other values for these variables
+   * @param jobs - the names of the jobs that it may submit, read and change. Without them, all jobs
+   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
    */
-  grantSubmit(grantee: iam.IGrantable): iam.Grant;
+  grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
   /** Returns the environment variables that `createJobs(onAws())` reads, for a container or an imported function. */
   submitEnvironment(): Record<string, string>;
 }
@@ -33,34 +39,46 @@ export interface CallerResources extends LanekeeperAttributes, FormerKeys {
   readonly stored?: { readonly settings: Settings; readonly commandTargets: NameMap };
 }
 
-export function grantSubmit(resources: CallerResources, grantee: iam.IGrantable): iam.Grant {
-  const { table, bucket } = resources;
+/** @throws Failure `setting-invalid` unless the argument of `grantSubmit` is a list of names */
+export function checkJobNames(names: readonly string[]): void {
+  if (Array.isArray(names) && names.length > 0 && names.every(isName)) return;
+  throw settingFailure(
+    `grantSubmit takes the names of jobs, as in ['export'], or none for all jobs, got ${JSON.stringify(names, ['name'])}`,
+  );
+}
+
+export function grantSubmit(
+  resources: CallerResources,
+  grantee: iam.IGrantable,
+  jobs: readonly JobDescription[] | undefined,
+): iam.Grant {
+  const { table, bucket, queues } = resources;
   const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
   const handler: unknown = isQualified ? grantee.lambda : grantee;
   if (handler instanceof lambda.Function) addSubmitEnvironment(resources, handler);
 
-  const grant = grantJobRows(grantee, table, [...jobRows, ...lineRows]);
-  for (const { index } of jobIndexes) grantIndex(grantee, table, index);
-  grantObjects(grantee, bucket, 'inputs/*', ['read', 'write']);
-  grantObjects(grantee, bucket, 'results/*', ['read']);
+  const sendsTo = Object.keys(queues).filter(
+    (job) => jobs?.some(({ name }) => name === job) ?? true,
+  );
+  const statements = [
+    ...(jobs ? allowCalls(jobs, 'a caller of grantSubmit') : allowAllCalls()),
+    // This names each queue only once, so that 60 of them fit into the policy of an imported role.
+    ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', sendsTo),
+  ];
+  const grants = grantStatements(grantee, statements, {
+    tables: { [tables.jobs]: table },
+    bucket,
+    queues: mapValues(queues, (queue) => ({ queue })),
+  });
   grantFormerKeys(grantee, resources);
   const role = grantee.grantPrincipal;
   if (isImportedRole(role)) addRoleSizeCheck(role, role.stack);
-  return grantQueues(resources, grantee)?.combine(grant) ?? grant;
+  return combineGrants(grants);
 }
 
 /** CDK moves what doesn't fit into managed policies only for a role that it creates. */
 function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
   return 'roleName' in principal && !iam.Role.isRole(principal);
-}
-
-/** Names each queue only once, so that 60 of them fit into the policy of an imported role. */
-function grantQueues({ queues }: CallerResources, grantee: iam.IGrantable): iam.Grant | undefined {
-  const { queueArns } = listTargetArns(queues);
-  if (queueArns.length === 0) return undefined;
-  for (const key of new Set(Object.values(queues).map((queue) => queue.encryptionMasterKey)))
-    grantEncryption(grantee, key);
-  return allow(grantee, ['sqs:SendMessage', 'sqs:GetQueueUrl'], queueArns);
 }
 
 export function buildSubmitEnvironment(resources: CallerResources): Record<string, string> {
@@ -91,7 +109,7 @@ function buildStorageEnvironment(
 }
 
 function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
-  const ownTables = findQueueFunction(handler)?.tableNames;
+  const ownTables = findLambdaQueue(handler)?.tableNames;
   for (const [name, value] of Object.entries(buildStorageEnvironment(resources, ownTables))) {
     const isExtended = ownTables !== undefined && name === environmentVariables.tables;
     if (!isExtended) checkVariable(handler, name, value);
@@ -103,7 +121,7 @@ function addSubmitEnvironment(resources: CallerResources, handler: lambda.Functi
 
 /** Targets that the user has set stay as they are, because jobs also start without early sends. */
 function addEarlyTargets(resources: CallerResources, handler: lambda.Function): void {
-  const owner = findQueueFunction(handler);
+  const owner = findLambdaQueue(handler);
   if (owner === undefined && environmentVariables.targets in readEnvironment(handler)) return;
   const addresses = listEarlyTargets(resources) ?? shareStoredTargets(resources, handler);
   if (owner !== undefined) owner.addTargets(addresses);
@@ -129,6 +147,6 @@ function checkVariable(handler: lambda.Function, name: string, value: string): v
     return;
   throw permanent(
     'settings-conflict',
-    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable. For an OrderedWorker, pass this Lanekeeper as its messageState`,
+    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable. For a QueueFunction, pass this Lanekeeper as its messageState`,
   );
 }

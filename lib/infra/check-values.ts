@@ -6,7 +6,7 @@ import { assertRules, type Rule } from '../core/queue-limits.ts';
 import { durations } from '../core/resources.ts';
 import { formatDuration } from '../core/time.ts';
 import { aliasFailure, findImportedAlias } from './keys.ts';
-import type { OrderedWorkerProps, SharedProps, WorkerProps } from './props.ts';
+import type { QueueFunctionProps, SharedProps } from './props.ts';
 import { rangeRule } from './queue-limits.ts';
 
 /** In MiB (Lambda developer guide, "Lambda quotas"). */
@@ -25,9 +25,9 @@ const resourceSettings: readonly string[] = [
   'vpc',
 ];
 
-/** Refuses a name or an ARN in place of a resource. `path` leads to the settings, as in `jobs[0].`. */
+/** Refuses a name or an ARN in place of a resource. `path` leads to the settings, as in `functions.export.`. */
 export function checkResourceValues(path: string, props: object): void {
-  const { formerEncryptionKeys = [], tables = {} }: Partial<OrderedWorkerProps> = props;
+  const { formerEncryptionKeys = [], tables = {} }: Partial<QueueFunctionProps> = props;
   if (!Array.isArray(formerEncryptionKeys))
     throw settingFailure('formerEncryptionKeys must be an array. Put the key in brackets');
   const resources = [
@@ -59,7 +59,7 @@ export function checkSharedValues(props: SharedProps): void {
 export function checkQueueType({
   fifo = true,
   contentBasedDeduplication,
-}: OrderedWorkerProps): void {
+}: Partial<QueueFunctionProps>): void {
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
   assertRules([
@@ -70,8 +70,8 @@ export function checkQueueType({
   ]);
 }
 
-/** `path` leads to the function's settings, as in `jobs[0].`. */
-export function checkFunctionValues(path: string, props: Partial<WorkerProps>): void {
+/** `path` leads to the function's settings, as in `functions.export.`. */
+export function checkFunctionValues(path: string, props: Partial<QueueFunctionProps>): void {
   const { memorySize, environment = {} } = props;
   checkDuration(`${path}timeout`, props.timeout);
   checkDuration(`${path}margin`, props.margin);

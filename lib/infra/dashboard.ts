@@ -1,11 +1,12 @@
 import { aws_cloudwatch as cloudwatch, Duration } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
 import { findSymptom, metricsNamespace, symptoms, thresholds } from '../core/metrics.ts';
 import { durations } from '../core/resources.ts';
 import { metricNames } from '../core/telemetry-event.ts';
+import type { Deployment } from './deployment.ts';
 import type { HandlerQueue } from './handler-queue.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
+import type { LambdaQueue } from './lambda-queue.ts';
 import { getConstructName } from './metrics.ts';
-import type { QueueFunction } from './queue-function.ts';
 
 /**
  * Shows the alarms, then their causes by source, then the metrics of SQS and Lambda.
@@ -13,31 +14,32 @@ import type { QueueFunction } from './queue-function.ts';
  * Each queue adds at most nine lines, and no graph. CloudWatch allows 500 lines in a graph, and 2,500 in a dashboard.
  */
 export function createDashboard(
-  lanekeeper: Lanekeeper,
+  deployment: Deployment,
   alarms: readonly cloudwatch.Alarm[],
 ): cloudwatch.Dashboard {
-  const queues = [...lanekeeper.workers.values(), ...lanekeeper.consumers.values()];
+  const { scope, workers } = deployment;
+  const queues = workers.map(({ construct }) => construct);
   const uncovered = metricNames.filter((name) => findSymptom(name) === undefined);
-  return new cloudwatch.Dashboard(lanekeeper, 'Dashboard', {
+  return new cloudwatch.Dashboard(scope, 'Dashboard', {
     defaultInterval: Duration.hours(12),
     widgets: [
       [new cloudwatch.AlarmStatusWidget({ alarms: [...alarms], width: cloudwatch.GRID_WIDTH })],
-      Object.entries(symptoms).map(([title, causes]) => drawBySource(lanekeeper, title, causes)),
+      Object.entries(symptoms).map(([title, causes]) => drawBySource(scope, title, causes)),
       drawQueues(queues),
       [
         ...drawFunctions(queues.filter((queue) => 'function' in queue)),
-        drawBySource(lanekeeper, 'Recoveries and other events without an alarm', uncovered),
+        drawBySource(scope, 'Recoveries and other events without an alarm', uncovered),
       ],
-      drawOutbox(lanekeeper),
+      drawOutbox(deployment),
     ],
   });
 }
 
 /** A search draws a line only for the sources that have reported something. It may have 1,024 characters. */
-function drawBySource(lanekeeper: Lanekeeper, title: string, names: readonly string[]) {
+function drawBySource(scope: Construct, title: string, names: readonly string[]) {
   const schema = `{${metricsNamespace},construct,source}`;
   const anyName = names.map((name) => `"${name}"`).join(' OR ');
-  const query = `${schema} construct="${getConstructName(lanekeeper)}" MetricName=(${anyName})`;
+  const query = `${schema} construct="${getConstructName(scope)}" MetricName=(${anyName})`;
   const expression = `SEARCH('${query}', 'Sum', 300)`;
   return drawGraph(title, [new cloudwatch.MathExpression({ expression, label: '' })]);
 }
@@ -57,7 +59,7 @@ function drawQueues(queues: readonly HandlerQueue[]): cloudwatch.IWidget[] {
   ];
 }
 
-function drawFunctions(workers: readonly QueueFunction[]): cloudwatch.IWidget[] {
+function drawFunctions(workers: readonly LambdaQueue[]): cloudwatch.IWidget[] {
   if (workers.length === 0) return [];
   const listLines = (metric: string, statistic: string) =>
     workers.map((worker) => worker.function.metric(metric, { statistic, label: worker.node.id }));
@@ -72,13 +74,14 @@ function drawFunctions(workers: readonly QueueFunction[]): cloudwatch.IWidget[] 
   ];
 }
 
-function drawOutbox(lanekeeper: Lanekeeper): cloudwatch.IWidget[] {
-  const { relay, timer, canary, topic, workers } = lanekeeper;
+function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloudwatch.IWidget[] {
+  if (!relay || !timer || !topic) return [];
+  const ofJobs = workers.filter(({ planned }) => planned.kind === 'job');
   const lag = [relay.function.metric('IteratorAge', { statistic: 'max' })];
 
   // The targets count what they receive, so the relay doesn't have to log its successes.
   const published = [topic.metricNumberOfMessagesPublished({ label: 'events' })];
-  for (const { queue, node } of workers.values())
+  for (const { queue, node } of ofJobs.map(({ construct }) => construct))
     published.push(queue.metricNumberOfMessagesSent({ label: node.id }));
   return [
     drawGraph('Relay: lag', lag, [{ value: durations.relayGrace, label: 'the timer takes over' }]),
@@ -89,12 +92,12 @@ function drawOutbox(lanekeeper: Lanekeeper): cloudwatch.IWidget[] {
       topic.metricNumberOfNotificationsFailed(),
     ]),
     drawGraph('Timer: failures', [timer.function.metricErrors(), timer.function.metricThrottles()]),
-    ...(canary ? [drawCanary(canary.worker)] : []),
+    ...(canary ? [drawCanary(canary.worker.construct)] : []),
   ];
 }
 
 /** It reads the log, because only slow canaries write a metric. */
-function drawCanary(worker: QueueFunction): cloudwatch.IWidget {
+function drawCanary(worker: LambdaQueue): cloudwatch.IWidget {
   return new cloudwatch.LogQueryWidget({
     title: 'Canary: latency in ms',
     width: cloudwatch.GRID_WIDTH / 3,

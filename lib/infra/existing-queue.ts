@@ -61,7 +61,7 @@ function listQueueRules(
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
-      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. Pass a FIFO queue. An OrderedWorker also takes it with fifo: false`,
+      message: `${setting} (${queue.node.path}) is a standard queue, which doesn't keep messages in order. Pass a FIFO queue. A QueueFunction also takes it with fifo: false`,
     },
     {
       holds: fifo || !queue.fifo,

@@ -15,13 +15,18 @@ import type { Construct, IConstruct } from 'constructs';
 import { findLostPrefixes } from '../core/lifecycle-rules.ts';
 import { assertRules, type Rule } from '../core/queue-limits.ts';
 import { type IndexDefinition, jobIndexes } from '../core/resources.ts';
+import type { Plan, PlannedWorker } from '../plan/plan.ts';
+import type { Deployment } from './deployment.ts';
 import { findAwsManagedAlias } from './keys.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from './props.ts';
 import { registerUse } from './resource-users.ts';
 
 /** Fails the synthesis if the user's table, bucket or topic lacks something, or their policies can't be set. */
-export function checkExistingResources(lanekeeper: Construct, props: LanekeeperProps): void {
+export function checkExistingResources(
+  lanekeeper: Construct,
+  props: LanekeeperProps,
+  plan: Plan,
+): void {
   const { table, bucket, topic, eventBus } = props;
   // These can't wait for the synthesis, because CDK would throw its own errors first.
   assertRules([
@@ -34,7 +39,7 @@ export function checkExistingResources(lanekeeper: Construct, props: LanekeeperP
       holds: topic === undefined || mayBeFifo(topic, topic.topicName),
       message: `topic (${topic?.node.path}) is a standard topic, which doesn't keep events in order. Pass a FIFO topic`,
     },
-    ...listPolicyRules(lanekeeper, props),
+    ...listPolicyRules(lanekeeper, props, plan),
   ]);
   addRules(lanekeeper, () => [
     ...listLocationRules(lanekeeper, 'table', { resource: table, arn: table?.tableArn }),
@@ -52,16 +57,17 @@ export function checkExistingResources(lanekeeper: Construct, props: LanekeeperP
     ...listTableRules(props),
     ...listBucketRules(bucket?.node.defaultChild),
   ]);
-  warnOfImportedPolicies(lanekeeper, props);
+  warnOfImportedPolicies(lanekeeper, props, plan);
 }
 
 /** Refuses a table, a bucket or a topic that can't be shared with the other `Lanekeeper` that uses it. */
-export function registerResources(lanekeeper: Lanekeeper, props: LanekeeperProps): void {
-  const { table, bucket, topic } = lanekeeper;
+export function registerResources(deployment: Deployment, props: LanekeeperProps): void {
+  const { scope, jobsTable: table, bucket, topic } = deployment;
   const canShare = props.trustedSenders === undefined;
-  registerUse(lanekeeper, { setting: 'table', resource: table, name: table.tableName });
-  registerUse(lanekeeper, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
-  registerUse(lanekeeper, { setting: 'topic', resource: topic, name: topic.topicName, canShare });
+  if (table) registerUse(scope, { setting: 'table', resource: table, name: table.tableName });
+  if (table) registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
+  if (topic)
+    registerUse(scope, { setting: 'topic', resource: topic, name: topic.topicName, canShare });
 }
 
 /** Checks rules at synthesis, so that they see what the app adds later, and all problems are reported together. */
@@ -105,6 +111,14 @@ export function listKeyRules(scope: Construct, { encryptionKey: key }: SharedPro
   return listLocationRules(scope, 'encryptionKey', { resource: key, arn: key?.keyArn }, ['region']);
 }
 
+function listSettings(
+  { functions = {} }: LanekeeperProps,
+  { workers }: Plan,
+  kinds: readonly PlannedWorker['kind'][],
+): ExistingQueueProps[] {
+  return workers.flatMap(({ kind, name }) => (kinds.includes(kind) && functions[name]) || []);
+}
+
 function listExistingQueues(props: ExistingQueueProps): sqs.IQueue[] {
   return [props.queue ?? [], findDeadLetterQueue(props) ?? []].flat();
 }
@@ -117,13 +131,13 @@ export function findDeadLetterQueue({
 }
 
 /** CDK ignores statements for an imported resource. Those in another stack would make the stacks depend on each other. */
-function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps): Rule[] {
-  const { jobs, consumers = {}, topic, trustedSenders } = props;
+function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): Rule[] {
+  const { topic, trustedSenders } = props;
   const isInStack = (resource: IConstruct) =>
     !isImported(resource) && Stack.of(resource) === Stack.of(lanekeeper);
-  const queues = [...jobs, ...Object.values(consumers)].flatMap(({ queue }) => queue ?? []);
+  const queues = listSettings(props, plan, ['job', 'consumer']).flatMap(({ queue }) => queue ?? []);
   const restricted = trustedSenders === undefined ? [] : [queues, topic ?? []].flat();
-  const subscribed = Object.values(consumers).flatMap(listExistingQueues);
+  const subscribed = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
   return [
     ...restricted.map((resource) => ({
       holds: isInStack(resource),
@@ -236,11 +250,9 @@ function listBucketRules(resource: IConstruct | undefined): Rule[] {
 }
 
 /** A policy resource would replace the whole policy of an imported queue or key, so its owner has to add the statement. */
-function warnOfImportedPolicies(
-  lanekeeper: Construct,
-  { consumers = {}, encryptionKey }: LanekeeperProps,
-): void {
-  const queues = Object.values(consumers).flatMap(listExistingQueues);
+function warnOfImportedPolicies(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): void {
+  const { encryptionKey } = props;
+  const queues = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
   const keys = new Set([encryptionKey, ...queues.map((queue) => queue.encryptionMasterKey)]);
   const annotations = Annotations.of(lanekeeper);
   for (const { node } of queues.filter(isImported))

@@ -1,5 +1,4 @@
 import type {
-  Duration,
   aws_ec2 as ec2,
   aws_iam as iam,
   aws_lambda as lambda,
@@ -23,13 +22,6 @@ export interface FunctionOptions
     | 'projectRoot'
     | 'depsLockFilePath'
   > {
-  /**
-   * The visibility timeout of the function's queue is six times this.
-   * @default 1 minute. Built-in functions have their own
-   */
-  readonly timeout?: Duration;
-  /** In MiB. @default 512, or 256 for the timer and for schedules */
-  readonly memorySize?: number;
   /** Added to the variables that `onAws` reads, whose names are reserved. @default none */
   readonly environment?: Readonly<Record<string, string>>;
   /** Overrides single options of the bundler. @default one minified ES module with a source map */
@@ -49,8 +41,6 @@ export interface FunctionOptions
 
 /** The compiler ensures that this lists exactly the settings of `FunctionOptions`. */
 export const functionOptionNames: Readonly<Record<keyof FunctionOptions, true>> = {
-  timeout: true,
-  memorySize: true,
   environment: true,
   bundling: true,
   vpc: true,

@@ -9,12 +9,13 @@ import {
   Token,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { settingFailure } from '../core/failure.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
 import { tryParseJson } from '../core/json.ts';
 import { assertRules } from '../core/queue-limits.ts';
 import {
   buildSubmitEnvironment,
   type CallerResources,
+  checkJobNames,
   grantSubmit,
   type ILanekeeper,
 } from './callers.ts';
@@ -45,9 +46,28 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     );
   }
 
-  grantSubmit(grantee: iam.IGrantable): iam.Grant {
+  grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant {
+    if (jobs !== undefined) this.#checkNames(jobs);
     for (const key of this.#keys) grantEncryption(grantee, key);
-    return grantSubmit(this.#attributes, grantee);
+    // Another app's groups and limits are not known here, so these patterns match the lines of all.
+    const lines = { group: '*', limit: '*', hasSchedules: false };
+    return grantSubmit(
+      this.#attributes,
+      grantee,
+      jobs?.map((name) => ({ name, worker: name, ...lines })),
+    );
+  }
+
+  /** A stack with `trustedSenders` lists no queues, so its names can't be checked. */
+  #checkNames(jobs: readonly string[]): void {
+    checkJobNames(jobs);
+    const known = Object.keys(this.#attributes.queues);
+    const unknown = jobs.find((name) => !known.includes(name));
+    if (unknown === undefined || known.length === 0) return;
+    throw permanent(
+      'setting-unknown',
+      `grantSubmit has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,
+    );
   }
 
   submitEnvironment(): Record<string, string> {
@@ -67,13 +87,12 @@ interface ResourceNames {
 /** For the advanced tier, which SSM chooses above 4 KB (Systems Manager user guide, "Managing parameter tiers"). */
 const maxParameterBytes = 8_192;
 
-/** Creates the SSM parameter that {@link lookUpLanekeeper} reads, if the user has named one. */
+/** Creates the SSM parameter that {@link lookUpLanekeeper} reads. */
 export function createLookupParameter(
   scope: Construct,
-  parameterName: string | undefined,
+  parameterName: string,
   { table, bucket, queues, formerEncryptionKeys = [] }: CallerResources,
 ): void {
-  if (parameterName === undefined) return;
   const queueKeys = Object.values(queues).map((queue) => queue.encryptionMasterKey);
   const keys = [table.encryptionKey, bucket.encryptionKey, ...queueKeys, ...formerEncryptionKeys];
   const names: ResourceNames = {

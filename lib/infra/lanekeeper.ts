@@ -10,152 +10,94 @@ import {
   type aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import type { NameMap } from '../aws/settings.ts';
 import { permanent } from '../core/failure.ts';
-import { mapValues } from '../core/json.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import { environmentVariables } from '../core/resources.ts';
 import type { MetricName } from '../core/telemetry-event.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { describeJobs } from '../jobs/deployment.ts';
-import { getQueueName } from '../jobs/shared-queues.ts';
-import { canaryJob } from '../outbox/canary.ts';
+import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
+import type { Project } from '../plan/project.ts';
 import {
   buildSubmitEnvironment,
   type CallerResources,
+  checkJobNames,
   grantSubmit,
   type ILanekeeper,
 } from './callers.ts';
-import { Canary } from './canary.ts';
-import { checkLanekeeperProps } from './check-props.ts';
-import { checkConsumerNames, createConsumers, createFifoTopic } from './consumers.ts';
-import { ContainerQueue } from './container-queue.ts';
-import { Doctor } from './doctor.ts';
+import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './check-props.ts';
+import { Deployment } from './deployment.ts';
 import { checkExistingResources, registerResources } from './existing-resources.ts';
-import { getAddress, grantTaskProtection } from './grants.ts';
-import type { HandlerQueue } from './handler-queue.ts';
+import { combineGrants, grantTaskProtection } from './grants.ts';
 import {
   createLookupParameter,
   ImportedLanekeeper,
   lookUpLanekeeper,
 } from './imported-lanekeeper.ts';
-import { findWorkerReach, grantWorkerData, type WorkerReach } from './job-grants.ts';
-import { listJobs, mapJobsToQueues } from './job-queues.ts';
+import { grantFormerKeys } from './keys.ts';
+import type { LambdaQueue } from './lambda-queue.ts';
 import { formatDimensions, getTotal } from './metrics.ts';
 import { addMonitoring, getMonitoringSettings, isMonitored } from './monitoring.ts';
-import { type BuiltInProps, mergeProps } from './node-function.ts';
 import { addResourcesOutput } from './output.ts';
-import type {
-  ContainerJobProps,
-  JobProps,
-  LanekeeperAttributes,
-  LanekeeperProps,
-  SharedProps,
-} from './props.ts';
-import { QueueFunction } from './queue-function.ts';
-import { Relay } from './relay.ts';
-import { listScheduledJobs, Schedules } from './schedules.ts';
-import { Senders } from './senders.ts';
-import { Settings } from './settings.ts';
-import { createResultBucket, restrictDeletes, Tables } from './storage.ts';
-import { Sweeper } from './sweeper.ts';
-import { createWakeUpQueue, Timer } from './timer.ts';
+import { readConstructProject } from './project.ts';
+import type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
+import { restrictDeletes } from './storage.ts';
 import { restrictSenders } from './trusted-senders.ts';
+import type { Worker } from './workers.ts';
 
 /**
- * Creates everything that durable jobs need: tables, a bucket, a queue and a function for each job and each consumer,
- * the topic for events, the built-in functions, and alarms. Unknown or conflicting settings fail the synthesis.
+ * Deploys a config: a queue and a function for each job, queue and consumer, the tables that they use, and what they
+ * share, such as the built-in functions and alarms. Each function may do only what the `uses` of its definition lists.
+ *
+ * The construct loads the config in a child process, and writes the functions' entries into `.lanekeeper/` beside it.
+ * That needs esbuild. A config that can't be loaded, and unknown or conflicting settings, fail the synthesis.
  *
  * @example
  * import { Lanekeeper } from 'lanekeeper/infra';
  *
- * new Lanekeeper(stack, 'Lanekeeper', { jobs: [{ job: exportJob, entry: 'functions/export/worker.ts' }] });
+ * new Lanekeeper(stack, 'Jobs', { config: 'lanekeeper.config.ts' });
  */
 export class Lanekeeper extends Construct implements ILanekeeper {
-  readonly tables: Tables;
   /** Holds large inputs, results and large parked messages. */
   readonly bucket: s3.IBucket;
-  /** Receives the events of all jobs. */
-  readonly topic: sns.ITopic;
-  /** By the job's name, or by its `sharedQueue`. */
-  readonly workers: ReadonlyMap<string, QueueFunction | ContainerQueue>;
-  /** By the consumer's name. */
-  readonly consumers: ReadonlyMap<string, QueueFunction>;
-  /** Undefined if it is turned off. */
-  readonly canary: Canary | undefined;
-  readonly relay: Relay;
-  readonly timer: Timer;
-  readonly sweeper: Sweeper;
-  /** Undefined unless a job has `schedules`. */
-  readonly schedules: Schedules | undefined;
-  readonly doctor: Doctor;
   readonly alarms: readonly cloudwatch.Alarm[];
   readonly dashboard: cloudwatch.Dashboard | undefined;
   /** @internal */
   readonly formerEncryptionKeys: readonly kms.IKey[] | undefined;
   /** @internal */
-  readonly settings: Settings;
-  readonly #senders: Senders;
-  readonly #jobs: readonly Job[];
+  readonly deployment: Deployment;
+  readonly #config: string;
+  readonly #sendsEarly: boolean;
 
-  constructor(scope: Construct, id: string, props: LanekeeperProps) {
+  constructor(scope: Construct, id: string, props?: LanekeeperProps);
+  /** Takes a config that has been read already. @internal */
+  constructor(scope: Construct, id: string, props: LanekeeperProps, project: Project);
+  constructor(scope: Construct, id: string, props: LanekeeperProps = {}, read?: Project) {
     super(scope, id);
     checkLanekeeperProps(props);
-    this.#jobs = listJobs(props);
+    const project = read ?? readConstructProject(props);
+    this.#config = project.file;
+    this.#sendsEarly = props.trustedSenders === undefined;
     this.formerEncryptionKeys = props.formerEncryptionKeys;
-    checkExistingResources(this, props);
-    checkConsumerNames(Object.keys(props.consumers ?? {}));
-    const stack = Stack.of(this);
+    const plan = createPlan(project, {
+      monitoring: isMonitored(props),
+      canary: (props.canary ?? isMonitored(props)) !== false,
+      eventBus: props.eventBus !== undefined,
+      sendsEarly: this.#sendsEarly,
+    });
+    checkPropsAgainstPlan(props, plan, project.file);
+    checkExistingResources(this, props, plan);
 
-    this.tables = new Tables(this, 'Tables', props);
-    this.bucket =
-      (props.bucket as s3.IBucket | undefined) ?? createResultBucket(this, 'Results', props);
-    this.topic = props.topic ?? createFifoTopic(this, 'Events', props);
-    registerResources(this, props);
-    const environment = {
-      [environmentVariables.tables]: stack.toJsonString(this.tables.names),
-      [environmentVariables.bucket]: this.bucket.bucketName,
-    };
+    this.deployment = new Deployment(this, plan, props, project.file);
+    const { bucket, sweeper } = this.deployment;
+    this.bucket = bucket;
+    registerResources(this.deployment, props);
+    if (props.trustedSenders !== undefined) restrictSenders(this.deployment, props.trustedSenders);
+    if (sweeper && props.bucket === undefined) restrictDeletes(bucket, sweeper, props);
 
-    const withCount = { ...props, functionCount: countQueueFunctions(props) };
-    this.workers = this.#createWorkers(withCount);
-    this.consumers = createConsumers(this, withCount);
-    const hasCanary = (props.canary ?? isMonitored(props)) !== false;
-    this.canary = hasCanary ? new Canary(this, 'Canary', props) : undefined;
-
-    this.settings = new Settings(this, 'Settings', props);
-    const wakeUps = createWakeUpQueue(this, 'WakeUps', props);
-    this.#senders = new Senders(this, props, wakeUps);
-
-    const jobs = formatDeployedJobs(describeJobs(this.#jobs));
-    const ownJobs = formatDeployedJobs(describeJobs(hasCanary ? [canaryJob] : []));
-    const jobEntries = { ...ownJobs, ...this.settings.store('Jobs', jobs) };
-    const withJobs = {
-      ...environment,
-      [environmentVariables.jobs]: stack.toJsonString(jobEntries),
-    };
-    const addresses = stack.toJsonString(this.#senders.allAddresses);
-    const withTargets = {
-      ...props,
-      environment: { ...withJobs, [environmentVariables.targets]: addresses },
-    };
-    this.relay = new Relay(this, 'Relay', withTargets);
-    this.timer = new Timer(this, 'Timer', withTargets, wakeUps);
-    this.#senders.grantPublishers(this.relay.function, this.timer.function);
-    for (const [name, worker] of this.workers) this.#connectWorker(name, worker);
-    if (props.trustedSenders !== undefined) restrictSenders(this, props.trustedSenders);
-
-    this.sweeper = new Sweeper(this, 'Sweeper', { ...props, environment: withJobs });
-    this.settings.grantRead(this.sweeper.function);
-    if (props.bucket === undefined) restrictDeletes(this.bucket, this.sweeper.function, props);
-    this.schedules = this.#createSchedules({ ...props, environment });
-    this.doctor = new Doctor(this, 'Doctor', withTargets, this.#senders.allTargets);
-
-    const { alarms, dashboard } = addMonitoring(this, props);
+    const { alarms, dashboard } = addMonitoring(this.deployment, props);
     this.alarms = alarms;
     this.dashboard = dashboard;
-    this.#addOutput({ ...ownJobs, ...jobs });
-    createLookupParameter(this, props.parameterName, this.#callerResources);
+    this.#addOutput();
+    if (props.parameterName !== undefined)
+      createLookupParameter(this, props.parameterName, this.#callerResources);
   }
 
   /**
@@ -184,61 +126,89 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     return new ImportedLanekeeper(scope, id, attributes);
   }
 
-  /** The jobs table. */
-  get table(): dynamodb.ITable {
-    return this.tables.jobs;
+  /** @throws Failure `jobs-missing` if the config has no jobs */
+  get jobsTable(): dynamodb.ITable {
+    return this.#requireJobs(this.deployment.jobsTable, 'jobs table');
+  }
+
+  /** Receives the events of all jobs. @throws Failure `jobs-missing` if the config has no jobs and no consumers */
+  get topic(): sns.ITopic {
+    return this.#requireJobs(this.deployment.topic, 'topic');
   }
 
   /**
-   * Returns the function that runs a job.
-   * @throws Failure `job-unknown` if the job is not in `jobs`, and `settings-conflict` if it runs in containers
+   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules` or `doctor`.
+   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if it runs in containers
    */
-  worker(job: Job): lambda.Function {
-    const worker = this.#getWorker(job);
-    if (worker instanceof QueueFunction) return worker.function;
-    throw permanent(
-      'settings-conflict',
-      `job "${job.name}" has runOn: 'container', so it has no function. Use the role of your containers instead`,
-    );
+  function(name: string): lambda.Function {
+    const builtIn = Object.entries(this.deployment.builtIns).find(([id]) => id === name)?.[1];
+    if (builtIn !== undefined && this.#findWorker(name) === undefined) return builtIn;
+    return this.#getLambdaQueue('function()', name).function;
   }
 
-  /** Returns the queue of a job's commands. @throws Failure `job-unknown` if the job is not in `jobs` */
-  queue(job: Job): sqs.IQueue {
-    return this.#getWorker(job).queue;
+  /** Returns the queue of a job, a queue or a consumer. @throws Failure `setting-unknown` for an unknown name */
+  queue(name: string): sqs.IQueue {
+    return this.#getWorker('queue()', name).construct.queue;
+  }
+
+  /** Returns the dead-letter queue of a job, a queue or a consumer. @throws Failure `setting-unknown` for an unknown name */
+  deadLetterQueue(name: string): sqs.IQueue {
+    return this.#getWorker('deadLetterQueue()', name).construct.deadLetters;
   }
 
   /**
-   * Returns the environment variables for a process that runs a job with `startWorker`: the queue's URL in
-   * `LANEKEEPER_QUEUE`, and those that `onAws` reads. Outside Fargate, also set `AWS_REGION`.
+   * Returns the event source mapping between the queue and the function of a job, a queue or a consumer.
+   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if it runs in containers
+   */
+  mapping(name: string): lambda.EventSourceMapping {
+    return this.#getLambdaQueue('mapping()', name).mapping;
+  }
+
+  /** Returns a table that a definition uses, by its `name`. @throws Failure `setting-unknown` for an unknown name */
+  table(name: string): dynamodb.ITable {
+    const names = this.deployment.plan.tables.map((table) => table.name);
+    if (!names.includes(name)) throw unknownName('table()', name, this.#config, names);
+    return this.deployment.tables[name] as dynamodb.ITable;
+  }
+
+  /**
+   * Returns the environment variables for a process that runs a job, a queue or a consumer with `startWorker`: the
+   * queue's URL in `LANEKEEPER_QUEUE`, and those that `onAws` reads. Outside Fargate, also set `AWS_REGION`.
    *
-   * @throws Failure `job-unknown` if the job is not in `jobs`
+   * @throws Failure `setting-unknown` for an unknown name
    */
-  workerEnvironment(job: Job): Record<string, string> {
-    const { environment, queue } = this.#getWorker(job);
-    const dimensions = formatDimensions(this, targets.commands(job.name));
+  workerEnvironment(name: string): Record<string, string> {
+    const { planned, construct } = this.#getWorker('workerEnvironment()', name);
+    const dimensions = formatDimensions(this, planned.id);
     return {
-      ...environment,
-      [environmentVariables.queue]: queue.queueUrl,
+      ...construct.environment,
+      [environmentVariables.queue]: construct.queue.queueUrl,
       ...(this.alarms.length > 0 && { [environmentVariables.metrics]: dimensions }),
     };
   }
 
   /**
-   * Lets a role run the jobs of this job's queue with `startWorker`.
+   * Lets a role run a job, a queue or a consumer with `startWorker`.
    *
-   * It gets the default permissions of a job's function. The role of an ECS
-   * task, or an imported one, may also change the scale-in protection of all tasks in the stack's account and region.
+   * It gets the permissions that a function would get. The role of an ECS task, or an imported one, may also change the
+   * scale-in protection of all tasks in the stack's account and region.
    *
-   * @throws Failure `job-unknown` if the job is not in `jobs`
+   * @throws Failure `setting-unknown` for an unknown name
    */
-  grantWork(job: Job, grantee: iam.IGrantable): iam.Grant {
-    this.#getWorker(job).grantHandler(grantee);
+  grantWork(name: string, grantee: iam.IGrantable): iam.Grant {
+    const grants = this.deployment.grantWork(this.#getWorker('grantWork()', name), grantee);
+    grantFormerKeys(grantee, this);
     grantTaskProtection(grantee, Stack.of(this));
-    return this.#grantWorker(getQueueName(job), grantee);
+    return combineGrants(grants);
   }
 
-  grantSubmit(grantee: iam.IGrantable): iam.Grant {
-    return grantSubmit(this.#callerResources, grantee);
+  grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant {
+    const allJobs = this.deployment.plan.jobs;
+    if (jobs !== undefined) checkJobNames(jobs);
+    const names = allJobs.map(({ name }) => name);
+    const unknown = jobs?.find((name) => !names.includes(name));
+    if (unknown !== undefined) throw unknownName('grantSubmit', unknown, this.#config, names);
+    return grantSubmit(this.#callerResources, grantee, jobs && selectJobs(allJobs, jobs));
   }
 
   submitEnvironment(): Record<string, string> {
@@ -265,86 +235,55 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   get #callerResources(): CallerResources {
-    const { table, bucket, formerEncryptionKeys, settings } = this;
-    const { callerQueues: queues, commandTargets } = this.#senders;
-    return { table, bucket, queues, formerEncryptionKeys, stored: { settings, commandTargets } };
+    const { jobsTable: table, bucket, formerEncryptionKeys } = this;
+    const { plan, settings, addresses } = this.deployment;
+    const jobs = this.#sendsEarly ? plan.jobs : [];
+    const queues = Object.fromEntries(jobs.map(({ name }) => [name, this.queue(name)]));
+    const stored = { settings, commandTargets: addresses.ofCommands };
+    return { table, bucket, queues, formerEncryptionKeys, stored };
   }
 
-  #getWorker(job: Job): HandlerQueue {
-    const names = this.#jobs.map(({ name }) => name);
-    const worker = this.workers.get(getQueueName(job));
-    if (worker !== undefined && names.includes(job.name)) return worker;
+  #requireJobs<Value>(value: Value | undefined, what: string): Value {
+    if (value !== undefined) return value;
+    throw permanent('jobs-missing', `there is no ${what}, because ${this.#config} has no jobs`);
+  }
+
+  #findWorker(name: string): Worker | undefined {
+    const { plan, workers } = this.deployment;
+    const workerName = plan.jobs.find((job) => job.name === name)?.worker ?? name;
+    return workers.find(({ planned }) => planned.name === workerName);
+  }
+
+  #getWorker(method: string, name: string): Worker {
+    const worker = this.#findWorker(name);
+    if (worker !== undefined) return worker;
+    const { jobs, workers } = this.deployment.plan;
+    const names = [...jobs, ...workers.filter(({ kind }) => kind !== 'canary')].map(
+      (each) => each.name,
+    );
+    throw unknownName(method, name, this.#config, [...new Set(names)]);
+  }
+
+  #getLambdaQueue(method: string, name: string): LambdaQueue {
+    const { planned, construct } = this.#getWorker(method, name);
+    if ('function' in construct) return construct;
     throw permanent(
-      'job-unknown',
-      `there is no worker for job "${job.name}", only for ${names.join(', ')}`,
+      'settings-conflict',
+      `${formatWorker(planned)} has runOn: 'container', so it has no function. Use the role of your containers instead`,
     );
   }
 
-  #createWorkers(props: LanekeeperProps): Lanekeeper['workers'] {
-    const entries = [...mapJobsToQueues(props)];
-    return new Map(entries.map(([name, entry]) => [name, this.#createWorker(name, entry, props)]));
-  }
-
-  #createWorker(
-    name: string,
-    props: JobProps | ContainerJobProps,
-    sharedProps: SharedProps,
-  ): QueueFunction | ContainerQueue {
-    // Both kinds have the same id, so that CloudFormation keeps the queue when `runOn` changes.
-    const id = `Job-${name}`;
-    const storage = { tables: this.tables.names, bucket: this.bucket.bucketName };
-    if (props.runOn === 'container')
-      return new ContainerQueue(this, id, { ...sharedProps, ...props, storage });
-    const label = `job "${name}"`;
-    return new QueueFunction(this, id, { ...mergeProps(sharedProps, props), storage, label });
-  }
-
-  /** This waits until all queues exist, because a worker may send to those of other jobs. */
-  #connectWorker(queueName: string, worker: QueueFunction | ContainerQueue): void {
-    const handler = worker instanceof QueueFunction ? worker.function : undefined;
-    const workerTargets = this.#senders.listWorkerTargets(this.#findReach(queueName));
-    worker.addTargets(this.#senders.listAddresses(workerTargets, handler));
-    if (handler !== undefined) this.#grantWorker(queueName, handler);
-  }
-
-  #grantWorker(queueName: string, grantee: iam.IGrantable): iam.Grant {
-    const reach = this.#findReach(queueName);
-    this.#senders.grantSend(grantee, this.#senders.listWorkerTargets(reach));
-    return grantWorkerData(grantee, this, reach, this.#jobs);
-  }
-
-  #findReach(queueName: string): WorkerReach {
-    const ownJobs = this.#jobs.filter((job) => getQueueName(job) === queueName);
-    return findWorkerReach(ownJobs, this.#jobs);
-  }
-
-  #createSchedules(props: BuiltInProps): Schedules | undefined {
-    const jobs = listScheduledJobs(props);
-    if (jobs.length === 0) return undefined;
-    const schedules = new Schedules(this, 'Schedules', props, jobs);
-    const queues = this.#senders.listEarlyTargets(jobs);
-    const addresses = this.#senders.listAddresses(queues, schedules.function);
-    schedules.function.addEnvironment(environmentVariables.targets, JSON.stringify(addresses));
-    this.#senders.grantSend(schedules.function, queues);
-    return schedules;
-  }
-
-  #addOutput(jobs: NameMap): void {
-    const addresses = mapValues(this.#senders.allTargets, getAddress);
-    for (const [name, { queue }] of this.consumers)
-      addresses[targets.consumer(name)] = queue.queueUrl;
+  #addOutput(): void {
+    const { deployment } = this;
+    const { plan, addresses, workers, mappings } = deployment;
+    const queues = workers.map(({ planned, construct }) => [planned.id, construct.queue.queueUrl]);
     addResourcesOutput(this, {
-      tables: this.tables.names,
+      tables: deployment.listTableNames(plan.builtIns.doctor),
       bucket: this.bucket.bucketName,
-      targets: addresses,
-      mappings: this.doctor.mappings,
-      jobs,
-      monitoring: getMonitoringSettings(this),
+      targets: { ...addresses.list(plan.builtIns.doctor.targets), ...Object.fromEntries(queues) },
+      mappings,
+      ...(plan.jobs.length > 0 && { jobs: plan.deployedJobs }),
+      monitoring: getMonitoringSettings(deployment),
     });
   }
-}
-
-function countQueueFunctions({ jobs, consumers = {}, eventBus }: LanekeeperProps): number {
-  const workers = jobs.filter(({ runOn }) => runOn !== 'container');
-  return workers.length + Object.keys(consumers).length + (eventBus ? 1 : 0);
 }

@@ -3,7 +3,7 @@ import type { Construct } from 'constructs';
 import { type MetricDimensions, metricsNamespace, type Symptom } from '../core/metrics.ts';
 import type { MetricName } from '../core/telemetry-event.ts';
 
-/** Names a `Lanekeeper` or an `OrderedWorker` in metrics and alarms, in the form that `--stack` accepts. */
+/** Names a `Lanekeeper` or a `QueueFunction` in metrics and alarms, in the form that `--stack` accepts. */
 export function getConstructName(scope: Construct): string {
   const { stackName, node } = Stack.of(scope);
   return `${stackName}${toDimension(scope.node.path.slice(node.path.length))}`;

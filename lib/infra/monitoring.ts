@@ -2,9 +2,10 @@ import { Annotations, RemovalPolicy } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { MonitoringSettings } from '../aws/settings.ts';
 import { assertRules } from '../core/queue-limits.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import { environmentVariables } from '../core/resources.ts';
 import { createAlarms, defineAlarms } from './alarms.ts';
 import { createDashboard } from './dashboard.ts';
+import type { Deployment } from './deployment.ts';
 import type { Lanekeeper } from './lanekeeper.ts';
 import { formatDimensions, getConstructName } from './metrics.ts';
 import type { LanekeeperProps, MonitoringProps, SharedProps } from './props.ts';
@@ -37,39 +38,33 @@ export function explainMissingAlarms(scope: Construct, { monitoring }: Monitorin
 
 /** Adds metrics, alarms and a dashboard to a `Lanekeeper`, unless its props turn them off. */
 export function addMonitoring(
-  lanekeeper: Lanekeeper,
+  deployment: Deployment,
   props: LanekeeperProps,
 ): Pick<Lanekeeper, 'alarms' | 'dashboard'> {
   if (!isMonitored(props)) {
-    explainMissingAlarms(lanekeeper, props);
+    explainMissingAlarms(deployment.scope, props);
     return { alarms: [], dashboard: undefined };
   }
-  enableMetrics(lanekeeper);
-  const alarms = createAlarms(lanekeeper, defineAlarms(lanekeeper), props);
+  enableMetrics(deployment);
+  const alarms = createAlarms(deployment.scope, defineAlarms(deployment), props);
   const hasDashboard = props.dashboard ?? props.removalPolicy !== RemovalPolicy.DESTROY;
-  return { alarms, dashboard: hasDashboard ? createDashboard(lanekeeper, alarms) : undefined };
+  return { alarms, dashboard: hasDashboard ? createDashboard(deployment, alarms) : undefined };
 }
 
-function enableMetrics(lanekeeper: Lanekeeper): void {
-  const { relay, sweeper, schedules, timer, canary, workers, consumers, doctor } = lanekeeper;
+function enableMetrics({ scope, builtIns, canary, workers }: Deployment): void {
   const sources = [
-    ...Object.entries({ relay, timer, schedules, sweeper, doctor, canary: canary?.worker }),
-    ...[...workers].map(([name, worker]) => [targets.commands(name), worker] as const),
-    ...[...consumers].map(([name, consumer]) => [targets.consumer(name), consumer] as const),
+    ...Object.entries({ ...builtIns, canary: canary?.worker.construct.function }),
+    ...workers.flatMap(({ planned, construct }) =>
+      'function' in construct ? [[planned.id, construct.function] as const] : [],
+    ),
   ];
-  for (const [name, source] of sources)
-    if (source !== undefined && 'function' in source)
-      source.function.addEnvironment(
-        environmentVariables.metrics,
-        formatDimensions(lanekeeper, name),
-      );
+  for (const [name, handler] of sources)
+    handler?.addEnvironment(environmentVariables.metrics, formatDimensions(scope, name));
 }
 
 /** Returns what the doctor needs to check a monitored `Lanekeeper`. */
-export function getMonitoringSettings(lanekeeper: Lanekeeper): MonitoringSettings {
-  const attemptTimeouts: Record<string, number> = {};
-  for (const [name, worker] of lanekeeper.workers)
-    if ('attemptTimeout' in worker)
-      attemptTimeouts[targets.commands(name)] = worker.attemptTimeout.toMilliseconds();
-  return { construct: getConstructName(lanekeeper), attemptTimeouts };
+export function getMonitoringSettings({ scope, plan }: Deployment): MonitoringSettings {
+  const containers = plan.workers.filter(({ runOn }) => runOn === 'container');
+  const timeouts = containers.map(({ id, timeout }) => [id, Math.ceil(timeout)]);
+  return { construct: getConstructName(scope), attemptTimeouts: Object.fromEntries(timeouts) };
 }

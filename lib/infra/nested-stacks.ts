@@ -4,7 +4,7 @@
 import { NestedStack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { sha256 } from '../core/ids.ts';
-import type { QueueFunction } from './queue-function.ts';
+import type { LambdaQueue } from './lambda-queue.ts';
 
 /** Each has up to 10 resources, and the rest of a `Lanekeeper` about 70. CloudFormation allows 500. */
 const maxFunctionsInOneStack = 40;
@@ -12,11 +12,11 @@ const maxFunctionsInOneStack = 40;
 /** A function needs about 6 of a stack's 200 parameters. Changing this number would move most functions. */
 const nestedStackCount = 8;
 
-/** Stands for a {@link QueueFunction} in the nested stack that holds its function. */
+/** Stands for a {@link LambdaQueue} in the nested stack that holds its function. */
 export class NestedFunctionScope extends Construct {
-  readonly owner: QueueFunction;
+  readonly owner: LambdaQueue;
 
-  constructor(stack: Construct, owner: QueueFunction) {
+  constructor(stack: Construct, owner: LambdaQueue) {
     super(stack, owner.node.id);
     this.owner = owner;
   }
@@ -25,7 +25,7 @@ export class NestedFunctionScope extends Construct {
 /** Returns the scope for the function of a queue. Its nested stack depends only on its name, not on the other jobs. */
 export function chooseFunctionScope(
   parent: Construct,
-  owner: QueueFunction,
+  owner: LambdaQueue,
   functionCount = 1,
 ): Construct {
   if (functionCount <= maxFunctionsInOneStack) return owner;

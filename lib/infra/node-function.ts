@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import {
   Duration,
   type aws_ec2 as ec2,
@@ -13,30 +12,32 @@ import {
   Stack,
 } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import type { PlannedFunction } from '../plan/plan.ts';
 import { resolveBundling } from './bundling.ts';
-import { mergeEnvironments, mergeOptions } from './function-options.ts';
+import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
 import { acknowledgeRule, acknowledgeWildcard, grantVpcAccess } from './grants.ts';
 import { grantFormerKeys } from './keys.ts';
 import { ensureEntryInProject } from './project-entry.ts';
-import type { FunctionProps, LanekeeperProps, SharedProps, WorkerProps } from './props.ts';
+import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from './props.ts';
 import { addQuotaChecks, addRoleSizeCheck } from './quotas.ts';
 
 export const defaultTimeout: Duration = Duration.minutes(1);
 
-type ConstructProps = SharedProps & Pick<LanekeeperProps, 'functionDefaults'>;
-
-interface InternalProps {
-  /**
-   * Lambda stops a chain of about 16 invocations that started each other through SQS or SNS (developer guide, "Use
-   * Lambda recursive loop detection to prevent infinite loops"). The jobs of a busy group are such a chain.
-   */
+export interface FunctionProps
+  extends FunctionOptions,
+    FunctionSize,
+    SharedProps,
+    Pick<LanekeeperProps, 'functionDefaults'>,
+    Pick<QueueOptions, 'reservedConcurrency'> {
+  readonly entry: string;
+  /** See {@link PlannedFunction.allowsRecursion}. @default false */
   readonly allowsRecursion?: boolean;
 }
 
 /** Creates a function on Node 24, with its log group and its role. */
 export function createFunction(
   scope: Construct,
-  props: WorkerProps & ConstructProps & InternalProps,
+  props: FunctionProps,
   logScope: Construct = scope,
 ): lambda.Function {
   const { tracing, reservedConcurrency, functionDefaults = {} } = props;
@@ -61,7 +62,6 @@ export function createFunction(
     ...options,
     ...(vpc && { vpc: vpc as ec2.IVpc }),
     entry: ensureEntryInProject(props.entry, process.cwd(), options),
-    // These two defaults are not for built-in functions, so they arrive through `mergeProps`.
     timeout: props.timeout ?? defaultTimeout,
     memorySize: props.memorySize ?? 512,
     role,
@@ -105,37 +105,21 @@ function resolveRole(scope: Construct, role: iam.IRole | undefined, stack: Stack
   );
 }
 
-/** Combines the props of a construct with those of a job or a consumer, which take precedence. */
-export function mergeProps<Props extends FunctionProps>(
-  shared: ConstructProps,
-  own: Props,
-): ConstructProps & Props {
-  const { timeout, memorySize } = mergeOptions(shared.functionDefaults ?? {}, own);
-  return { ...shared, ...own, timeout, memorySize };
-}
-
-/** The props of `Lanekeeper`, and the environment variables that it passes to a built-in function. */
-export interface BuiltInProps extends LanekeeperProps {
-  readonly environment: Readonly<Record<string, string>>;
-}
-
-/** Creates a built-in function, or the user's replacement for it. */
+/** Creates a built-in function with the user's settings for it, and without variables or permissions of the plan. */
 export function createBuiltInFunction(
   scope: Construct,
-  name: keyof NonNullable<LanekeeperProps['functions']>,
-  props: BuiltInProps,
-  defaults: Partial<FunctionProps> & InternalProps = {},
+  { id, entry, timeout, memorySize, allowsRecursion }: PlannedFunction,
+  props: LanekeeperProps,
 ): lambda.Function {
-  const own = props.functions?.[name] ?? {};
-  const options = mergeOptions(defaults, own);
-  const entry = own.entry ?? defaults.entry ?? getBuiltInEntry(name);
-  const environment = { ...options.environment, ...props.environment };
-  return createFunction(scope, { ...props, ...defaults, ...options, entry, environment });
-}
-
-/** Returns the path of a file in `functions/`. It ends in `.ts` in this repository, and in `.js` in the package. */
-export function getBuiltInEntry(name: string): string {
-  return fileURLToPath(import.meta.url).replace(/node-function\.(ts|js)$/, `functions/${name}.$1`);
+  const own = props.functions?.[id];
+  return createFunction(scope, {
+    ...props,
+    ...own,
+    entry,
+    timeout: own?.timeout ?? Duration.millis(timeout),
+    memorySize: own?.memorySize ?? memorySize,
+    allowsRecursion,
+  });
 }
 
 /** Invokes a function regularly. All schedules of a scope with the same interval share a rule, which takes five. */

@@ -8,19 +8,21 @@ import type {
   aws_sns as sns,
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
-import type { Job } from '../jobs/define-job.ts';
 import type { FunctionOptions } from './function-options.ts';
 import type { Lanekeeper } from './lanekeeper.ts';
 
 /** Props of the `Lanekeeper` construct. */
 export interface LanekeeperProps extends SharedProps, MonitoringProps {
-  /** Each entry gets a queue, and a function unless it runs in containers. The job's limits must fit both. */
-  readonly jobs: readonly (JobProps | ContainerJobProps)[];
-  /** Each consumer gets its own queue with all events. Names have letters, digits and dashes. @default none */
-  readonly consumers?: Readonly<Record<string, ConsumerProps>>;
+  /** The path of the config, from the folder in which the app runs. @default 'lanekeeper.config.ts' */
+  readonly config?: string;
+  /**
+   * Existing tables, by the `name` in `defineTable`. Their keys must be those of the definition.
+   * @default the construct creates each table that is used, and retains it like its own
+   */
+  readonly tables?: Readonly<Record<string, HandlerTable>>;
   /**
    * Settings for all functions, which each can override. `environment` and `bundling` are merged by key, and
-   * `NODE_OPTIONS` keeps the flags of both. Built-in functions keep their own `timeout` and `memorySize`.
+   * `NODE_OPTIONS` keeps the flags of both. The config's code sees only this `environment` at synthesis.
    * @default none
    */
   readonly functionDefaults?: FunctionOptions;
@@ -63,13 +65,12 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    */
   readonly trustedSenders?: readonly string[];
   /**
-   * Changes the settings of built-in functions. An `entry` replaces their code, for example to add an observer.
-   * Jobs with `schedules` need the function `schedules`, with an `entry` whose `scheduleHandler` lists them.
-   * @default the built-in ones
+   * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
+   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper`, `schedules` and `doctor`
+   * take those two here, and no settings of a queue.
+   * @default `functionDefaults`
    */
-  readonly functions?: Readonly<
-    Partial<Record<'relay' | 'timer' | 'sweeper' | 'schedules' | 'doctor', Partial<FunctionProps>>>
-  >;
+  readonly functions?: Readonly<Record<string, FunctionOptions & FunctionSize & QueueOptions>>;
 }
 
 /** The resources of a `Lanekeeper` that its callers use. Import each with its KMS key, if it has one. */
@@ -84,8 +85,17 @@ export interface LanekeeperAttributes {
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
 }
 
-/** Props of the `OrderedWorker` construct. */
-export interface OrderedWorkerProps extends WorkerProps, SharedProps, MonitoringProps {
+/** Props of the `QueueFunction` construct. */
+export interface QueueFunctionProps
+  extends FunctionOptions,
+    FunctionSize,
+    QueueOptions,
+    SharedProps,
+    MonitoringProps {
+  /** The file that exports `handler`. */
+  readonly entry: string;
+  /** Tables that the handler may read and write, by the `name` in `defineTable`. @default none */
+  readonly tables?: Readonly<Record<string, HandlerTable>>;
   /**
    * `false` stands for standard queues, which keep no order. S3 and standard SNS topics can send only to those.
    * Changing it replaces the queue, which deletes its messages.
@@ -93,27 +103,11 @@ export interface OrderedWorkerProps extends WorkerProps, SharedProps, Monitoring
    */
   readonly fifo?: boolean;
   /**
-   * SQS dead-letters a message after this many receives.
-   * @default 1,000 with `messageState`, since the handler then counts failures itself, and 10 without
-   */
-  readonly maxReceiveCount?: number;
-  /**
    * Adds a table for failure counts, the inbox and parked groups, and a bucket for large parked messages. Pass a
    * `Lanekeeper` to use its table and bucket instead, which a handler needs to submit its jobs.
    * @default true with `tables`, because `done({ writes })` needs the inbox, and false without
    */
   readonly messageState?: boolean | Lanekeeper;
-  /**
-   * The handler's `inbox.consumer`. Its role can use no other inbox in the table `messages`.
-   * @default the construct's id if `messageState` is a `Lanekeeper`. In a table of its own, any name works
-   */
-  readonly inboxName?: string;
-  /**
-   * Accepts messages without a deduplication id, which EventBridge rules and schedules can't set. SQS then drops such a
-   * message if its group had one with the same body in the last 5 minutes.
-   * @default false
-   */
-  readonly contentBasedDeduplication?: boolean;
 }
 
 /** Settings for all resources of a construct. */
@@ -150,10 +144,12 @@ export interface MonitoringProps {
   readonly alarmTopic?: sns.ITopic;
 }
 
-/** Settings of one Lambda function. */
-export interface FunctionProps extends FunctionOptions {
-  /** The file that exports `handler`. */
-  readonly entry: string;
+/** The size of a function that no definition describes. */
+export interface FunctionSize {
+  /** The visibility timeout of its queue is six times this. @default 1 minute. Built-in functions have their own */
+  readonly timeout?: Duration;
+  /** In MiB. @default 512, or 256 for the timer and for schedules */
+  readonly memorySize?: number;
 }
 
 /** Existing queues for a handler. The construct checks their settings, but doesn't change them. */
@@ -164,10 +160,8 @@ export interface ExistingQueueProps {
   readonly deadLetterQueue?: sqs.IQueue;
 }
 
-/** Settings of a function that reads a queue. */
-export interface WorkerProps extends FunctionProps, ExistingQueueProps {
-  /** Tables that the handler may read and write, by the names that its code uses. @default none */
-  readonly tables?: Readonly<Record<string, HandlerTable>>;
+/** Settings of a queue, and of how its function reads it. A container takes only the existing queues. */
+export interface QueueOptions extends ExistingQueueProps {
   /**
    * The maximum number of concurrent invocations, from 2 to 1,000. It keeps a backlog from taking the concurrency that
    * the relay and the account's other functions need.
@@ -185,37 +179,24 @@ export interface WorkerProps extends FunctionProps, ExistingQueueProps {
   readonly batchSize?: number;
   /** How long before the timeout the handler stops. Must exceed middy's `timeoutEarlyInMillis`. @default 2 seconds */
   readonly margin?: Duration;
-}
-
-/** A job and the function that runs it. */
-export interface JobProps extends WorkerProps {
-  /** The result of `defineJob`, or all jobs with the same `sharedQueue`. Pass the same to `createHandler`. */
-  readonly job: Job | readonly Job[];
-  /** See {@link ContainerJobProps} for the alternative. @default 'lambda' */
-  readonly runOn?: 'lambda';
-}
-
-/** A job that `startWorker` runs in processes of your own. They need `workerEnvironment` and `grantWork`. */
-export interface ContainerJobProps extends Pick<JobProps, 'job' | 'tables'>, ExistingQueueProps {
-  /** Leaves out the function. Changing this setting keeps the job's queue and its messages. */
-  readonly runOn: 'container';
-}
-
-/** A function that consumes events. */
-export interface ConsumerProps extends WorkerProps {
-  /** SQS dead-letters a message after this many receives. Allow enough for an outage of a day. @default 1,000 */
-  readonly maxReceiveCount?: number;
-  /** Lets the consumer read the jobs table, which a projection with `onGap: 'fill'` needs. @default false */
-  readonly readsJobs?: boolean;
   /**
-   * The `consumer` of its `eventHandler`. Its role can use no other inbox in the table `messages`.
-   * @default its name in `consumers`
+   * SQS dead-letters a message after this many receives. The queue of a job doesn't take it.
+   * @default 1,000, since the handler counts failures itself. 10 for a `QueueFunction` without `messageState`
    */
-  readonly inboxName?: string;
+  readonly maxReceiveCount?: number;
+  /**
+   * Lets a queue of your own accept messages without a deduplication id, which EventBridge rules and schedules can't
+   * set. SQS then drops such a message if its group had one with the same body in the last 5 minutes.
+   * @default false
+   */
+  readonly contentBasedDeduplication?: boolean;
 }
 
 /** A new or imported table. This is not `ITable`, which `Table` doesn't satisfy under `exactOptionalPropertyTypes`. */
-export type HandlerTable = Pick<dynamodb.Table, 'tableArn' | 'tableName' | 'encryptionKey'>;
+export type HandlerTable = Pick<
+  dynamodb.Table,
+  'node' | 'tableArn' | 'tableName' | 'encryptionKey'
+>;
 
 /** Settings of the event source mapping between the jobs table's stream and the relay. */
 export interface RelayProps {

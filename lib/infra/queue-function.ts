@@ -1,53 +1,119 @@
-import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
-import type { Construct } from 'constructs';
-import { environmentVariables } from '../core/resources.ts';
-import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
-import { chooseFunctionScope, NestedFunctionScope } from './nested-stacks.ts';
-import { createFunction } from './node-function.ts';
-import type { WorkerProps } from './props.ts';
-import {
-  chooseBatchingWindow,
-  type QueueLimitSettings,
-  resolveMaxConcurrency,
-  resolveQueueLimits,
-} from './queue-limits.ts';
+import type {
+  aws_cloudwatch as cloudwatch,
+  aws_dynamodb as dynamodb,
+  aws_iam as iam,
+  aws_lambda as lambda,
+  aws_s3 as s3,
+  aws_sqs as sqs,
+} from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { mapValues } from '../core/json.ts';
+import { environmentVariables, tables } from '../core/resources.ts';
+import { allowHandling, allowMessageState } from '../plan/queue-access.ts';
+import { allowOwnTable } from '../plan/statements.ts';
+import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './alarms.ts';
+import { checkQueueFunctionProps } from './check-props.ts';
+import { addRules, listKeyRules, listLocationRules } from './existing-resources.ts';
+import { grantFormerKeys } from './keys.ts';
+import { LambdaQueue } from './lambda-queue.ts';
+import { formatDimensions, getConstructName } from './metrics.ts';
+import { explainMissingAlarms, isMonitored } from './monitoring.ts';
+import { addResourcesOutput } from './output.ts';
+import type { QueueFunctionProps } from './props.ts';
+import { checkQueueSenders } from './queue-senders.ts';
+import { grantStatements } from './resources.ts';
+import { createResultBucket, createTableWithTtl } from './storage.ts';
 
-export interface QueueFunctionProps extends WorkerProps, HandlerQueueProps, QueueLimitSettings {}
-
-/** A queue with its dead-letter queue, a function, and the event source mapping between them. */
-export class QueueFunction extends HandlerQueue {
+/**
+ * Creates a queue, its dead-letter queue and one function, for a `fifoHandler`. It reads no config. The queues are FIFO
+ * queues unless `fifo` is false.
+ *
+ * @example
+ * import { QueueFunction } from 'lanekeeper/infra';
+ *
+ * new QueueFunction(stack, 'Orders', { entry: 'functions/orders.ts' }).grantSend(shop);
+ */
+export class QueueFunction extends Construct {
+  readonly queue: sqs.IQueue;
+  readonly deadLetters: sqs.IQueue;
   readonly function: lambda.Function;
-  readonly mapping: lambda.EventSourceMapping;
+  /** Holds failure counts, the inbox and parked groups. Undefined without `messageState`. */
+  readonly table: dynamodb.Table | undefined;
+  /** Holds parked messages that are too large for the table. Undefined without `messageState`. */
+  readonly bucket: s3.IBucket | undefined;
+  readonly alarms: readonly cloudwatch.Alarm[] = [];
 
-  /** @internal */
   constructor(scope: Construct, id: string, props: QueueFunctionProps) {
-    super(scope, id, resolveQueueLimits(props), props);
-    const environment = { ...props.environment, ...this.environment };
-    const functionScope = chooseFunctionScope(scope, this, props.functionCount);
-    const allowsRecursion = props.job !== undefined;
-    this.function = createFunction(functionScope, { ...props, environment, allowsRecursion }, this);
-
-    const window = chooseBatchingWindow(this.limits.batchSize);
-    this.mapping = new lambda.EventSourceMapping(functionScope, 'Mapping', {
-      target: this.function,
-      eventSourceArn: this.queue.queueArn,
-      batchSize: this.limits.batchSize,
-      ...(window > 0 && { maxBatchingWindow: Duration.millis(window) }),
-      reportBatchItemFailures: true,
-      maxConcurrency: resolveMaxConcurrency(props),
+    super(scope, id);
+    checkQueueFunctionProps(props);
+    const { messageState = props.tables !== undefined, fifo = true } = props;
+    if (messageState === true) {
+      this.table = createTableWithTtl(this, 'Messages', props);
+      this.bucket = createResultBucket(this, 'Parked', props);
+    } else if (messageState !== false) {
+      this.table = messageState.deployment.messagesTable;
+      this.bucket = messageState.bucket;
+    }
+    const allTables = { ...(this.table && { [tables.messages]: this.table }), ...props.tables };
+    const countsFailures = this.table !== undefined;
+    const worker = new LambdaQueue(this, 'Worker', {
+      ...props,
+      storage: {
+        tables: mapValues(allTables, ({ tableName }) => tableName),
+        bucket: this.bucket?.bucketName,
+      },
+      label: `queue "${id}"`,
+      countsFailures,
     });
-    this.grantHandler(this.function);
+    this.queue = worker.queue;
+    this.deadLetters = worker.deadLetters;
+    this.function = worker.function;
+    grantStatements(this.function, listStatements(id, { ...props, messageState }), {
+      tables: allTables,
+      bucket: this.bucket,
+      queues: { [id]: worker },
+      ownQueue: worker.queue,
+    });
+    if (typeof messageState === 'object') grantFormerKeys(this.function, messageState);
+    checkQueueSenders(this, worker);
+    addRules(this, () => [
+      ...listKeyRules(this, props),
+      ...Object.entries(props.tables ?? {}).flatMap(([name, table]) =>
+        listLocationRules(this, `tables.${name}`, { resource: table, arn: table.tableArn }),
+      ),
+    ]);
+
+    if (isMonitored(props)) {
+      this.function.addEnvironment(environmentVariables.metrics, formatDimensions(this, id));
+      const alarms = {
+        ...defineQueueAlarms(worker, fifo),
+        ...(countsFailures && fifo && defineParkingAlarm(this)),
+      };
+      this.alarms = createAlarms(this, alarms, props);
+    } else {
+      explainMissingAlarms(this, props);
+    }
+    addResourcesOutput(this, {
+      tables: this.table ? { [tables.messages]: this.table.tableName } : {},
+      bucket: this.bucket?.bucketName ?? '',
+      targets: { [id]: worker.queue.queueUrl },
+      mappings: { [id]: worker.mapping.eventSourceMappingId },
+      monitoring: { construct: getConstructName(this) },
+    });
   }
 
-  /** @internal */
-  override addTargets(addresses: Readonly<Record<string, string>>): void {
-    super.addTargets(addresses);
-    this.function.addEnvironment(environmentVariables.targets, this.formatTargets());
+  /** Grants permission to send messages to the queue. */
+  grantSend(grantee: iam.IGrantable): iam.Grant {
+    return this.queue.grantSendMessages(grantee);
   }
 }
 
-/** Returns the construct that created a function, if it is a {@link QueueFunction}. */
-export function findQueueFunction({ node: { scope } }: lambda.Function): QueueFunction | undefined {
-  if (scope instanceof NestedFunctionScope) return scope.owner;
-  return scope instanceof QueueFunction ? scope : undefined;
+function listStatements(id: string, { tables: ownTables = {}, messageState }: QueueFunctionProps) {
+  // A table of its own holds no other inbox, so the handler may use any name there.
+  const inboxNames = messageState === true ? ['*'] : [];
+  return [
+    ...allowHandling(id),
+    ...Object.keys(ownTables).map((name) => allowOwnTable(name, 'write')),
+    ...(messageState ? allowMessageState(id, inboxNames) : []),
+  ];
 }

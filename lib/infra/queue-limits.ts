@@ -2,41 +2,23 @@ import { Token } from 'aws-cdk-lib';
 import {
   assertRules,
   type FunctionLimits,
-  jobLimitRules,
   marginRules,
   type Rule,
   retentionRule,
   sqsMaximum,
-  visibilityTimeoutFactor,
 } from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
-import {
-  add,
-  type Duration,
-  formatDuration,
-  hours,
-  milliseconds,
-  minutes,
-  multiply,
-  seconds,
-  zero,
-} from '../core/time.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { checkConsumerName } from '../queue/options.ts';
+import { formatDuration, hours, milliseconds, minutes, multiply } from '../core/time.ts';
+import { buildFunctionLimits } from '../plan/queue-access.ts';
 import { defaultTimeout } from './node-function.ts';
-import type { WorkerProps } from './props.ts';
+import type { FunctionSize, QueueOptions } from './props.ts';
 
-export interface QueueLimitSettings extends Omit<WorkerProps, 'entry'> {
+export interface QueueLimitSettings extends QueueOptions, FunctionSize {
   /** Names the queue in error messages. */
   readonly label: string;
   /** Whether the handler counts failures in a table, instead of relying on SQS's receive count. @default true */
   readonly countsFailures?: boolean;
   readonly fifo?: boolean;
-  readonly maxReceiveCount?: number;
-  readonly inboxName?: string | undefined;
-  /** Their limits must fit into those of the queue. */
-  readonly job?: Job | readonly Job[];
-  /** How many functions of jobs and consumers the construct has. @default 1 */
+  /** How many functions of jobs, queues and consumers the construct has. @default 1 */
   readonly functionCount?: number;
 }
 
@@ -51,26 +33,19 @@ const averageOutageDelay = minutes(2.5);
  * @throws Failure `settings-conflict` for an invalid combination
  */
 export function resolveQueueLimits(settings: QueueLimitSettings): FunctionLimits {
-  const { countsFailures = true, job = [], inboxName, batchSize = 10 } = settings;
-  if (inboxName !== undefined) checkConsumerName(inboxName, `inboxName of ${settings.label}`);
+  const { countsFailures = true, timeout = defaultTimeout, batchSize, margin } = settings;
   assertRules(listTokenRules(settings), settings.label);
-  const timeout = milliseconds((settings.timeout ?? defaultTimeout).toMilliseconds());
-  const limits = {
-    timeout,
-    visibility: add(multiply(timeout, visibilityTimeoutFactor), chooseBatchingWindow(batchSize)),
+  const limits = buildFunctionLimits(milliseconds(timeout.toMilliseconds()), {
     batchSize,
-    maxReceiveCount: settings.maxReceiveCount ?? (countsFailures ? sqsMaximum.receiveCount : 10),
-    retention: sqsMaximum.retention,
-    margin: milliseconds(settings.margin?.toMilliseconds() ?? durations.margin),
-    ...(inboxName !== undefined && { inboxName }),
-  };
+    maxReceiveCount: settings.maxReceiveCount ?? (countsFailures ? undefined : 10),
+    margin: margin && milliseconds(margin.toMilliseconds()),
+  });
   const rules = [
     ...listAwsRules(limits, settings),
     ...marginRules(limits.margin, limits),
     ...listRedriveRules(limits, countsFailures),
   ];
   assertRules(rules, settings.label);
-  checkJobLimits([job].flat(), limits);
   return limits;
 }
 
@@ -83,32 +58,6 @@ function listTokenRules(settings: QueueLimitSettings): readonly Rule[] {
     holds: !(typeof value === 'object' ? value.isUnresolved() : Token.isUnresolved(value)),
     message: `${name} must be known at synthesis, but is a token such as a CfnParameter. Pass a plain value, for example from the app's context`,
   }));
-}
-
-/** Lambda demands a window for more than 10 messages, which only a standard queue allows (API reference, "BatchSize"). */
-export function chooseBatchingWindow(batchSize: number): Duration {
-  return batchSize > 10 ? seconds(1) : zero;
-}
-
-/**
- * Returns the limits of a queue that `startWorker` reads.
- * @throws Failure `settings-conflict` if the job's limits don't fit into them
- */
-export function resolveContainerLimits(jobs: readonly Job[]): FunctionLimits {
-  const limits = {
-    timeout: durations.workerInvocation,
-    visibility: durations.workerLease,
-    batchSize: 1,
-    maxReceiveCount: sqsMaximum.receiveCount,
-    retention: sqsMaximum.retention,
-    margin: durations.margin,
-  };
-  checkJobLimits(jobs, limits);
-  return limits;
-}
-
-function checkJobLimits(jobs: readonly Job[], limits: FunctionLimits): void {
-  for (const job of jobs) assertRules(jobLimitRules(job.timeout, limits), `job "${job.name}"`);
 }
 
 /**
@@ -162,7 +111,7 @@ function listRedriveRules(limits: FunctionLimits, countsFailures: boolean): read
   return [
     {
       holds: coveredOutage > longestOutage,
-      message: `maxReceiveCount (${limits.maxReceiveCount}) is used up by an outage of ${formatDuration(coveredOutage)}, but must last longer than ${formatDuration(longestOutage)}. Raise it to ${sqsMaximum.receiveCount}. Only an OrderedWorker without messageState can have a low number`,
+      message: `maxReceiveCount (${limits.maxReceiveCount}) is used up by an outage of ${formatDuration(coveredOutage)}, but must last longer than ${formatDuration(longestOutage)}. Raise it to ${sqsMaximum.receiveCount}. Only a QueueFunction without messageState can have a low number`,
     },
     retentionRule({ name: 'an outage delay', duration: averageOutageDelay }, limits),
   ];

@@ -3,14 +3,16 @@ import {
   Duration,
   type aws_iam as iam,
   type aws_lambda as lambda,
+  type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { NameMap } from '../aws/settings.ts';
 import { storedNames } from '../core/resources.ts';
-import { grantObjects } from './grants.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
-import { createFunction, getBuiltInEntry } from './node-function.ts';
+import { getBuiltInEntry } from '../plan/own-files.ts';
+import { allowObjects } from '../plan/statements.ts';
+import { createFunction } from './node-function.ts';
 import type { LanekeeperProps } from './props.ts';
+import { grantStatements } from './resources.ts';
 import { denyToAll } from './storage.ts';
 
 /** This many queue URLs take up to 2 KB, which is half of what Lambda allows for all variables. */
@@ -23,13 +25,13 @@ export const maxEntries = 10;
  * and no function keeps an outdated copy, or needs a former KMS key to read the list.
  */
 export class Settings extends Construct {
-  readonly #bucket: Lanekeeper['bucket'];
+  readonly #bucket: s3.IBucket;
   readonly #props: LanekeeperProps;
   #writer: lambda.Function | undefined;
 
-  constructor(lanekeeper: Lanekeeper, id: string, props: LanekeeperProps) {
-    super(lanekeeper, id);
-    this.#bucket = lanekeeper.bucket;
+  constructor(scope: Construct, id: string, bucket: s3.IBucket, props: LanekeeperProps) {
+    super(scope, id);
+    this.#bucket = bucket;
     this.#props = props;
   }
 
@@ -53,12 +55,17 @@ export class Settings extends Construct {
 
   /** Lets a role read the maps that were stored so far, if there are any. */
   grantRead(grantee: iam.IGrantable): void {
-    if (this.#writer) grantObjects(grantee, this.#bucket, `${storedNames.prefix}*`, ['read']);
+    if (this.#writer) this.#grant(grantee, ['read']);
+  }
+
+  #grant(grantee: iam.IGrantable, operations: readonly ('read' | 'put')[]): void {
+    const statements = allowObjects([`${storedNames.prefix}*`], operations);
+    grantStatements(grantee, statements, { bucket: this.#bucket });
   }
 
   #createWriter(): lambda.Function {
     const writer = createFunction(this, { ...this.#props, entry: getBuiltInEntry('settings') });
-    grantObjects(writer, this.#bucket, `${storedNames.prefix}*`, ['read', 'put']);
+    this.#grant(writer, ['read', 'put']);
     // The relay can't start a job without the list, and a deployment writes it only if it has changed.
     if (this.#props.bucket === undefined)
       denyToAll(this.#bucket, {

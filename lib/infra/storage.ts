@@ -11,37 +11,21 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { permanent } from '../core/failure.ts';
-import { jobIndexes, tables } from '../core/resources.ts';
+import { jobIndexes } from '../core/resources.ts';
 import { acknowledgeRule } from './grants.ts';
-import type { LanekeeperProps, SharedProps } from './props.ts';
+import type { SharedProps } from './props.ts';
 
 const { STRING, NUMBER } = dynamodb.AttributeType;
 
-/** The two DynamoDB tables. Only `jobs` has a stream, so writes to `messages` never invoke the relay. */
-export class Tables extends Construct {
-  readonly jobs: dynamodb.ITable;
-  /** Holds failure counts, inbox entries, parked groups, the history of jobs, and how far each schedule has come. */
-  readonly messages: dynamodb.Table;
+const ownKeys = {
+  partitionKey: { name: 'pk', type: STRING },
+  sortKey: { name: 'sk', type: STRING },
+  timeToLiveAttribute: 'ttl',
+} as const;
 
-  /** @internal */
-  constructor(scope: Construct, id: string, props: LanekeeperProps) {
-    super(scope, id);
-    this.jobs = (props.table ?? createJobsTable(this, props)) as dynamodb.ITable;
-    this.messages = createTableWithTtl(this, 'Messages', props);
-  }
-
-  /** Maps the names that the code uses to the names in DynamoDB. */
-  get names(): Readonly<Record<string, string>> {
-    return {
-      [tables.jobs]: this.jobs.tableName,
-      [tables.messages]: this.messages.tableName,
-    };
-  }
-}
-
-function createJobsTable(scope: Construct, props: LanekeeperProps): dynamodb.Table {
+export function createJobsTable(scope: Construct, props: SharedProps): dynamodb.Table {
   const stream = dynamodb.StreamViewType.NEW_IMAGE;
-  const table = new dynamodb.Table(scope, 'Jobs', { ...getTableProps(props), stream });
+  const table = new dynamodb.Table(scope, 'Jobs', { ...getTableProps(props), ...ownKeys, stream });
   // With a copy of the whole row in an index, every step and progress note of a job would be billed again.
   for (const { index, key, sortKeyType, projects } of jobIndexes)
     table.addGlobalSecondaryIndex({
@@ -60,15 +44,12 @@ export function createTableWithTtl(
   id: string,
   props: SharedProps,
 ): dynamodb.Table {
-  return new dynamodb.Table(scope, id, getTableProps(props));
+  return new dynamodb.Table(scope, id, { ...getTableProps(props), ...ownKeys });
 }
 
-function getTableProps(props: SharedProps): dynamodb.TableProps {
+export function getTableProps(props: SharedProps): Partial<dynamodb.TableProps> {
   const { encryptionKey, removalPolicy = RemovalPolicy.RETAIN } = props;
   return {
-    partitionKey: { name: 'pk', type: STRING },
-    sortKey: { name: 'sk', type: STRING },
-    timeToLiveAttribute: 'ttl',
     billingMode: dynamodb.BillingMode.PAY_PER_REQUEST,
     pointInTimeRecoverySpecification: { pointInTimeRecoveryEnabled: true },
     removalPolicy,

@@ -1,29 +1,31 @@
-import { aws_iam as iam, type aws_lambda as lambda, Token } from 'aws-cdk-lib';
+import { aws_iam as iam, type aws_lambda as lambda, type aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import { settingFailure } from '../core/failure.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
+import type { Deployment } from './deployment.ts';
 
 /**
  * Denies commands and events from all but the relay, the timer and the trusted senders, whatever the IAM policies
  * of the account allow. Events are not signed, so only this tells a consumer that an event is genuine.
  */
-export function restrictSenders(lanekeeper: Lanekeeper, trustedSenders: readonly string[]): void {
+export function restrictSenders(deployment: Deployment, trustedSenders: readonly string[]): void {
   for (const sender of trustedSenders) checkSender(sender);
-  const { topic, workers, consumers, relay, timer } = lanekeeper;
-  const trust = (...owners: readonly { readonly function: lambda.Function }[]) => ({
+  const { topic, workers, relay, timer } = deployment;
+  const trust = (...owners: readonly ({ readonly function: lambda.Function } | undefined)[]) => ({
     'aws:PrincipalArn': [
       ...trustedSenders,
-      ...owners.flatMap((owner) => owner.function.role?.roleArn ?? []),
+      ...owners.flatMap((owner) => owner?.function.role?.roleArn ?? []),
     ],
   });
+  const restrict = (queue: sqs.IQueue, senders: Parameters<typeof denyToOthers>[2]) =>
+    queue.addToResourcePolicy(denyToOthers('sqs:SendMessage', queue.queueArn, senders));
 
   const publishers = trust(relay, timer);
-  topic.addToResourcePolicy(denyToOthers('sns:Publish', topic.topicArn, publishers));
-  for (const { queue } of [...workers.values(), timer])
-    queue.addToResourcePolicy(denyToOthers('sqs:SendMessage', queue.queueArn, publishers));
-  for (const consumer of consumers.values()) {
-    const { queue } = consumer;
-    const senders = { ...trust(consumer), 'aws:SourceArn': [topic.topicArn] };
-    queue.addToResourcePolicy(denyToOthers('sqs:SendMessage', queue.queueArn, senders));
+  topic?.addToResourcePolicy(denyToOthers('sns:Publish', topic.topicArn, publishers));
+  if (timer) restrict(timer.queue, publishers);
+  for (const { planned, construct } of workers) {
+    const consumer = 'function' in construct ? construct : undefined;
+    if (planned.kind === 'job') restrict(construct.queue, publishers);
+    if (planned.kind === 'consumer' && topic)
+      restrict(construct.queue, { ...trust(consumer), 'aws:SourceArn': [topic.topicArn] });
   }
 }
 

@@ -132,8 +132,7 @@ export interface JobSettings<
   /** Jobs with the same value share a queue and its function. @default a queue of its own */
   readonly sharedQueue?: string;
   /**
-   * Submits the job at recurring times. Names have 1 to 63 letters, digits and dashes. On AWS, pass the job to a
-   * `scheduleHandler`, and give its file to `Lanekeeper` as `functions.schedules`.
+   * Submits the job at recurring times. Names have 1 to 63 letters, digits and dashes.
    *
    * @default none
    */

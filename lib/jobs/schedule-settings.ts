@@ -4,7 +4,7 @@ import type { Duration } from '../core/time.ts';
  * When a job is submitted, and with which input. Each such time is a *tick*, and gives one job with a key such as
  * `nightly/2026-12-01T01:30:00.000Z`. A new schedule starts from now, and so does one whose times were changed.
  *
- * `startLocal`, `Lanekeeper` and `scheduleHandler` throw the Failure `schedule-invalid` if a setting is wrong.
+ * `startLocal` and `Lanekeeper` throw the Failure `schedule-invalid` if a setting is wrong.
  */
 export interface ScheduleSettings<In> {
   /**

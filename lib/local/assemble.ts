@@ -16,7 +16,7 @@ import { type Backend, type DeployedJobs, overrideBackend } from '../ports/backe
 import type { Clock } from '../ports/clock.ts';
 import type { TableReference } from '../ports/table.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
-import { type ScheduleEvent, scheduleHandler } from '../timer/schedule-handler.ts';
+import { scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
 import { ChangeStream } from './change-stream.ts';
 import { ContainerService } from './container-service.ts';
@@ -98,7 +98,7 @@ export interface LocalParts extends Omit<Services, 'backend'> {
   /** The timer's function as the wake-up queue invokes it. It has workers of its own, so that the rule always finds one. */
   readonly waker: LambdaFunction<SQSEvent>;
   readonly wakeUpMapping: QueueMapping;
-  readonly scheduler: LambdaFunction<ScheduleEvent>;
+  readonly scheduler: LambdaFunction<unknown>;
   /** The simulation empties this list to stop the schedules. */
   readonly schedules: Schedule[];
 }
@@ -264,7 +264,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
       createHandler(overrideBackend(backend, { readDeployedJobs }));
     return createFunction(withWorkers, name, withJobs, timeout);
   }
-  function createScheduleHandler(backend: Backend): Handler<ScheduleEvent, void> {
+  function createScheduleHandler(backend: Backend): Handler<unknown, void> {
     const handler = scheduleHandler(backend, { jobs: settings.jobs ?? [] });
     return async (event, context) => (schedules.length > 0 ? handler(event, context) : undefined);
   }

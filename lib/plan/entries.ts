@@ -160,7 +160,7 @@ function listImports(
   return [...reached];
 }
 
-/** A file can have several definitions, so one of the other files must also mention the name of the export. */
+/** A file can have several definitions, so one of the other files must also name the export outside a string. */
 function importsDefinition(entry: string, reached: readonly string[], location: Location): boolean {
   const { file, exportName } = location;
   if (!reached.includes(file)) return false;
@@ -169,6 +169,7 @@ function importsDefinition(entry: string, reached: readonly string[], location: 
     .filter((path) => path === entry || (path !== file && /^(?!.*node_modules).*\.\w+$/.test(path)))
     .some((path) =>
       readFileSync(path, 'utf8')
+        .replaceAll(/(['"]).*?\1/g, '')
         .split(/[^\w$]+/)
         .includes(exportName),
     );

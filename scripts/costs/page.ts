@@ -1,33 +1,25 @@
 import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { defineJob } from 'lanekeeper';
 import {
   Lanekeeper,
   type LanekeeperProps,
-  OrderedWorker,
-  type OrderedWorkerProps,
+  QueueFunction,
+  type QueueFunctionProps,
 } from 'lanekeeper/infra';
-import * as v from 'valibot';
 import { calculateIdleCost, sum } from './idle-cost.ts';
 import { jobUsage, perMillion } from './prices.ts';
 
 export const pagePath = 'docs/reference/costs.md';
 
-const entry = 'functions/export/worker.ts';
-const empty = { input: v.null(), run: async () => {} };
-const createJob = (name: string) => ({ job: defineJob({ ...empty, name }), entry });
-const [first, second, third] = [createJob('first'), createJob('second'), createJob('third')];
+const withThirdJob = (THIRD_JOB: string) => ({ functionDefaults: { environment: { THIRD_JOB } } });
 const eventBus = { eventBusArn: 'arn:aws:events:us-east-1:123456789012:event-bus/default' };
 const temporary = { removalPolicy: RemovalPolicy.DESTROY } as const;
 
-type Change = readonly [label: string, Partial<LanekeeperProps>, Partial<OrderedWorkerProps>?];
+type Change = readonly [label: string, Partial<LanekeeperProps>, Partial<QueueFunctionProps>?];
 
 const changes: readonly Change[] = [
-  ['one more job', { jobs: [first, second, third] }],
-  [
-    "one more job with `runOn: 'container'`, without its containers",
-    { jobs: [first, second, { job: third.job, runOn: 'container' }] },
-  ],
+  ['one more job', withThirdJob('lambda')],
+  ["one more job with `runOn: 'container'`, without its containers", withThirdJob('container')],
   ['one more consumer, or `eventBus`', { eventBus }],
   ['`messageState: true` for the queue handler', {}, { messageState: true }],
   ['`canary: false`', { canary: false }],
@@ -58,11 +50,10 @@ function synthesize(props: Change[1] = {}, workerProps: Change[2] = {}): Templat
   const context = { 'aws:cdk:bundling-stacks': [] };
   const stack = new Stack(new App({ context, stackTraces: false, treeMetadata: false }), 'Shop');
   new Lanekeeper(stack, 'Lanekeeper', {
-    jobs: [first, second],
-    consumers: { audit: { entry } },
+    config: 'scripts/costs/lanekeeper.config.ts',
     ...props,
   });
-  new OrderedWorker(stack, 'Orders', { entry, ...workerProps });
+  new QueueFunction(stack, 'Orders', { entry: 'functions/export/api.ts', ...workerProps });
   return Template.fromStack(stack);
 }
 

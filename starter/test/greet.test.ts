@@ -1,6 +1,6 @@
 import { startLocal } from 'lanekeeper/local';
 import { expect, it } from 'vitest';
-import { greet } from '../functions/greet/job.ts';
+import { greet } from '../functions/greet.ts';
 import config from '../lanekeeper.config.ts';
 
 const signUp = { key: 'sign-up-1', input: { customerId: 'c-1', name: 'Ada' } };

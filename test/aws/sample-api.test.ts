@@ -1,5 +1,7 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { exportJob } from '../../functions/export/job.ts';
+import wrap from '../../functions/export/wrap.ts';
 import type { Backend, Handler } from '../../lib/index.ts';
 import {
   type ApiHandler,
@@ -23,7 +25,7 @@ describe('the Lambda handlers of the sample on AWS', () => {
     vi.stubEnv('LANEKEEPER_BUCKET', settings.bucket);
     vi.stubEnv('LANEKEEPER_TARGETS', JSON.stringify(settings.targets));
     const api: ApiHandler = (await import('../../functions/export/api.ts')).handler;
-    worker = (await import('../../functions/export/worker.ts')).handler;
+    worker = wrap(exportJob);
     call = (request) => sendRequest(api, request);
   });
   afterAll(() => {

@@ -92,7 +92,7 @@ describe('lanekeeper doctor for a stack', () => {
     ]);
   });
 
-  it('checks a stack that has only an OrderedWorker, whose queue other commands find by its id', async () => {
+  it('checks a stack that has only a QueueFunction, whose queue other commands find by its id', async () => {
     const { targets, mappings } = deployment.settings;
     const name = await createStack({
       OrdersResources: {

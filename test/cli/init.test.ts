@@ -37,8 +37,7 @@ describe('lanekeeper init', () => {
       '.gitignore',
       'README.md',
       'cdk.json',
-      'functions/greet/job.ts',
-      'functions/greet/worker.ts',
+      'functions/greet.ts',
       'infra/app.ts',
       'lanekeeper.config.ts',
       'package.json',
@@ -98,8 +97,7 @@ describe('lanekeeper init', () => {
       expect(code).toBe(0);
       expect(listFiles(folder)).toEqual([
         'cdk.json',
-        'functions/greet/job.ts',
-        'functions/greet/worker.ts',
+        'functions/greet.ts',
         'lanekeeper.config.ts',
         'package.json',
         'test/greet.test.ts',
@@ -131,14 +129,14 @@ describe('lanekeeper init', () => {
     });
 
     it.each([
-      ['commonjs', '', './job'],
-      ['module', '// "allowImportingTsExtensions": true', './job.js'],
-      ['module', '"allowImportingTsExtensions": true', './job.ts'],
-      ['module', '"noEmit": true, "allowImportingTsExtensions": true', './job.ts'],
+      ['commonjs', '', './functions/greet'],
+      ['module', '// "allowImportingTsExtensions": true', './functions/greet.js'],
+      ['module', '"allowImportingTsExtensions": true', './functions/greet.ts'],
+      ['module', '"noEmit": true, "allowImportingTsExtensions": true', './functions/greet.ts'],
     ])('of the type %s with the option [%s] imports %s', async (type, option, path) => {
       await initWith({ type }, { 'tsconfig.json': `{ "compilerOptions": {\n  ${option}\n} }` });
 
-      expect(read('functions/greet/worker.ts')).toContain(`from '${path}';`);
+      expect(read('lanekeeper.config.ts')).toContain(`from '${path}';`);
     });
 
     it.each([

@@ -9,7 +9,6 @@ import {
   defineQueue,
   deltaProjection,
   fifoHandler,
-  scheduleHandler,
   snapshotProjection,
   streamHandler,
 } from '../../lib/index.ts';
@@ -66,7 +65,6 @@ describe('an unknown setting', () => {
       defineConsumer: () => defineConsumer(settings),
       defineQueue: () => defineQueue(settings),
       streamHandler: () => streamHandler(settings),
-      scheduleHandler: () => scheduleHandler(backend, settings),
       snapshotProjection: () => snapshotProjection(settings),
       deltaProjection: () => deltaProjection(settings),
       rebuildProjections: () => rebuildProjections([], backend, settings),

@@ -84,7 +84,7 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
   beforeAll(async () => {
     const names = await readResourceNames();
     const [catalogue = ''] = [...(await listResources('AWS::DynamoDB::Table'))]
-      .filter(([id]) => id.startsWith('Catalogue'))
+      .filter(([id]) => id.includes('Tablecatalogue'))
       .map(([, name]) => name);
     backend = onAws({ ...names, tables: { ...names.tables, catalogue } });
     api = await connectToApi();

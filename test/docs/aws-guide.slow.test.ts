@@ -1,10 +1,17 @@
 import * as cdk from 'aws-cdk-lib';
 import { describe, it } from 'vitest';
-import * as infra from '../../lib/infra/index.ts';
-import { createApp, entry, toTemplate } from '../infra/stacks.ts';
+import { type Job, minutes } from '../../lib/index.ts';
+import {
+  createApp,
+  createLanekeeper,
+  defineEmptyJob,
+  entry,
+  toTemplate,
+  withConfig,
+} from '../infra/stacks.ts';
 import { loadExample } from './examples.ts';
 
-/** Synthesizes without bundling. The sample's worker stands in for the reader's files. */
+/** Synthesizes without bundling. One job stands in for the reader's config, and one file for the entries. */
 function synthesizeExample(name: string) {
   const { stack } = loadExample<{ stack: cdk.Stack }>(name, {
     edit: (code) =>
@@ -13,7 +20,9 @@ function synthesizeExample(name: string) {
       app: createApp(),
       'aws-cdk-lib': cdk,
       'aws-cdk-lib/aws-lambda-nodejs': cdk.aws_lambda_nodejs,
-      'lanekeeper/infra': infra,
+      'lanekeeper/infra': withConfig({
+        jobs: [defineEmptyJob('invoice', { timeout: minutes(2) })],
+      }),
     },
   });
   return toTemplate(stack);
@@ -83,7 +92,8 @@ describe('"Change the stack without losing data"', () => {
 
 describe('"Deploy many jobs"', () => {
   it('creates one queue for both jobs', () => {
-    const template = synthesizeExample('mail-stack.ts');
+    const jobs = Object.values(loadExample<Record<string, Job>>('mails.ts'));
+    const template = toTemplate(cdk.Stack.of(createLanekeeper({ jobs, consumers: [] })));
 
     template.resourcePropertiesCountIs('AWS::SQS::Queue', { VisibilityTimeout: 6 * 60 }, 1);
   });

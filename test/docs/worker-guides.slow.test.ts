@@ -3,10 +3,9 @@ import * as cdk from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it, vi } from 'vitest';
 import { hours, type Job } from '../../lib/index.ts';
-import * as infra from '../../lib/infra/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { listPermissions } from '../infra/permissions.ts';
-import { createApp, toTemplate } from '../infra/stacks.ts';
+import { createApp, toTemplate, withConfig } from '../infra/stacks.ts';
 import { fakeServer, loadExample, repeat } from './examples.ts';
 
 /** Replaces ffmpeg and the disk. */
@@ -41,12 +40,17 @@ describe('"Long jobs"', () => {
 
 describe('"Run it in a container"', () => {
   it('gives the Fargate task its queue and permissions, and allows six hours in the alarm', () => {
+    const { render } = loadExample<{ render: Job }>('render.ts', { packages: fakeNode() });
     const { stack } = loadExample<{ stack: cdk.Stack }>('render-stack.ts', {
       edit: (code) =>
         code
           .replace('new App()', "require('app')")
           .replace("fromAsset('.')", "fromRegistry('render')"),
-      packages: { ...fakeNode(), app: createApp(), 'aws-cdk-lib': cdk, 'lanekeeper/infra': infra },
+      packages: {
+        app: createApp(),
+        'aws-cdk-lib': cdk,
+        'lanekeeper/infra': withConfig({ jobs: [render] }),
+      },
     });
     const template = toTemplate(stack);
 

@@ -4,8 +4,8 @@ import { greet } from '../../examples/jobs.ts';
 import {
   Lanekeeper,
   type LanekeeperProps,
-  OrderedWorker,
-  type OrderedWorkerProps,
+  QueueFunction,
+  type QueueFunctionProps,
 } from '../../lib/infra/index.ts';
 import { createFunction } from '../../lib/infra/node-function.ts';
 import { createStack, entry, memoize, toTemplate } from '../infra/stacks.ts';
@@ -29,10 +29,10 @@ export function synthesizeFacts(props: Partial<LanekeeperProps> = {}): Fact[] {
 }
 
 /** The stack that the SAM example must equal. */
-export function synthesizeWorkerFacts(props: Partial<OrderedWorkerProps> = {}): Fact[] {
+export function synthesizeWorkerFacts(props: Partial<QueueFunctionProps> = {}): Fact[] {
   const stack = createStack('shop');
   const alarmTopic = sns.Topic.fromTopicArn(stack, 'OnCall', alarmTopicArn);
-  new OrderedWorker(stack, 'Orders', { entry, alarmTopic, ...props });
+  new QueueFunction(stack, 'Orders', { entry, alarmTopic, ...props });
   return listCdkFacts(toTemplate(stack).toJSON());
 }
 

@@ -64,7 +64,7 @@ it('docs/reference/template.md is up to date, or else run "npm run docs:template
       formatChanges(title, cdkFacts(), synthesizeFacts(props)),
     ),
     '## A queue handler',
-    'A `fifoHandler` needs none of the above. This is an `OrderedWorker` named `Orders`, in a stack named `Test`.',
+    'A `fifoHandler` needs none of the above. This is a `QueueFunction` named `Orders`, in a stack named `Test`.',
     ...formatTables(queueHandler),
     ...formatChanges(
       'A queue handler with message state',

@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { symptoms } from '../../lib/core/metrics.ts';
 import { defineJob } from '../../lib/index.ts';
-import { OrderedWorker } from '../../lib/infra/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { describeAlarms, listAlarms } from './alarms.ts';
 import { formatValue } from './permissions.ts';
 import {
@@ -15,6 +15,7 @@ import {
   defaultStack,
   entry,
   memoize,
+  queueStack,
   statefulWorkerStack,
   synthesizeWorker,
   toTemplate,
@@ -31,7 +32,7 @@ const orMissing = 'no data is breaching';
 const scheduleStack = memoize(() => {
   const schedules = { nightly: { cron: '0 2 * * *', input: null, overlap: 'skip' } } as const;
   const job = defineJob({ name: 'copy', input: v.null(), schedules, run: async () => {} });
-  const props = { jobs: [{ job, entry }], consumers: {}, functions: { schedules: { entry } } };
+  const props = { jobs: [job], consumers: [] };
   return { template: toTemplate(Stack.of(createLanekeeper(props))) };
 });
 
@@ -78,14 +79,19 @@ describe('the alarms of a Lanekeeper', () => {
     );
   });
 
-  it('need the built-in doctor', () => {
-    expect(() => createLanekeeper({ functions: { doctor: { entry } } })).toThrow(
-      "functions.doctor.entry can't be set",
-    );
+  it('watch only queues, functions and the doctor if the config has no jobs', () => {
+    expect(Object.keys(describeAlarms(queueStack().template))).toEqual([
+      'MessagesWait',
+      'DeadLetters',
+      'FunctionsFail',
+      'GroupsAreParked',
+      'DoctorFindsProblem',
+      'DoctorDoesNotRun',
+    ]);
   });
 });
 
-describe('the alarms of an OrderedWorker', () => {
+describe('the alarms of a QueueFunction', () => {
   it('watch its queue and its function, and allow for a long timeout', () => {
     const { template } = synthesizeWorker({ timeout: Duration.minutes(20) });
     const queue = (metric: string, id = 'Queue') =>
@@ -111,7 +117,7 @@ describe('the alarms of an OrderedWorker', () => {
 describe.each([
   ['a Lanekeeper', defaultStack],
   ['a Lanekeeper with schedules', scheduleStack],
-  ['an OrderedWorker', workerStack],
+  ['a QueueFunction', workerStack],
 ])('each alarm of %s', (_, getStack) => {
   it('is explained in the section of the runbook that it names', () => {
     const runbook = readFileSync('docs/reference/alarms.md', 'utf8');
@@ -154,7 +160,7 @@ describe('monitoring', () => {
 
   it('replaces the characters of a construct’s id that a dimension can’t have', () => {
     const stack = createStack();
-    new OrderedWorker(stack, 'Aufträge', { entry });
+    new QueueFunction(stack, 'Aufträge', { entry });
 
     expect(listDimensions(toTemplate(stack))).toEqual([
       { construct: 'Test/Auftr-ge', source: 'Auftr-ge' },
@@ -177,7 +183,7 @@ describe('monitoring', () => {
 
   it.each([
     ['a Lanekeeper', unmonitoredStack],
-    ['an OrderedWorker', () => synthesizeWorker({ monitoring: false })],
+    ['a QueueFunction', () => synthesizeWorker({ monitoring: false })],
   ])('can be turned off in %s', (_, getStack) => {
     expect(JSON.stringify(getStack().template)).not.toMatch(
       /cloudwatch|LANEKEEPER_METRICS|monitoring/i,
@@ -189,7 +195,10 @@ describe('monitoring', () => {
     const alarmTopic = new sns.Topic(stack, 'OnCall');
     const removalPolicy = RemovalPolicy.DESTROY;
 
-    expect(createLanekeeper({ removalPolicy })).toMatchObject({ alarms: [], canary: undefined });
+    expect(createLanekeeper({ removalPolicy })).toMatchObject({
+      alarms: [],
+      deployment: { canary: undefined },
+    });
     expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(14);
   });
 
@@ -198,7 +207,7 @@ describe('monitoring', () => {
     [{ monitoring: false }, false],
   ])('says that it is off in a temporary stack with %j: %s', (settings, isSaid) => {
     const props = { removalPolicy: RemovalPolicy.DESTROY, ...settings } as const;
-    const worker = new OrderedWorker(createStack(), 'Orders', { entry, ...props });
+    const worker = new QueueFunction(createStack(), 'Orders', { entry, ...props });
 
     for (const { node } of [createLanekeeper(props), worker])
       expect(node.metadata.some(({ data }) => /has no alarms/.test(data))).toBe(isSaid);

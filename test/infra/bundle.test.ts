@@ -3,8 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { App, aws_lambda as lambda, aws_lambda_nodejs as nodejs, Stack } from 'aws-cdk-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createFunction, getBuiltInEntry } from '../../lib/infra/node-function.ts';
-import { copyJob, createLanekeeper, createStack, entry, toTemplate } from './stacks.ts';
+import { createFunction } from '../../lib/infra/node-function.ts';
+import { getBuiltInEntry } from '../../lib/plan/own-files.ts';
+import { createLanekeeper, createStack, entry, toTemplate } from './stacks.ts';
 
 /** New CDK projects set this flag, which excludes `@smithy/*` from bundles. */
 const flags = { '@aws-cdk/aws-lambda-nodejs:sdkV3ExcludeSmithyPackages': true };
@@ -72,7 +73,7 @@ describe('a small worker, as CDK deploys it', () => {
   });
 
   it('names the original files and lines in a stack trace', () => {
-    expect(start({}).stderr).toMatch(/at .*bench\/cold\/worker\.ts:5:/);
+    expect(start({}).stderr).toMatch(/at .*bench\/cold\/worker\.ts:4:/);
   });
 });
 
@@ -159,11 +160,11 @@ describe('a function’s bundle', () => {
     const lanekeeper = createLanekeeper({
       monitoring: false,
       functionDefaults: { bundling: { sourceMap: false } },
-      jobs: [{ job: copyJob, entry, bundling: { minify: false } }],
-      consumers: { audit: { entry, bundling: { minify: false } } },
       functions: {
-        relay: { entry, bundling: { minify: false } },
-        sweeper: { entry, bundling: { sourceMap: true } },
+        copy: { bundling: { minify: false } },
+        audit: { bundling: { minify: false } },
+        relay: { bundling: { minify: false } },
+        sweeper: { bundling: { sourceMap: true } },
       },
     });
 

@@ -17,7 +17,7 @@ import {
   importQueues,
   parameterName,
 } from './company-stacks.ts';
-import { listPermissions } from './permissions.ts';
+import { listDataAccess, listPermissions } from './permissions.ts';
 import { createApp, createLanekeeper, createStack, toTemplate } from './stacks.ts';
 
 describe('callers in another app', () => {
@@ -99,6 +99,23 @@ describe('Lanekeeper.fromAttributes', () => {
     );
     expect(listPermissions(toTemplate(stack))['Api']).toContain(
       `dynamodb:PutItem on ${arn('dynamodb', 'table/shop')}`,
+    );
+  });
+
+  it('can limit a caller to some jobs, and refuses a name that it does not know', () => {
+    const stack = createStack();
+    const jobs = Lanekeeper.fromAttributes(stack, 'Jobs', importAttributes(stack));
+    const role = createRole(stack, 'Api');
+
+    jobs.grantSubmit(role, ['copy']);
+
+    expect(
+      listDataAccess(toTemplate(stack))
+        .map(({ path }) => path)
+        .join(),
+    ).not.toMatch(/job#\*|inputs\/\*/);
+    expect(() => jobs.grantSubmit(role, ['cpy'])).toThrow(
+      'has "cpy", but Test/Jobs knows only copy',
     );
   });
 

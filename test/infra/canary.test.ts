@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
-import { basicStack, createLanekeeper, defaultStack, entry, unmonitoredStack } from './stacks.ts';
+import { basicStack, createLanekeeper, defaultStack, unmonitoredStack } from './stacks.ts';
 
 const { anyValue, objectLike, stringLikeRegexp: like } = Match;
 
@@ -16,12 +16,12 @@ describe('the canary construct', () => {
   ])('%s', (_, getStack, exists) => {
     const { lanekeeper, template } = getStack();
 
-    expect(lanekeeper.canary !== undefined).toBe(exists);
+    expect(lanekeeper.deployment.canary !== undefined).toBe(exists);
     expect(/canary/i.test(JSON.stringify(template.toJSON()))).toBe(exists);
   });
 
   it('can be turned on without monitoring', () => {
-    expect(createLanekeeper({ monitoring: false, canary: {} }).canary).toBeDefined();
+    expect(createLanekeeper({ monitoring: false, canary: {} }).deployment.canary).toBeDefined();
   });
 
   it('invokes its function every 5 minutes', () => {
@@ -123,9 +123,7 @@ describe('the canary construct', () => {
       run: async () => {},
     });
 
-    expect(() => createLanekeeper({ jobs: [{ job, entry }] })).toThrow(
-      /"lanekeeper-canary" is reserved/,
-    );
+    expect(() => createLanekeeper({ jobs: [job] })).toThrow(/"lanekeeper-canary" is reserved/);
   });
 });
 

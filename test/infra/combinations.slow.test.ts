@@ -8,10 +8,8 @@ import {
   aws_sns as sns,
 } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
-import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
-import { Lanekeeper, type LanekeeperProps, OrderedWorker } from '../../lib/infra/index.ts';
+import { Lanekeeper, QueueFunction } from '../../lib/infra/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import {
   arn,
@@ -28,20 +26,15 @@ import {
   createApp,
   createLanekeeper,
   createStack,
+  defineEmptyJob,
   entry,
   memoize,
+  type TestProps,
   toTemplate,
 } from './stacks.ts';
 
 const defineJobs = (prefix: string, length: number, settings = {}) =>
-  Array.from({ length }, (_, index) =>
-    defineJob({
-      name: `${prefix}-${index}`,
-      input: v.null(),
-      run: async () => {},
-      ...settings,
-    }),
-  );
+  Array.from({ length }, (_, index) => defineEmptyJob(`${prefix}-${index}`, settings));
 
 const importJobsTable = (stack: Stack) =>
   dynamodb.Table.fromTableAttributes(stack, 'Table', {
@@ -54,12 +47,14 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
   const getTemplate = memoize(() => {
     const app = createApp({ '@aws-cdk/aws-iam:minimizePolicies': true });
     const [stack, platform] = [new Stack(app, 'Test'), new Stack(app, 'Platform')];
-    const roles = [createRole(stack, 'Near'), createRole(platform, 'Far')];
-    const jobs = [...defineJobs('own', 60), defineJobs('mail', 30, { sharedQueue: 'mail' })];
-    const props: LanekeeperProps = {
-      jobs: jobs.map((job, index) => ({ job, entry, ...(roles[index] && { role: roles[index] }) })),
+    const props: TestProps = {
+      jobs: [...defineJobs('own', 60), ...defineJobs('mail', 30, { sharedQueue: 'mail' })],
       functionDefaults: { vpc: importVpc(stack, 'a') },
-      functions: { doctor: { role: createRole(stack, 'Inspector') } },
+      functions: {
+        'own-0': { role: createRole(stack, 'Near') },
+        'own-1': { role: createRole(platform, 'Far') },
+        doctor: { role: createRole(stack, 'Inspector') },
+      },
       table: importJobsTable(stack),
       encryptionKey: new kms.Key(platform, 'Key'),
       trustedSenders: [],
@@ -106,7 +101,7 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
 });
 
 describe('two constructs in one app', () => {
-  type GetProps = (stack: Stack) => Partial<LanekeeperProps>;
+  type GetProps = (stack: Stack) => TestProps;
   function createTwo(getProps: GetProps, stackProps: object = { env }) {
     const app = createApp();
     const stacks = ['A', 'B'].map((id) => new Stack(app, id, stackProps));
@@ -118,10 +113,7 @@ describe('two constructs in one app', () => {
   it.each<[string, GetProps]>([
     ['table B/Table', withTable],
     ['bucket B/Files', (stack) => ({ bucket: s3.Bucket.fromBucketName(stack, 'Files', 'files') })],
-    [
-      'queue B/copy',
-      (stack) => ({ jobs: [{ job: copyJob, entry, ...importQueues(stack, 'copy') }] }),
-    ],
+    ['queue B/copy', (stack) => ({ functions: { copy: importQueues(stack, 'copy') } })],
   ])('cannot both import the %s', (resource, getProps) => {
     expect(() => createTwo(getProps)).toThrow(`the ${resource} is used twice, by A/Lanekeeper`);
   });
@@ -135,15 +127,13 @@ describe('two constructs in one app', () => {
 
   it('cannot use what the other has created, except to read its dead letters', () => {
     const stack = createStack();
-    const { table } = createLanekeeper({ monitoring: false }, stack);
-    const { queue, deadLetters } = new OrderedWorker(stack, 'Orders', { entry });
+    const { jobsTable: table } = createLanekeeper({ monitoring: false }, stack);
+    const { queue, deadLetters } = new QueueFunction(stack, 'Orders', { entry });
     const { deadLetterQueue } = importQueues(stack, 'last');
     const addWorker = (id: string, props: object) => () =>
-      new OrderedWorker(stack, id, { entry, ...props });
+      new QueueFunction(stack, id, { entry, ...props });
 
-    expect(() => new Lanekeeper(stack, 'B', { jobs: [{ job: copyJob, entry }], table })).toThrow(
-      'used twice',
-    );
+    expect(() => createLanekeeper({ table }, stack, 'B')).toThrow('used twice');
     expect(addWorker('C', { queue })).toThrow("take each other's messages");
     expect(addWorker('D', { deadLetterQueue: deadLetters })).toThrow('A redrive would mix up');
     expect(addWorker('E', { queue: deadLetters, deadLetterQueue })).not.toThrow();
@@ -152,12 +142,11 @@ describe('two constructs in one app', () => {
   it('may share a topic, unless one of them restricts its senders', () => {
     const stack = createStack();
     const props = {
-      jobs: [{ job: copyJob, entry }],
       topic: new sns.Topic(stack, 'Topic', { fifo: true }),
     };
-    for (const id of ['A', 'B']) new Lanekeeper(stack, id, props);
+    for (const id of ['A', 'B']) createLanekeeper(props, stack, id);
 
-    expect(() => new Lanekeeper(stack, 'C', { ...props, trustedSenders: [] })).toThrow(
+    expect(() => createLanekeeper({ ...props, trustedSenders: [] }, stack, 'C')).toThrow(
       "trustedSenders would refuse the other's events",
     );
   });
@@ -202,12 +191,9 @@ describe('a caller with an imported role', () => {
 
 describe('a construct', () => {
   it('gives callers its stored addresses inside a nested stack too', () => {
-    const jobs = [
-      { job: copyJob, entry },
-      { job: defineJobs('mail', 11, { sharedQueue: 'mail' }), entry },
-    ];
+    const jobs = [copyJob, ...defineJobs('mail', 11, { sharedQueue: 'mail' })];
     const lanekeeper = createLanekeeper({ jobs }, new NestedStack(createStack(), 'Nested'));
-    const caller = lanekeeper.worker(copyJob);
+    const caller = lanekeeper.function('copy');
 
     lanekeeper.grantSubmit(caller);
 
@@ -217,11 +203,11 @@ describe('a construct', () => {
   });
 
   it('keeps the defaults of a built-in function for settings that are undefined', () => {
-    const sweeper: object = { entry: undefined, timeout: undefined };
+    const sweeper: object = { timeout: undefined };
 
-    expect(createLanekeeper({ functions: { sweeper } }).sweeper.function.timeout?.toMinutes()).toBe(
-      15,
-    );
+    expect(
+      createLanekeeper({ functions: { sweeper } }).function('sweeper').timeout?.toMinutes(),
+    ).toBe(15);
   });
 
   it('refuses a key that is imported by its alias, whose grants CDK drops', () => {
@@ -230,6 +216,6 @@ describe('a construct', () => {
     const message = /encryptionKey is the imported alias alias\/shop.*Key\.fromLookup/;
 
     expect(() => createLanekeeper({ encryptionKey }, stack)).toThrow(message);
-    expect(() => new OrderedWorker(stack, 'Orders', { entry, encryptionKey })).toThrow(message);
+    expect(() => new QueueFunction(stack, 'Orders', { entry, encryptionKey })).toThrow(message);
   });
 });

@@ -17,19 +17,30 @@ import {
   aws_sns as sns,
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
-import { Lanekeeper, OrderedWorker } from '../../lib/infra/index.ts';
-import { archive, copy } from '../stacks/functions/jobs.ts';
+import { Lanekeeper, QueueFunction } from '../../lib/infra/index.ts';
+import { archive, copy, defineAudit } from '../stacks/functions/jobs.ts';
 import { formatValue } from './permissions.ts';
-import { createApp, memoize, toTemplate } from './stacks.ts';
+import { createApp, memoize, type TestProps, toProject, toTemplate } from './stacks.ts';
 
 export const env = { account: '123456789012', region: 'eu-west-1' };
 export const arn = (service: string, resource: string): string =>
   `arn:aws:${service}:${env.region}:${env.account}:${resource}`;
 
+/** Makes the package's name lead to its sources. */
+export const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
+
 /** All these stacks have the same handlers, which test/stacks deploys and runs. */
 export const getEntry = (name: string): string => `test/stacks/functions/${name}.ts`;
-const entry = getEntry('worker');
-const audit = { entry: getEntry('consumer') };
+
+export function createRunnableLanekeeper(
+  stack: Stack,
+  { jobs = [copy, archive], consumers = [defineAudit('audit')], ...props }: TestProps,
+): Lanekeeper {
+  const project = toProject({ jobs, consumers }, ({ kind }) =>
+    getEntry(kind === 'job' ? 'worker' : 'consumer'),
+  );
+  return new Lanekeeper(stack, 'Lanekeeper', props, project);
+}
 
 export function importQueues(stack: Stack, name: string) {
   const importQueue = (id: string) =>
@@ -48,7 +59,7 @@ export const importVpc = (stack: Stack, id: string): ec2.IVpc =>
     privateSubnetRouteTableIds: [`rtb-${id}`],
   });
 
-/** Imports everything that can be imported. The first job and the OrderedWorker have existing roles. */
+/** Imports everything that can be imported. The first job and the QueueFunction have existing roles. */
 export function createExistingStack(
   app: App,
   tableStreamArn = arn('dynamodb', 'table/shop/stream/2026-01-01T00:00:00.000'),
@@ -57,13 +68,12 @@ export function createExistingStack(
   const importRole = (name: string) => iam.Role.fromRoleName(stack, name, name);
   const securityGroups = [ec2.SecurityGroup.fromSecurityGroupId(stack, 'Group', 'sg-11111111')];
   const network = { vpc: importVpc(stack, '11111111'), securityGroups };
-  const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
+  const lanekeeper = createRunnableLanekeeper(stack, {
     functionDefaults: network,
-    jobs: [
-      { job: copy, entry, role: importRole('copier'), ...importQueues(stack, 'copy') },
-      { job: archive, entry },
-    ],
-    consumers: { audit: { ...audit, ...importQueues(stack, 'audit') } },
+    functions: {
+      copy: { role: importRole('copier'), ...importQueues(stack, 'copy') },
+      audit: importQueues(stack, 'audit'),
+    },
     table: dynamodb.Table.fromTableAttributes(stack, 'Table', {
       tableArn: arn('dynamodb', 'table/shop'),
       tableStreamArn,
@@ -76,9 +86,8 @@ export function createExistingStack(
     encryptionKey: kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/shop')),
     eventBus: events.EventBus.fromEventBusName(stack, 'Bus', 'shop'),
   });
-  new OrderedWorker(stack, 'Orders', {
+  new QueueFunction(stack, 'Orders', {
     entry: getEntry('orders'),
-    inboxName: 'orders',
     role: importRole('shipper'),
     messageState: lanekeeper,
     ...network,
@@ -106,12 +115,10 @@ export const createRole = (stack: Stack, id: string, service = 'lambda'): iam.Ro
 /** The stack whose jobs the callers look up. */
 export function createOwnerStack(app: App): Stack {
   const stack = new Stack(app, 'Jobs', { env });
-  new Lanekeeper(stack, 'Lanekeeper', {
+  createRunnableLanekeeper(stack, {
     parameterName,
     encryptionKey: kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/shop')),
     monitoring: false,
-    jobs: [copy, archive].map((job) => ({ job, entry })),
-    consumers: { audit },
   });
   return stack;
 }
@@ -150,13 +157,18 @@ export const callersStack = memoize(() => {
   return { stack, jobs, template: toTemplate(stack) };
 });
 
-/** Writes a monorepo into an empty folder. The worker is in one of its packages, and imports another. */
+/** Writes a monorepo into an empty folder. The config is in one of its packages, and imports the jobs of another. */
 export function createMonorepoStack(app: App, root: string): Stack {
   const files = {
     'package.json': '{"workspaces":["packages/*"]}',
     'package-lock.json': '{}',
-    'packages/handlers/index.js': `export * from ${JSON.stringify(resolve(entry))};`,
-    'packages/jobs/worker.ts': "export { handler } from 'handlers';",
+    'packages/handlers/index.js': `export * from ${JSON.stringify(resolve(getEntry('jobs')))};`,
+    'packages/jobs/audit.ts':
+      "import { defineAudit } from 'handlers'; export default defineAudit('audit');",
+    'packages/jobs/lanekeeper.config.ts': `
+      import { archive, copy } from 'handlers';
+      import audit from './audit.ts';
+      export default { jobs: [copy, archive], consumers: [audit] };`,
   };
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, name)), { recursive: true });
@@ -164,15 +176,19 @@ export function createMonorepoStack(app: App, root: string): Stack {
   }
   mkdirSync(join(root, 'node_modules'));
   symlinkSync(join(root, 'packages/handlers'), join(root, 'node_modules/handlers'));
+  symlinkSync(resolve('.'), join(root, 'node_modules/lanekeeper'));
   for (const name of ['.bin', 'esbuild'])
     symlinkSync(resolve('node_modules', name), join(root, 'node_modules', name));
 
   const stack = new Stack(app, 'Monorepo');
   new Lanekeeper(stack, 'Lanekeeper', {
     monitoring: false,
-    functionDefaults: { projectRoot: root, depsLockFilePath: join(root, 'package-lock.json') },
-    jobs: [copy, archive].map((job) => ({ job, entry: join(root, 'packages/jobs/worker.ts') })),
-    consumers: { audit },
+    config: join(root, 'packages/jobs/lanekeeper.config.ts'),
+    functionDefaults: {
+      bundling: fromSources,
+      projectRoot: root,
+      depsLockFilePath: join(root, 'package-lock.json'),
+    },
   });
   return stack;
 }

@@ -3,34 +3,33 @@ import type { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { mapValues } from '../../lib/core/json.ts';
-import type { ContainerJobProps } from '../../lib/infra/index.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
-  copyJob,
   createLanekeeper,
   createStack,
-  entry,
+  defineEmptyJob,
   importTable,
   memoize,
+  ownTable,
   toTemplate,
 } from './stacks.ts';
 
 /** The roles `Task` and `Machine` may run the job, whether or not that also has a function. */
 function synthesize(runOn: 'lambda' | 'container') {
   const stack = createStack();
-  const job = { job: copyJob, tables: { own: importTable(stack) } };
   const props = {
-    jobs: [runOn === 'lambda' ? { ...job, runOn, entry } : { ...job, runOn }],
-    consumers: {},
+    jobs: [defineEmptyJob('copy', { runOn, uses: [ownTable] })],
+    tables: { own: importTable(stack) },
+    consumers: [],
     canary: false,
     encryptionKey: new kms.Key(stack, 'Key', { enableKeyRotation: true }),
     trustedSenders: [],
   } as const;
   const lanekeeper = createLanekeeper(props, stack);
   const assumedBy = new iam.ServicePrincipal('ecs-tasks.amazonaws.com');
-  lanekeeper.grantWork(copyJob, new iam.Role(stack, 'Task', { assumedBy }));
+  lanekeeper.grantWork('copy', new iam.Role(stack, 'Task', { assumedBy }));
   const machine = new iam.ServicePrincipal('ec2.amazonaws.com');
-  lanekeeper.grantWork(copyJob, new iam.Role(stack, 'Machine', { assumedBy: machine }));
+  lanekeeper.grantWork('copy', new iam.Role(stack, 'Machine', { assumedBy: machine }));
   return { stack, lanekeeper, template: toTemplate(stack) };
 }
 
@@ -48,7 +47,7 @@ describe("a job with runOn: 'container'", () => {
     expect(queues).toHaveLength(2);
     expect(queues).toEqual(listJobResources(onLambda().template, 'AWS::SQS::Queue'));
     expect(listJobResources(template, 'AWS::Lambda::Function')).toEqual([]);
-    expect(() => lanekeeper.worker(copyJob)).toThrow('so it has no function');
+    expect(() => lanekeeper.function('copy')).toThrow('so it has no function');
   });
 
   it('tells the doctor how long an attempt may take', () => {
@@ -70,21 +69,15 @@ describe("a job with runOn: 'container'", () => {
   });
 
   it('tells the doctor not to look for a mapping', () => {
-    const { doctor } = createLanekeeper({ jobs: [{ job: copyJob, runOn: 'container' }] });
-
-    expect(doctor.mappings['commands-copy']).toBe('container');
+    expect(inContainer().lanekeeper.deployment.mappings['commands-copy']).toBe('container');
   });
 
-  it.each([
-    [
-      { entry },
-      'unknown setting "jobs[0].entry". Use one of deadLetterQueue, job, queue, runOn, tables',
-    ],
-    [{ runOn: 'fargate' }, `jobs[0].runOn must be 'lambda' or 'container', got "fargate"`],
-  ])('refuses a wrong setting (%#)', (settings, message) => {
-    const job = { job: copyJob, runOn: 'container', ...settings } as ContainerJobProps;
+  it('refuses the settings of a function', () => {
+    const jobs = [defineEmptyJob('copy', { runOn: 'container' })];
 
-    expect(() => createLanekeeper({ jobs: [job] })).toThrow(message);
+    expect(() => createLanekeeper({ jobs, functions: { copy: { batchSize: 1 } } })).toThrow(
+      'unknown setting "functions.copy.batchSize". Use one of deadLetterQueue, queue',
+    );
   });
 });
 
@@ -95,7 +88,7 @@ describe.each([
   it('gets its queue and everything that onAws reads', () => {
     const { stack, lanekeeper } = getStack();
 
-    expect(mapValues(stack.resolve(lanekeeper.workerEnvironment(copyJob)), formatValue)).toEqual({
+    expect(mapValues(stack.resolve(lanekeeper.workerEnvironment('copy')), formatValue)).toEqual({
       LANEKEEPER_QUEUE: 'JobcopyMessagesQueue',
       LANEKEEPER_METRICS: '{"construct":"Test/Lanekeeper","source":"commands-copy"}',
       LANEKEEPER_BUCKET: 'ResultsBucket',

@@ -52,7 +52,7 @@ describe('a dashboard', () => {
     expect(errors?.properties.metrics.map((line) => getOptions(line).label)).toEqual([
       'Job-copy',
       'Consumer-audit',
-      'Consumer-copy',
+      'Consumer-totals',
       'Consumer-lanekeeper-bus',
     ]);
   });

@@ -5,23 +5,21 @@ import { onAws } from '../../lib/aws/index.ts';
 import { days, defineJob, seconds } from '../../lib/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import { formatValue, listPermissions } from './permissions.ts';
-import { createLanekeeper, entry, toTemplate } from './stacks.ts';
+import { createLanekeeper, toTemplate } from './stacks.ts';
 
 const empty = { input: v.null(), run: async () => {} };
 
 describe('the jobs of a stack', () => {
-  it('are known to the relay, the timer and the sweeper, even to one of your own', async () => {
+  it('are known to the relay, the timer and the sweeper', async () => {
     const limit = { name: 'bank', concurrency: 3, rate: { count: 3, per: seconds(1) } };
     const jobs = [
       defineJob({ ...empty, name: 'greet' }),
       defineJob({ ...empty, name: 'payout', retention: days(30), limit }),
     ];
-    const { relay, timer, sweeper } = createLanekeeper({
-      jobs: jobs.map((job) => ({ job, entry })),
-      functions: { sweeper: { entry } },
-    });
+    const lanekeeper = createLanekeeper({ jobs });
 
-    for (const { function: handler } of [relay, timer, sweeper]) {
+    for (const name of ['relay', 'timer', 'sweeper']) {
+      const handler = lanekeeper.function(name);
       const variable = formatValue(readEnvironment(handler)['LANEKEEPER_JOBS']);
 
       expect(await onAws({ jobs: JSON.parse(variable) }).readDeployedJobs?.()).toEqual({
@@ -36,14 +34,13 @@ describe('the jobs of a stack', () => {
   });
 
   it('fail the synthesis if one name has two different limits', () => {
-    const jobs = [1, 2].map((concurrency) => ({
-      job: defineJob({
+    const jobs = [1, 2].map((concurrency) =>
+      defineJob({
         ...empty,
         name: `pay-${concurrency}`,
         limit: { name: 'bank', concurrency },
       }),
-      entry,
-    }));
+    );
 
     expect(() => createLanekeeper({ jobs })).toThrow('"bank"');
   });
@@ -53,10 +50,7 @@ describe('the jobs of a stack', () => {
     [11, 1],
   ])('have room for %i names, with %i objects for their settings', (length, objects) => {
     const names = Array.from({ length }, (_, index) => String(index).padEnd(64, 'x'));
-    const jobs = names.map((name) => ({
-      job: defineJob({ ...empty, name, retention: days(30) }),
-      entry,
-    }));
+    const jobs = names.map((name) => defineJob({ ...empty, name, retention: days(30) }));
     const Names = Object.fromEntries(names.map((name) => [name, 'retentionDays=30']));
 
     const template = toTemplate(Stack.of(createLanekeeper({ jobs })));

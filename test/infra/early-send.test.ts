@@ -1,23 +1,31 @@
-import { App, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
+import { aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, type Job } from '../../lib/index.ts';
-import { Lanekeeper, type LanekeeperProps } from '../../lib/infra/index.ts';
+import type { Lanekeeper } from '../../lib/infra/index.ts';
 import { readEnvironment } from '../../lib/infra/template-values.ts';
 import { formatValue } from './permissions.ts';
-import { memoize } from './stacks.ts';
+import {
+  createLanekeeper as createWithConfig,
+  defineEmptyJob,
+  memoize,
+  type TestProps,
+} from './stacks.ts';
 
 const settings = { input: v.null(), run: async () => {} };
 const quick = defineJob({ ...settings, name: 'quick' });
 const ordered = defineJob({ ...settings, name: 'ordered', group: () => 'all' });
 
-function createLanekeeper(jobs: readonly Job[], props: Partial<LanekeeperProps> = {}): Lanekeeper {
-  const stack = new Stack(new App({ context: { 'aws:cdk:bundling-stacks': [] } }), 'Jobs');
-  const workers = jobs.map((job) => ({ job, entry: 'functions/export/worker.ts' }));
-  return new Lanekeeper(stack, 'Lanekeeper', { jobs: workers, monitoring: false, ...props });
+function createLanekeeper(jobs: readonly Job[], props: TestProps = {}): Lanekeeper {
+  return createWithConfig({ jobs, consumers: [], monitoring: false, ...props });
 }
 
-function addCaller(lanekeeper: Lanekeeper, stack = Stack.of(lanekeeper), environment = {}) {
+function addCaller(
+  lanekeeper: Lanekeeper,
+  stack = Stack.of(lanekeeper),
+  environment = {},
+  jobs?: readonly string[],
+) {
   const code = lambda.Code.fromInline('//');
   const props = {
     code,
@@ -26,7 +34,7 @@ function addCaller(lanekeeper: Lanekeeper, stack = Stack.of(lanekeeper), environ
     environment,
   };
   const caller = new lambda.Function(stack, 'Api', props);
-  lanekeeper.grantSubmit(caller);
+  lanekeeper.grantSubmit(caller, jobs);
   return caller;
 }
 
@@ -47,10 +55,11 @@ function listResources(caller: lambda.Function, action: string): readonly unknow
 describe('a worker', () => {
   const limit = { name: 'bank', concurrency: 5 };
   const group = { name: 'seller', key: () => 'all' };
+  const refund = defineEmptyJob('refund', { group });
   const jobs = {
     quick,
-    start: defineJob({ ...settings, name: 'start', nextJobs: ['refund'] }),
-    refund: defineJob({ ...settings, name: 'refund', group }),
+    start: defineEmptyJob('start', { uses: [refund] }),
+    refund,
     payout: defineJob({ ...settings, name: 'payout', group, limit }),
     balance: defineJob({ ...settings, name: 'balance', limit }),
   };
@@ -58,12 +67,12 @@ describe('a worker', () => {
 
   it.each([
     ['quick', 'to its own queue', ['quick'], false],
-    ['start', 'to the queues of its next jobs', ['start', 'refund'], false],
+    ['start', 'to the queues of the jobs that it uses', ['start', 'refund'], false],
     ['balance', 'to the jobs that share its limit', ['balance', 'payout'], false],
     ['refund', 'events, and to all that its turn can start', ['refund', 'payout', 'balance'], true],
   ] as const)('of %s can send %s', (name, _, kinds, publishes) => {
     const lanekeeper = getLanekeeper();
-    const worker = lanekeeper.worker(jobs[name]);
+    const worker = lanekeeper.function(name);
 
     expect(listTargets(worker)).toEqual([
       ...(publishes ? ['events'] : []),
@@ -78,7 +87,7 @@ describe('a worker', () => {
   });
 
   it('neither tries nor may send if the stack has trustedSenders', () => {
-    const worker = createLanekeeper([ordered], { trustedSenders: [] }).worker(ordered);
+    const worker = createLanekeeper([ordered], { trustedSenders: [] }).function('ordered');
 
     expect(listTargets(worker)).toEqual(['dead-letters']);
     expect(listResources(worker, 'sqs:SendMessage')).toHaveLength(1);
@@ -88,7 +97,7 @@ describe('a worker', () => {
   it('reads the addresses of many jobs from the bucket', () => {
     const sharers = [...'abcdefghij'].map((name) => defineJob({ ...settings, name, group }));
 
-    const worker = createLanekeeper([jobs.refund, ...sharers]).worker(jobs.refund);
+    const worker = createLanekeeper([jobs.refund, ...sharers]).function('refund');
 
     expect(listTargets(worker)).toEqual(['events', '*', 'dead-letters']);
     expect(JSON.stringify(listResources(worker, 's3:GetObject'))).toContain('/settings/*');
@@ -112,13 +121,21 @@ describe('a caller of grantSubmit', () => {
     expect([listTargets(caller), listResources(caller, 'sqs:SendMessage')]).toEqual([[], []]);
   });
 
+  it('may send only the commands of the jobs that it names', () => {
+    const caller = addCaller(createLanekeeper([quick, ordered]), undefined, {}, ['ordered']);
+
+    expect(listResources(caller, 'sqs:SendMessage').map(formatValue)).toEqual([
+      'JoborderedMessagesQueue',
+    ]);
+  });
+
   it('keeps its dead-letter queue, and any targets that the user has set', () => {
     const lanekeeper = createLanekeeper([quick]);
 
-    lanekeeper.grantSubmit(lanekeeper.worker(quick));
+    lanekeeper.grantSubmit(lanekeeper.function('quick'));
     const caller = addCaller(lanekeeper, undefined, { LANEKEEPER_TARGETS: '{"own":"arn"}' });
 
-    expect(listTargets(lanekeeper.worker(quick))).toEqual(['commands-quick', 'dead-letters']);
+    expect(listTargets(lanekeeper.function('quick'))).toEqual(['commands-quick', 'dead-letters']);
     expect(listTargets(caller)).toEqual(['own']);
   });
 

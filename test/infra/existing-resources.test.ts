@@ -11,19 +11,16 @@ import {
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../lib/core/resources.ts';
-import {
-  type LanekeeperProps,
-  OrderedWorker,
-  type OrderedWorkerProps,
-} from '../../lib/infra/index.ts';
+import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
 import { arn, env, existingStack, importQueues } from './company-stacks.ts';
 import { listPermissions } from './permissions.ts';
 import {
-  copyJob,
   createApp,
   createLanekeeper,
+  defineEmptyConsumer,
   entry,
   synthesizeWorker,
+  type TestProps,
   toTemplate,
 } from './stacks.ts';
 
@@ -114,15 +111,12 @@ describe('a stack that imports everything', () => {
 });
 
 describe('existing resources of a Lanekeeper', () => {
-  type GetProps = (otherStack: Stack) => Partial<LanekeeperProps>;
+  type GetProps = (otherStack: Stack) => TestProps;
   function synthesize(getProps: GetProps) {
     // New CDK projects set this flag, with which a key's policy names the topic.
     const app = createApp({ '@aws-cdk/aws-sns-subscriptions:restrictSqsDescryption': true });
     const stack = new Stack(app, 'Test', { env });
-    createLanekeeper(
-      { monitoring: false, consumers: {}, ...getProps(new Stack(app, 'Data', { env })) },
-      stack,
-    );
+    createLanekeeper({ monitoring: false, ...getProps(new Stack(app, 'Data', { env })) }, stack);
     return toTemplate(stack);
   }
   const withRule =
@@ -142,8 +136,10 @@ describe('existing resources of a Lanekeeper', () => {
       table: createTable(stack),
       bucket: new s3.Bucket(stack, 'Bucket', { lifecycleRules }),
       topic: new sns.Topic(stack, 'Topic', { fifo: true }),
-      jobs: [{ job: copyJob, entry, queue: createQueue(stack, 'Copy') }],
-      consumers: { audit: { entry, queue: createQueue(stack, 'Audit') } },
+      functions: {
+        copy: { queue: createQueue(stack, 'Copy') },
+        audit: { queue: createQueue(stack, 'Audit') },
+      },
     }));
 
     expect(Object.keys(template.findResources('AWS::SQS::Queue'))).toEqual([
@@ -154,7 +150,6 @@ describe('existing resources of a Lanekeeper', () => {
   it('may be a key from another stack of the app', () => {
     const template = synthesize((stack) => ({
       encryptionKey: new kms.Key(stack, 'Key'),
-      consumers: { audit: { entry } },
     }));
 
     template.allResourcesProperties('AWS::SQS::Queue', { KmsMasterKeyId: {} });
@@ -213,7 +208,7 @@ describe('existing resources of a Lanekeeper', () => {
       (stack) => {
         const encryptionMasterKey = kms.Alias.fromAliasName(stack, 'Key', 'alias/aws/sqs');
         const queue = createQueue(stack, 'Audit', { encryptionMasterKey });
-        return { consumers: { audit: { entry, queue } } };
+        return { functions: { audit: { queue } } };
       },
     ],
     [
@@ -235,26 +230,26 @@ describe('existing resources of a Lanekeeper', () => {
       "trustedSenders can't change the policy of Data/copy",
       (stack) => ({
         trustedSenders: [],
-        jobs: [{ job: copyJob, entry, ...importQueues(stack, 'copy') }],
+        functions: { copy: importQueues(stack, 'copy') },
       }),
     ],
     [
       'the policy of Data/Audit must name the topic',
-      (stack) => ({ consumers: { audit: { entry, queue: createQueue(stack, 'Audit') } } }),
+      (stack) => ({ functions: { audit: { queue: createQueue(stack, 'Audit') } } }),
     ],
     [
       'the queue Data/audit is used twice',
       (stack) => {
-        const consumer = { entry, ...importQueues(stack, 'audit') };
-        return { consumers: { a: consumer, b: consumer } };
+        const consumer = importQueues(stack, 'audit');
+        const consumers = ['a', 'b'].map((name) => defineEmptyConsumer(name));
+        return { consumers, functions: { a: consumer, b: consumer } };
       },
     ],
     [
       'Data/Audit is encrypted with KMS_MANAGED',
       (stack) => ({
-        consumers: {
+        functions: {
           audit: {
-            entry,
             queue: createQueue(stack, 'Audit', { encryption: sqs.QueueEncryption.KMS_MANAGED }),
           },
         },
@@ -266,10 +261,10 @@ describe('existing resources of a Lanekeeper', () => {
 });
 
 describe('the queue of a handler', () => {
-  type GetProps = (stack: Stack) => Partial<OrderedWorkerProps>;
+  type GetProps = (stack: Stack) => Partial<QueueFunctionProps>;
   function synthesize(getProps: GetProps) {
     const stack = new Stack(createApp(), 'Test', { env });
-    new OrderedWorker(stack, 'Orders', {
+    new QueueFunction(stack, 'Orders', {
       entry,
       monitoring: false,
       maxReceiveCount: 1_000,

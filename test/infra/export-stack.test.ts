@@ -47,7 +47,7 @@ describe('the sample’s stack', () => {
         },
       });
       const tables = templates[stage]().findResources('AWS::DynamoDB::Table');
-      expect(Object.keys(tables).filter((id) => id.startsWith('Catalogue'))).toHaveLength(1);
+      expect(Object.keys(tables).filter((id) => id.includes('Tablecatalogue'))).toHaveLength(1);
     },
   );
 
@@ -67,15 +67,16 @@ describe('the sample’s stack', () => {
     const permissions = listPermissions(templates.dev())['ConsumercatalogueFunctionRole'] ?? [];
 
     expect(
-      permissions.filter((permission) => / on (TablesJobs|Catalogue)/.test(permission)),
+      permissions.filter((permission) => / on (TablesJobs|Tablecatalogue)/.test(permission)),
     ).toEqual([
-      'dynamodb:ConditionCheckItem on Catalogue',
-      'dynamodb:DeleteItem on Catalogue',
-      'dynamodb:GetItem on Catalogue',
+      'dynamodb:ConditionCheckItem on Tablecatalogue',
+      'dynamodb:DeleteItem on Tablecatalogue',
+      'dynamodb:GetItem on Tablecatalogue',
       'dynamodb:GetItem on TablesJobs',
-      'dynamodb:PutItem on Catalogue',
-      'dynamodb:Query on Catalogue',
-      'dynamodb:UpdateItem on Catalogue',
+      'dynamodb:PutItem on Tablecatalogue',
+      'dynamodb:Query on Tablecatalogue',
+      'dynamodb:Scan on Tablecatalogue',
+      'dynamodb:UpdateItem on Tablecatalogue',
     ]);
   });
 });

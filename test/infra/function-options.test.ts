@@ -7,15 +7,18 @@ import {
   Stack,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
+import { seconds } from '../../lib/index.ts';
 import { arn, createRole, importVpc } from './company-stacks.ts';
 import { listPermissions } from './permissions.ts';
 import {
-  copyJob,
   createApp,
   createLanekeeper,
   createStack,
+  defineEmptyConsumer,
+  defineEmptyJob,
   entry,
   memoize,
+  type TestProps,
   toTemplate,
 } from './stacks.ts';
 
@@ -29,18 +32,23 @@ const getTemplate = memoize(() => {
     layers: [lambda.LayerVersion.fromLayerVersionArn(stack, 'Layer', layerArn)],
     architecture: lambda.Architecture.X86_64,
     logRetention: logs.RetentionDays.ONE_YEAR,
-    timeout: Duration.seconds(20),
-    memorySize: 2_048,
     environment: { STAGE: 'prod', LEVEL: 'info', NODE_OPTIONS: '--import /opt/telemetry.mjs' },
   };
   const environment = { LEVEL: 'debug', NODE_OPTIONS: '--no-warnings' };
-  const jobs = [{ job: copyJob, entry, environment, memorySize: 256, vpc: importVpc(stack, 'b') }];
   const lanekeeper = createLanekeeper(
-    { functionDefaults, jobs, functions: { relay: { description: 'Publishes' } } },
+    {
+      jobs: [defineEmptyJob('copy', { memorySize: 256 })],
+      consumers: [defineEmptyConsumer('audit', { timeout: seconds(20), memorySize: 2_048 })],
+      functionDefaults,
+      functions: {
+        copy: { environment, vpc: importVpc(stack, 'b') },
+        relay: { description: 'Publishes' },
+      },
+    },
     stack,
   );
   const database = ec2.SecurityGroup.fromSecurityGroupId(stack, 'Database', 'sg-database');
-  lanekeeper.worker(copyJob).connections.allowTo(database, ec2.Port.POSTGRES);
+  lanekeeper.function('copy').connections.allowTo(database, ec2.Port.POSTGRES);
   return toTemplate(stack);
 });
 
@@ -60,7 +68,7 @@ describe('functionDefaults', () => {
     getTemplate().allResourcesProperties('AWS::Logs::LogGroup', { RetentionInDays: 365 });
   });
 
-  it('set the timeout and the memory only for jobs and consumers', () => {
+  it('leave the timeout and the memory to each definition', () => {
     expect(listProperties('Lambda::Function', 'audit')).toMatchObject([
       { Timeout: 20, MemorySize: 2_048 },
     ]);
@@ -86,6 +94,7 @@ describe('functionDefaults', () => {
       { environment: { LANEKEEPER_BUCKET: 'a' } },
       'functionDefaults.environment.LANEKEEPER_BUCKET is reserved',
     ],
+    [{ timeout: Duration.minutes(2) }, 'functionDefaults.timeout belongs in the definition'],
     [{ vpcSubnets: {} }, 'without configuring a VPC'],
   ])('refuse %j', (functionDefaults: object, message) => {
     expect(() => createLanekeeper({ functionDefaults })).toThrow(message);
@@ -121,7 +130,10 @@ describe('a function in a VPC', () => {
 });
 
 describe('one role for all functions', () => {
-  function synthesize(getRole: (stack: Stack, otherStack: Stack) => iam.IRole, consumers = {}) {
+  function synthesize(
+    getRole: (stack: Stack, otherStack: Stack) => iam.IRole,
+    consumers: TestProps['consumers'] = [],
+  ) {
     const app = createApp({ '@aws-cdk/aws-iam:minimizePolicies': true });
     const stack = new Stack(app, 'Test');
     createLanekeeper(
@@ -145,7 +157,7 @@ describe('one role for all functions', () => {
   });
 
   it('is refused if their permissions exceed what IAM allows for one role', () => {
-    const consumers = Object.fromEntries([...'abcdefgh'].map((name) => [name, { entry }]));
+    const consumers = [...'abcdefgh'].map((name) => defineEmptyConsumer(name));
 
     expect(() =>
       synthesize((stack) => iam.Role.fromRoleName(stack, 'Shared', 'shared'), consumers),

@@ -1,16 +1,19 @@
 import { aws_lambda as lambda } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { parseStackOutputs } from '../../lib/aws/stack-outputs.ts';
-import { OrderedWorker } from '../../lib/infra/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
   copyJob,
   createLanekeeper,
   createStack,
   customStack,
+  defineEmptyConsumer,
+  defineEmptyJob,
   entry,
   importTable,
   memoize,
+  ownTable,
   toTemplate,
 } from './stacks.ts';
 
@@ -21,23 +24,25 @@ const getTemplate = memoize(() => {
   const lanekeeper = createLanekeeper(
     {
       monitoring: false,
-      jobs: [
-        { ...shared, job: copyJob, environment: { NODE_OPTIONS: '--import ./telemetry.mjs' } },
-      ],
-      consumers: { audit: { ...shared, maxReceiveCount: 700 } },
-      functions: { sweeper: { entry } },
+      jobs: [defineEmptyJob('copy', { uses: [ownTable] })],
+      consumers: [defineEmptyConsumer('audit', { uses: [ownTable, copyJob] })],
+      tables: shared.tables,
+      functions: {
+        copy: { environment: { NODE_OPTIONS: '--import ./telemetry.mjs' } },
+        audit: { maxReceiveCount: 700 },
+        sweeper: { memorySize: 1_024 },
+      },
     },
     stack,
   );
   const workerProps = { ...shared, monitoring: false };
-  new OrderedWorker(stack, 'Orders', workerProps);
-  const refunds = new OrderedWorker(stack, 'Refunds', {
+  new QueueFunction(stack, 'Orders', workerProps);
+  const refunds = new QueueFunction(stack, 'Refunds', {
     ...workerProps,
     messageState: lanekeeper,
     reservedConcurrency: 7,
   });
-  lanekeeper.grantSubmit(refunds.worker);
-  for (const consumer of lanekeeper.consumers.values()) lanekeeper.grantSubmit(consumer.function);
+  lanekeeper.grantSubmit(refunds.function);
   return toTemplate(stack);
 });
 
@@ -54,9 +59,9 @@ describe('the tables of a function', () => {
 
   it.each([
     ['a job', 'Jobcopy', withJobs],
-    ['an OrderedWorker', 'OrdersWorker', { messages: 'OrdersMessages', own: 'own-table' }],
+    ['a QueueFunction', 'OrdersWorker', { messages: 'OrdersMessages', own: 'own-table' }],
     ['a consumer that submits jobs', 'Consumeraudit', withJobs],
-    ['an OrderedWorker that submits jobs', 'RefundsWorker', withJobs],
+    ['a QueueFunction that submits jobs', 'RefundsWorker', withJobs],
   ])('are named and granted to %s', (_, name, expected) => {
     const permissions = listPermissions(getTemplate())[`${name}FunctionRole`];
 
@@ -69,9 +74,9 @@ describe('the tables of a function', () => {
 });
 
 describe('grantSubmit', () => {
-  it('refuses to replace the bucket with the parked messages of an OrderedWorker', () => {
+  it('refuses to replace the bucket with the parked messages of a QueueFunction', () => {
     const stack = createStack();
-    const { worker } = new OrderedWorker(stack, 'Orders', { entry, messageState: true });
+    const { function: worker } = new QueueFunction(stack, 'Orders', { entry, messageState: true });
     const lanekeeper = createLanekeeper({ monitoring: false }, stack);
 
     expect(() => lanekeeper.grantSubmit(worker)).toThrow(
@@ -119,7 +124,7 @@ describe('a function', () => {
     );
   });
 
-  it('has the timeout of the built-in function that it replaces', () => {
+  it('keeps its built-in timeout if another setting changes', () => {
     expect(getProperties('Lambda::Function', 'Sweeper').Timeout).toBe(900);
   });
 });
@@ -170,7 +175,7 @@ describe('the outputs of a stack', () => {
       })),
     );
 
-  it('give the command line the resources of an OrderedWorker', () => {
+  it('give the command line the resources of a QueueFunction', () => {
     expect(readOutputs('Test/Orders').resources).toEqual({
       construct: 'Orders',
       tables: { messages: 'OrdersMessages' },

@@ -7,7 +7,7 @@ import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { groupKey } from '../../lib/queue/parked-group.ts';
 import { listDataAccess } from './permissions.ts';
-import { createLanekeeper, customStack, entry, synthesizeWorker, toTemplate } from './stacks.ts';
+import { createLanekeeper, customStack, defineEmptyJob, toTemplate } from './stacks.ts';
 
 const access = listDataAccess(customStack().template);
 
@@ -21,7 +21,7 @@ const isAllowed = (role: string, action: string, path: string): boolean =>
       grant.role === role && grant.action.endsWith(`:${action}`) && matches(grant.path, path),
   );
 
-const [ownQueue, otherQueue] = ['ConsumerauditMessagesQueue', 'ConsumercopyMessagesQueue'];
+const [ownQueue, otherQueue] = ['ConsumerauditMessagesQueue', 'ConsumertotalsMessagesQueue'];
 const group = (queue: string) => groupKey({ queue, groupId: 'a' }).pk;
 const result = (job: string) => `results/${createJobId(job, 'a')}/file.txt`;
 const history = (job: string) => historyKey(createJobId(job, 'a'));
@@ -33,7 +33,7 @@ type Case = readonly [action: string, resource: string, own: string, foreign: st
 const casesByRole: Readonly<Record<string, readonly Case[]>> = {
   Consumeraudit: [
     ['Query', 'TablesMessages', group(ownQueue), group(otherQueue)],
-    ['DeleteItem', 'TablesMessages', group(ownQueue), 'inbox#copy#1'],
+    ['DeleteItem', 'TablesMessages', group(ownQueue), 'inbox#totals#1'],
     ['UpdateItem', 'TablesMessages', `failures#${ownQueue}#1`, `failures#${otherQueue}#1`],
     ['PutItem', 'TablesMessages', 'inbox#audit#1', history('copy')],
     ['GetObject', 'ResultsBucket', `parked/${ownQueue}/1.json`, `parked/${otherQueue}/1.json`],
@@ -79,22 +79,15 @@ describe('access to a whole table or prefix that functions share', () => {
 });
 
 describe('settings that widen a role', () => {
-  it('refuse a next job that the construct does not have', () => {
-    const job = defineJob({
-      name: 'ship',
-      input: v.null(),
-      nextJobs: ['bill'],
-      run: async () => {},
-    });
+  it('refuse a used job that the config does not have', () => {
+    const jobs = [defineEmptyJob('ship', { uses: [defineEmptyJob('bill')] })];
 
-    expect(() => createLanekeeper({ jobs: [{ job, entry }] })).toThrow(
-      '"ship" has "bill" in nextJobs',
-    );
+    expect(() => createLanekeeper({ jobs })).toThrow('job "ship" uses job "bill"');
   });
 
   it('fit into the policies of a queue with 60 jobs, but not with 80', () => {
     const share = (length: number) => {
-      const job = Array.from({ length }, (_, index) =>
+      const jobs = Array.from({ length }, (_, index) =>
         defineJob({
           name: `send-invoice-${index}`,
           input: v.null(),
@@ -102,7 +95,7 @@ describe('settings that widen a role', () => {
           run: async () => {},
         }),
       );
-      return toTemplate(Stack.of(createLanekeeper({ monitoring: false, jobs: [{ job, entry }] })));
+      return toTemplate(Stack.of(createLanekeeper({ monitoring: false, jobs })));
     };
     const template = share(60);
     // A reference in the template is about as long as the ARN that replaces it.
@@ -114,13 +107,6 @@ describe('settings that widen a role', () => {
     expect(Math.max(...measure('AWS::IAM::Policy'))).toBeLessThan(10_240);
     expect(Math.max(...measure('AWS::IAM::ManagedPolicy'))).toBeLessThan(6_144);
     expect(measure('AWS::IAM::ManagedPolicy').length).toBeLessThanOrEqual(10);
-    expect(() => share(80)).toThrow(/80 kinds of jobs.*Split its sharedQueue/);
-  });
-
-  it('refuse an inbox name with a wildcard, or without a table', () => {
-    const consumers = { audit: { entry, inboxName: '*' } };
-
-    expect(() => createLanekeeper({ consumers })).toThrow('inboxName of consumer "audit" must');
-    expect(() => synthesizeWorker({ inboxName: 'orders' })).toThrow('needs messageState');
+    expect(() => share(80)).toThrow(/80 kinds of jobs.*split its sharedQueue/);
   });
 });

@@ -1,10 +1,17 @@
 import { aws_dynamodb as dynamodb, aws_kms as kms, type Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { type LanekeeperProps, OrderedWorker } from '../../lib/infra/index.ts';
-import { defineNumberedJob } from '../stacks/functions/jobs.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { arn, createRole, parameterName } from './company-stacks.ts';
 import { formatValue, listPermissions } from './permissions.ts';
-import { copyJob, createLanekeeper, createStack, entry, memoize, toTemplate } from './stacks.ts';
+import {
+  createLanekeeper,
+  createStack,
+  defineEmptyJob,
+  entry,
+  memoize,
+  type TestProps,
+  toTemplate,
+} from './stacks.ts';
 
 const readParameter = (stack: Stack) =>
   Object.values(toTemplate(stack).findResources('AWS::SSM::Parameter'))
@@ -14,16 +21,16 @@ const readParameter = (stack: Stack) =>
 describe('after encryptionKey has changed', () => {
   const changedStack = memoize(() => {
     const stack = createStack();
-    const props: Partial<LanekeeperProps> = {
-      jobs: [{ job: copyJob, runOn: 'container' }],
+    const props: TestProps = {
+      jobs: [defineEmptyJob('copy', { runOn: 'container' })],
       encryptionKey: new kms.Key(stack, 'New'),
       formerEncryptionKeys: [new kms.Key(stack, 'Old')],
       parameterName,
     };
     const lanekeeper = createLanekeeper(props, stack);
-    lanekeeper.grantWork(copyJob, createRole(stack, 'Task', 'ecs-tasks'));
+    lanekeeper.grantWork('copy', createRole(stack, 'Task', 'ecs-tasks'));
     lanekeeper.grantSubmit(createRole(stack, 'Api'));
-    new OrderedWorker(stack, 'Orders', { entry, messageState: lanekeeper });
+    new QueueFunction(stack, 'Orders', { entry, messageState: lanekeeper });
     return stack;
   });
 
@@ -47,10 +54,9 @@ describe('after encryptionKey has changed', () => {
   it('the list of queues in the bucket is written again', () => {
     const stack = createStack();
     const encryptionKey = kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/new'));
-    const jobs = Array.from({ length: 11 }, (_, index) => ({
-      job: defineNumberedJob(index),
-      runOn: 'container' as const,
-    }));
+    const jobs = Array.from({ length: 11 }, (_, index) =>
+      defineEmptyJob(`job-${index}`, { runOn: 'container' }),
+    );
     createLanekeeper({ jobs, encryptionKey, monitoring: false }, stack);
 
     toTemplate(stack).allResourcesProperties('Custom::LanekeeperSettings', {
@@ -90,7 +96,7 @@ describe('the alias of a key', () => {
   ])('is refused if it is imported as %s', (_, getProps) => {
     const stack = createStack();
 
-    expect(() => new OrderedWorker(stack, 'Orders', { entry, ...getProps(stack) })).toThrow(
+    expect(() => new QueueFunction(stack, 'Orders', { entry, ...getProps(stack) })).toThrow(
       /the imported alias alias\/shop, but permissions need the key's own ARN/,
     );
   });

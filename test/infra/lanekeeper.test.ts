@@ -4,14 +4,15 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { readFunctionLimits } from '../../lib/aws/settings.ts';
 import { relayStreamFilter } from '../../lib/core/resources.ts';
-import { defineJob, minutes } from '../../lib/index.ts';
+import { defineQueue } from '../../lib/index.ts';
 import {
   basicStack,
   copyJob,
   createLanekeeper,
   createStack,
   customStack,
-  entry,
+  defineEmptyConsumer,
+  queueStack,
   statefulWorkerStack,
   toTemplate,
   workerStack,
@@ -57,14 +58,14 @@ describe('the Lanekeeper construct', () => {
   it('forwards events to an event bus through a consumer with a reserved name', () => {
     const { template, lanekeeper } = customStack();
 
-    expect([...lanekeeper.consumers.keys()]).toEqual(['audit', 'copy', 'lanekeeper-bus']);
+    expect(lanekeeper.queue('lanekeeper-bus').fifo).toBe(true);
     template.hasResourceProperties('AWS::Lambda::Function', {
       Environment: {
         Variables: { LANEKEEPER_TARGETS: { 'Fn::Join': ['', arrayWith(['{"bus":"'])] } },
       },
     });
-    expect(() => createLanekeeper({ consumers: { 'lanekeeper-bus': { entry } } })).toThrow(
-      expect.objectContaining({ code: 'consumer-name-taken' }),
+    expect(() => createLanekeeper({ consumers: [defineEmptyConsumer('lanekeeper-bus')] })).toThrow(
+      'the name of consumer "lanekeeper-bus" is reserved',
     );
   });
 
@@ -180,7 +181,7 @@ describe('the Lanekeeper construct', () => {
       JSON.stringify(Properties.Environment.Variables.LANEKEEPER_TARGETS ?? ''),
     );
     const storage = ['LANEKEEPER_TABLES', 'LANEKEEPER_BUCKET'];
-    const builtIn = [...storage, 'LANEKEEPER_JOBS', 'LANEKEEPER_TARGETS'];
+    const builtIn = [...storage, 'LANEKEEPER_TARGETS', 'LANEKEEPER_JOBS'];
     const names = [...storage, 'LANEKEEPER_TARGETS'];
     expect(texts.filter((text) => text.includes('commands-copy'))).toHaveLength(4);
     expect(environments).toEqual({
@@ -188,8 +189,8 @@ describe('the Lanekeeper construct', () => {
       ConsumerauditFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
       RelayFunction: [...builtIn, 'LANEKEEPER_METRICS'],
       TimerFunction: [...builtIn, 'LANEKEEPER_METRICS'],
-      SweeperFunction: [...storage, 'LANEKEEPER_JOBS', 'LANEKEEPER_METRICS'],
-      DoctorFunction: [...builtIn, 'LANEKEEPER_MAPPINGS', 'LANEKEEPER_METRICS'],
+      SweeperFunction: [...builtIn, 'LANEKEEPER_METRICS'],
+      DoctorFunction: ['LANEKEEPER_MAPPINGS', ...builtIn, 'LANEKEEPER_METRICS'],
     });
   });
 
@@ -200,9 +201,10 @@ describe('the Lanekeeper construct', () => {
       .filter((variables) => variables.LANEKEEPER_FUNCTION !== undefined)
       .map(readFunctionLimits);
 
-    const { workers, consumers, canary } = lanekeeper;
-    const functions = [...workers.values(), ...consumers.values(), canary?.worker];
-    expect(environments).toEqual(functions.map((worker) => worker?.limits));
+    const { workers, canary } = lanekeeper.deployment;
+    expect(environments).toEqual(
+      [...workers, canary?.worker].map((worker) => worker?.construct.limits),
+    );
     expect(environments.slice(0, 2)).toMatchObject([
       { timeout: 30_000, visibility: 180_000, maxReceiveCount: 1_000, margin: 3_000 },
       { timeout: 60_000, batchSize: 1, margin: 2_000 },
@@ -222,18 +224,21 @@ describe('the Lanekeeper construct', () => {
   });
 
   it.each([
-    ['with', 'copy', ['jobs', 'messages', 'own']],
+    ['with', 'totals', ['jobs', 'messages', 'own']],
     ['without', 'audit', ['messages', 'own']],
-  ])('passes its table names to a consumer %s readsJobs', (_, consumerName, names) => {
-    const { template } = customStack();
-    const functions = Object.entries(template.findResources('AWS::Lambda::Function'));
-    const [, consumer] = functions.find(([id]) => id.includes(`Consumer${consumerName}`)) ?? [];
+  ])(
+    'passes its table names to a consumer %s a projection that fills gaps',
+    (_, consumerName, names) => {
+      const { template } = customStack();
+      const functions = Object.entries(template.findResources('AWS::Lambda::Function'));
+      const [, consumer] = functions.find(([id]) => id.includes(`Consumer${consumerName}`)) ?? [];
 
-    const variable = JSON.stringify(
-      consumer?.['Properties'].Environment.Variables.LANEKEEPER_TABLES,
-    );
-    expect([...variable.matchAll(/\\"(\w+)\\":/g)].map(([, name]) => name).sort()).toEqual(names);
-  });
+      const variable = JSON.stringify(
+        consumer?.['Properties'].Environment.Variables.LANEKEEPER_TABLES,
+      );
+      expect([...variable.matchAll(/\\"(\w+)\\":/g)].map(([, name]) => name).sort()).toEqual(names);
+    },
+  );
 
   it('encrypts queues, topics, tables and buckets with the given key', () => {
     const { template } = customStack();
@@ -273,7 +278,7 @@ describe('the Lanekeeper construct', () => {
     );
     expect(ids).toHaveLength(4);
     for (const id of ids) expect(environments).toContain(`{"Ref":"${id}"}`);
-    expect(stack.resolve(lanekeeper.doctor.logGroup.logGroupName)).toEqual(
+    expect(stack.resolve(lanekeeper.function('doctor').logGroup.logGroupName)).toEqual(
       doctor?.['Properties'].LoggingConfig.LogGroup,
     );
   });
@@ -285,7 +290,7 @@ describe('the Lanekeeper construct', () => {
       handler: 'index.handler',
       code: lambda.Code.fromInline('exports.handler = async () => {}'),
     });
-    createLanekeeper({ consumers: {}, monitoring: false }, stack).grantSubmit(caller);
+    createLanekeeper({ consumers: [], monitoring: false }, stack).grantSubmit(caller);
 
     toTemplate(stack).hasResourceProperties('AWS::Lambda::Function', {
       Runtime: 'nodejs24.x',
@@ -295,55 +300,67 @@ describe('the Lanekeeper construct', () => {
   });
 
   it.each<[string, () => unknown, RegExp]>([
-    ['an empty list of jobs', () => createLanekeeper({ jobs: [] }), /at least one job/],
     [
-      'two jobs with the same name',
-      () =>
-        createLanekeeper({
-          jobs: [
-            { job: copyJob, entry },
-            { job: copyJob, entry },
-          ],
-        }),
-      /two jobs are named "copy"/,
+      'an empty config',
+      () => createLanekeeper({ jobs: [], consumers: [] }),
+      /at least one job, queue or consumer/,
     ],
     [
-      'an invalid consumer name',
-      () => createLanekeeper({ consumers: { 'a b': { entry } } }),
-      /got "a b"/,
-    ],
-    [
-      'a job that may take longer than its function',
-      () => {
-        const slow = defineJob({
-          name: 'slow',
-          input: v.object({}),
-          timeout: minutes(5),
-          run: async () => {},
-        });
-        return createLanekeeper({ jobs: [{ job: slow, entry }] });
-      },
-      /^job "slow": timeout \(300 s\) .* timeout \(60 s\)/,
+      'a job that is listed twice',
+      () => createLanekeeper({ jobs: [copyJob, copyJob] }),
+      /lists job "copy" twice/,
     ],
     [
       'a margin that leaves its function no time',
-      () => createLanekeeper({ jobs: [{ job: copyJob, entry, margin: Duration.minutes(1) }] }),
+      () => createLanekeeper({ functions: { copy: { margin: Duration.minutes(1) } } }),
       /^job "copy": margin \(60 s\) leaves no time to work within 60 s/,
     ],
     [
-      'a request for the worker of an unknown job',
-      () =>
-        basicStack().lanekeeper.worker(
-          defineJob({ name: 'other', input: v.object({}), run: async () => {} }),
-        ),
-      /no worker for job "other", only for copy/,
+      'a request for the function of an unknown job',
+      () => basicStack().lanekeeper.function('other'),
+      /has "other", which lanekeeper.config.ts doesn't have. Choose one of copy, audit/,
     ],
   ])('rejects %s', (_, create, message) => {
     expect(create).toThrow(message);
   });
 });
 
-describe('the OrderedWorker construct', () => {
+describe('a config with only a queue', () => {
+  it('gets no jobs table, topic, relay, timer, sweeper or canary', () => {
+    const { template, lanekeeper } = queueStack();
+
+    template.resourceCountIs('AWS::DynamoDB::Table', 1);
+    template.resourceCountIs('AWS::SNS::Topic', 0);
+    expect(Object.keys(template.findResources('AWS::Lambda::Function'))).toEqual([
+      expect.stringContaining('QueueordersFunction'),
+      expect.stringContaining('DoctorFunction'),
+    ]);
+    expect(() => lanekeeper.jobsTable).toThrow('lanekeeper.config.ts has no jobs');
+  });
+
+  it('tells the command line and the doctor of its queue', () => {
+    const text = JSON.stringify(queueStack().template.findOutputs('*')).replaceAll('\\', '');
+
+    expect(text.match(/"queue-orders":/g)).toHaveLength(2);
+  });
+
+  it('gets a standard queue with fifo: false, and refuses settings for jobs', () => {
+    const uploads = defineQueue({
+      name: 'uploads',
+      fifo: false,
+      schema: v.string(),
+      handle: async () => {},
+    });
+    const config = { jobs: [], consumers: [], queues: [uploads] };
+
+    expect(createLanekeeper(config).queue('uploads').fifo).toBe(false);
+    expect(() => createLanekeeper({ ...config, parameterName: '/jobs' })).toThrow(
+      'parameterName has no effect',
+    );
+  });
+});
+
+describe('the QueueFunction construct', () => {
   it('has no table by default, and dead-letters a message after ten receives', () => {
     workerStack().template.hasResourceProperties('AWS::SQS::Queue', {
       RedrivePolicy: objectLike({ maxReceiveCount: 10 }),

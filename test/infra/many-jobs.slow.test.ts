@@ -86,8 +86,11 @@ describe('a stack with 60 jobs and 20 consumers', () => {
   });
 
   it('moves no function when jobs are removed', () => {
-    const listStacks = ({ consumers }: Lanekeeper) =>
-      [...consumers.values()].map((consumer) => Stack.of(consumer.function).node.id);
+    const listStacks = (lanekeeper: Lanekeeper) =>
+      Array.from(
+        { length: 20 },
+        (_, index) => Stack.of(lanekeeper.function(`audit-${index}`)).node.id,
+      );
 
     expect(listStacks(createLargeLanekeeper(21, 20).lanekeeper)).toEqual(
       listStacks(manyJobsStack().lanekeeper),

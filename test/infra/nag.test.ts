@@ -5,6 +5,7 @@ import {
   createStack,
   customStack,
   defaultStack,
+  queueStack,
   statefulWorkerStack,
   temporaryStack,
   workerStack,
@@ -15,8 +16,9 @@ describe('the AWS Solutions rules of cdk-nag', () => {
     ['the default stack', defaultStack],
     ['a stack that deletes its data', temporaryStack],
     ['a stack with an encryption key, tracing and other options', customStack],
-    ['an OrderedWorker', workerStack],
-    ['an OrderedWorker with message state', statefulWorkerStack],
+    ['a stack without jobs', queueStack],
+    ['a QueueFunction', workerStack],
+    ['a QueueFunction with message state', statefulWorkerStack],
   ])('find nothing unacknowledged in %s', (_, getStack) => {
     expect(new AwsSolutionsChecks().validateScope(getStack().stack).violations).toEqual([]);
   });

@@ -7,25 +7,31 @@ import {
   aws_sns as sns,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import type { LanekeeperProps } from '../../lib/infra/index.ts';
 import { env } from './company-stacks.ts';
-import { copyJob, createApp, createLanekeeper, entry, toTemplate } from './stacks.ts';
+import {
+  createApp,
+  createLanekeeper,
+  defineEmptyJob,
+  ownTable,
+  type TestProps,
+  toTemplate,
+} from './stacks.ts';
 
 const importKey = (stack: Stack) =>
   kms.Key.fromKeyArn(stack, 'Key', 'arn:aws:kms:us-east-1:123456789012:key/shop');
 
 describe('a resource from a stack in another region', () => {
-  it.each<[string, (stack: Stack) => Partial<LanekeeperProps>]>([
+  it.each<[string, (stack: Stack) => TestProps]>([
     ['alarmTopic', (stack) => ({ alarmTopic: new sns.Topic(stack, 'A', { topicName: 'shop' }) })],
     ['bucket', (stack) => ({ bucket: new s3.Bucket(stack, 'A', { bucketName: 'shop' }) })],
     ['eventBus', (stack) => ({ eventBus: new events.EventBus(stack, 'A', { eventBusName: 'a' }) })],
     ['encryptionKey', (stack) => ({ encryptionKey: importKey(stack) })],
     [
-      'tables.orders',
+      'tables.own',
       (stack) => {
         const partitionKey = { name: 'id', type: dynamodb.AttributeType.STRING };
-        const orders = new dynamodb.Table(stack, 'A', { tableName: 'shop', partitionKey });
-        return { jobs: [{ job: copyJob, entry, tables: { orders } }] };
+        const own = new dynamodb.Table(stack, 'A', { tableName: 'shop', partitionKey });
+        return { jobs: [defineEmptyJob('copy', { uses: [ownTable] })], tables: { own } };
       },
     ],
   ])('is refused as %s', (setting, getProps) => {
@@ -34,7 +40,7 @@ describe('a resource from a stack in another region', () => {
     const stack = new Stack(app, 'Test', { env });
 
     expect(() => {
-      createLanekeeper({ canary: false, consumers: {}, ...getProps(other) }, stack);
+      createLanekeeper({ canary: false, consumers: [], ...getProps(other) }, stack);
       toTemplate(stack);
     }).toThrow(`${setting} is in the region us-east-1, but the stack is in eu-west-1`);
   });

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
-import { basicStack, createLanekeeper, customStack, entry, toTemplate } from './stacks.ts';
+import { basicStack, createLanekeeper, customStack, toTemplate } from './stacks.ts';
 
 const logs = (name: string) => [
   `logs:CreateLogStream on ${name}FunctionLogs`,
@@ -52,6 +52,7 @@ describe('IAM permissions', () => {
       [
         ...table('Messages', 'PutItem'),
         ...jobs,
+        ...['due', 'group', 'list'].map((index) => `dynamodb:Query on TablesJobs/index/${index}`),
         ...logs('Jobcopy'),
         ...objects(
           `inputs/copy-${'?'.repeat(32)}`,
@@ -176,7 +177,7 @@ describe('IAM permissions', () => {
       schedules,
       run: async () => {},
     });
-    const props = { jobs: [{ job, entry }], functions: { schedules: { entry } } };
+    const props = { jobs: [job] };
     const roles = listPermissions(toTemplate(Stack.of(createLanekeeper(props))));
 
     const actions = Object.values(roles).flatMap((permissions) =>

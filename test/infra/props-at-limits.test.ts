@@ -9,12 +9,17 @@ import {
   Stack,
   aws_sns as sns,
 } from 'aws-cdk-lib';
-import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { defineJob, seconds } from '../../lib/index.ts';
-import { Lanekeeper, OrderedWorker } from '../../lib/infra/index.ts';
+import { seconds } from '../../lib/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { env } from './company-stacks.ts';
-import { createApp, entry } from './stacks.ts';
+import {
+  createApp,
+  createLanekeeper,
+  defineEmptyConsumer,
+  defineEmptyJob,
+  entry,
+} from './stacks.ts';
 
 /** `cdk init` writes these. One of them makes CDK's own validation of the template stop the synthesis. */
 const flags = createRequire(import.meta.url)(
@@ -76,29 +81,35 @@ it.each([
       tracing: true,
     };
     const worker = { entry, timeout, ...limit.function, ...limit.queue };
-    const limits = { timeout: seconds(timeout.toSeconds()) };
-    const job = defineJob({ name, input: v.null(), ...limits, run: async () => {} });
+    const { memorySize, ...options } = { ...limit.function, ...limit.queue };
+    const size = { timeout: seconds(Math.max(timeout.toSeconds(), 3)), memorySize };
+    const consumer = name.toUpperCase();
     const builtIn = { timeout, ...limit.function };
 
-    new Lanekeeper(stack, 'Lanekeeper', {
-      ...shared,
-      jobs: [{ job, ...worker }],
-      consumers: { [name]: worker },
-      functions: {
-        relay: builtIn,
-        sweeper: builtIn,
-        doctor: builtIn,
-        timer: { ...builtIn, timeout: limit.timerTimeout },
+    createLanekeeper(
+      {
+        ...shared,
+        jobs: [defineEmptyJob(name, size)],
+        consumers: [defineEmptyConsumer(consumer, size)],
+        functions: {
+          [name]: options,
+          [consumer]: options,
+          relay: builtIn,
+          sweeper: builtIn,
+          doctor: builtIn,
+          timer: { ...builtIn, timeout: limit.timerTimeout },
+        },
+        relay: limit.relay,
+        canary: limit.canary,
+        eventBus: new events.EventBus(stack, 'Bus'),
+        parameterName: '/shop/jobs',
+        dashboard: true,
+        trustedSenders: [],
       },
-      relay: limit.relay,
-      canary: limit.canary,
-      eventBus: new events.EventBus(stack, 'Bus'),
-      parameterName: '/shop/jobs',
-      dashboard: true,
-      trustedSenders: [],
-    });
-    new OrderedWorker(stack, 'Orders', { ...shared, ...worker, contentBasedDeduplication: true });
-    new OrderedWorker(stack, 'Uploads', {
+      stack,
+    );
+    new QueueFunction(stack, 'Orders', { ...shared, ...worker, contentBasedDeduplication: true });
+    new QueueFunction(stack, 'Uploads', {
       ...shared,
       ...worker,
       ...limit.standardQueue,

@@ -1,30 +1,76 @@
 import { Duration, aws_dynamodb as dynamodb, Lazy, RemovalPolicy } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { minutes } from '../../lib/index.ts';
-import { type LanekeeperProps, OrderedWorker } from '../../lib/infra/index.ts';
-import { copyJob, createLanekeeper, createStack, entry, importTable } from './stacks.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
+import {
+  copyJob,
+  createLanekeeper,
+  createStack,
+  defineEmptyJob,
+  entry,
+  importTable,
+  type TestProps,
+} from './stacks.ts';
 
-const job = { job: copyJob, entry };
 const createWorker = (props: object, stack = createStack()) =>
-  new OrderedWorker(stack, 'Orders', { entry, ...props });
+  new QueueFunction(stack, 'Orders', { entry, ...props });
 
 describe('an unknown setting', () => {
   it.each<[string, object, string]>([
-    ['vpc', { vpc: {} }, 'consumers'],
-    ['jobs[0].maxConcurency', { jobs: [{ ...job, maxConcurency: 3 }] }, 'maxConcurrency'],
-    ['jobs[0].tracing', { jobs: [{ ...job, tracing: true }] }, 'timeout'],
-    ['consumers.audit.table', { consumers: { audit: { entry, table: {} } } }, 'tables'],
+    ['vpc', { vpc: {} }, 'functionDefaults'],
+    [
+      'functions.copy.maxConcurency',
+      { functions: { copy: { maxConcurency: 3 } } },
+      'maxConcurrency',
+    ],
+    ['functions.copy.tracing', { functions: { copy: { tracing: true } } }, 'bundling'],
+    [
+      'functions.copy.maxReceiveCount',
+      { functions: { copy: { maxReceiveCount: 900 } } },
+      'batchSize',
+    ],
+    ['functions.audit.table', { functions: { audit: { table: {} } } }, 'maxReceiveCount'],
     ['relay.retries', { relay: { retries: 5 } }, 'batchSize'],
     ['canary.within', { canary: { within: Duration.minutes(1) } }, 'timeout'],
-    ['functions.canary', { functions: { canary: { entry } } }, 'relay'],
-    ['functions.relay.batchSize', { functions: { relay: { entry, batchSize: 1 } } }, 'entry'],
+    ['functions.relay.batchSize', { functions: { relay: { batchSize: 1 } } }, 'memorySize'],
   ])('is refused at %s, with the settings that exist there', (path, props, known) => {
     expect(() => createLanekeeper(props)).toThrow(`unknown setting "${path}".`);
     expect(() => createLanekeeper(props)).toThrow(new RegExp(`Use one of .*\\b${known}\\b`));
   });
 
-  it('is refused by an OrderedWorker', () => {
+  it('is refused by a QueueFunction', () => {
     expect(() => createWorker({ ordered: true })).toThrow('unknown setting "ordered".');
+  });
+});
+
+describe('a name that the config does not have', () => {
+  it.each<[string, TestProps]>([
+    [
+      'functions has "cpy", which lanekeeper.config.ts doesn\'t have. Choose one of copy, audit, relay',
+      { functions: { cpy: {} } },
+    ],
+    ['functions has "schedules"', { functions: { schedules: {} } }],
+    [
+      'tables has "messages", which lanekeeper.config.ts doesn\'t have. Remove it',
+      { tables: { messages: importTable(createStack()) } },
+    ],
+  ])('is refused: %s', (message, props) => {
+    expect(() => createLanekeeper(props)).toThrow(message);
+  });
+
+  it.each([
+    [
+      ['audit'],
+      'grantSubmit has "audit", which lanekeeper.config.ts doesn\'t have. Choose one of copy,',
+    ],
+    [[copyJob], 'grantSubmit takes the names of jobs'],
+    [[], 'grantSubmit takes the names of jobs'],
+  ])('is refused by grantSubmit (%#)', (names, message) => {
+    const lanekeeper = createLanekeeper({ monitoring: false });
+
+    expect(() => lanekeeper.grantSubmit(lanekeeper.function('audit'), names as never)).toThrow(
+      message,
+    );
   });
 });
 
@@ -32,23 +78,33 @@ describe('a setting that the construct would replace or ignore', () => {
   const environment = { LANEKEEPER_TABLES: '{}' };
   const tables = { messages: importTable(createStack()) };
 
-  it.each<[string, Partial<LanekeeperProps>]>([
-    ['jobs[0].environment.LANEKEEPER_TABLES is reserved', { jobs: [{ ...job, environment }] }],
+  it.each<[string, TestProps]>([
     [
-      'consumers.a.environment.LANEKEEPER_TABLES is reserved',
-      { consumers: { a: { entry, environment } } },
+      'functions.copy.environment.LANEKEEPER_TABLES is reserved',
+      { functions: { copy: { environment } } },
+    ],
+    [
+      'functions.audit.environment.LANEKEEPER_TABLES is reserved',
+      { functions: { audit: { environment } } },
     ],
     [
       'functions.relay.environment.LANEKEEPER_TABLES is reserved',
-      { functions: { relay: { entry, environment } } },
+      { functions: { relay: { environment } } },
     ],
-    ['jobs[0].tables.messages is reserved', { jobs: [{ ...job, tables }] }],
-    ['consumers.a.tables.messages is reserved', { consumers: { a: { entry, tables } } }],
+    [
+      'functions.copy.memorySize belongs in the definition of job "copy"',
+      { functions: { copy: { memorySize: 256 } } },
+    ],
+    [
+      'functions.timer can mean the built-in function, or job "timer"',
+      { jobs: [defineEmptyJob('timer')], functions: { timer: {} } },
+    ],
+    ['config must be the path of the config', { config: {} as never }],
   ])('is refused: %s', (message, props) => {
     expect(() => createLanekeeper(props)).toThrow(message);
   });
 
-  it('is refused by an OrderedWorker', () => {
+  it('is refused by a QueueFunction', () => {
     expect(() => createWorker({ environment })).toThrow(
       'environment.LANEKEEPER_TABLES is reserved',
     );
@@ -71,7 +127,7 @@ describe('a value that AWS would refuse', () => {
       'removalPolicy must be RemovalPolicy.RETAIN or RemovalPolicy.DESTROY, got "retain-on-update-or-delete"',
       { removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE },
     ],
-  ])('is refused by an OrderedWorker: %s', (message, props) => {
+  ])('is refused by a QueueFunction: %s', (message, props) => {
     expect(() => createWorker(props)).toThrow(message);
   });
 
@@ -87,7 +143,7 @@ describe('a value that AWS would refuse', () => {
     ],
     [
       'memorySize must be an integer from 128 to 10240',
-      { functionDefaults: { memorySize: 16_384 } },
+      { functions: { relay: { memorySize: 16_384 } } },
     ],
     ['canary.timeout must be a Duration of aws-cdk-lib', { canary: { timeout: minutes(1) } }],
     ['removalPolicy must be', { removalPolicy: RemovalPolicy.SNAPSHOT }],
@@ -104,8 +160,8 @@ describe('a name or an ARN in place of a resource', () => {
     ['bucket', { bucket: 'shop' }],
     ['eventBus', { eventBus: 'shop' }],
     ['functionDefaults.role', { functionDefaults: { role: 'shop' } }],
-    ['jobs[0].queue', { jobs: [{ ...job, queue: 'shop' }] }],
-    ['jobs[0].tables.orders', { jobs: [{ ...job, tables: { orders: 'shop' } }] }],
+    ['functions.copy.queue', { functions: { copy: { queue: 'shop' } } }],
+    ['tables.orders', { tables: { orders: 'shop' } }],
   ])('is refused as %s', (setting, props) => {
     expect(() => createLanekeeper(props)).toThrow(`${setting} must be a construct, got "shop"`);
   });

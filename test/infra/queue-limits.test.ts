@@ -1,16 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
-import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { days, defineJob, minutes, seconds } from '../../lib/index.ts';
+import { days, minutes, seconds } from '../../lib/index.ts';
 import { type QueueLimitSettings, resolveQueueLimits } from '../../lib/infra/queue-limits.ts';
-import type { AttemptSettings } from '../support/count-job.ts';
 
 const resolve = (settings: Partial<QueueLimitSettings> = {}) =>
   resolveQueueLimits({ label: 'job "copy"', ...settings });
-
-const withJobLimits = (limits: AttemptSettings) => ({
-  job: defineJob({ name: 'copy', input: v.null(), ...limits, run: async () => {} }),
-});
 
 describe('the limits of a queue and its function', () => {
   it('default to values that outlast an outage of a day', () => {
@@ -29,11 +23,6 @@ describe('the limits of a queue and its function', () => {
   });
 
   it.each<[string, Partial<QueueLimitSettings>, RegExp]>([
-    [
-      'an attempt that is longer than the timeout',
-      withJobLimits({ timeout: minutes(2) }),
-      /\(120 s\) must not be longer than .* \(60 s\)/,
-    ],
     [
       'a margin as long as the timeout',
       { timeout: Duration.seconds(2) },
@@ -72,8 +61,6 @@ describe('the limits of a queue and its function', () => {
   });
 
   it.each<[string, Partial<QueueLimitSettings>]>([
-    ['an attempt as long as the timeout', withJobLimits({ timeout: minutes(1) })],
-    ['more failures than receives', withJobLimits({ retry: { maxAttempts: 2_000 } })],
     ['a margin just above middy’s early timeout', { margin: Duration.millis(6) }],
     ['as much concurrency as is reserved', { maxConcurrency: 4, reservedConcurrency: 4 }],
     ['the longest timeout', { timeout: Duration.minutes(30) }],

@@ -15,12 +15,14 @@ import {
 const changedTemplate = memoize(() => {
   const stack = createStack();
   stack.node.setContext('@aws-cdk/aws-iam:minimizePolicies', true);
-  const audit = createLanekeeper({ monitoring: false }, stack).consumers.get('audit');
+  const lanekeeper = createLanekeeper({ monitoring: false }, stack);
   const principals = [new iam.AccountPrincipal('123456789012')];
-  audit?.queue.addToResourcePolicy(
-    new iam.PolicyStatement({ principals, actions: ['sqs:PurgeQueue'], resources: ['*'] }),
-  );
-  audit?.deadLetters.applyRemovalPolicy(RemovalPolicy.DESTROY);
+  lanekeeper
+    .queue('audit')
+    .addToResourcePolicy(
+      new iam.PolicyStatement({ principals, actions: ['sqs:PurgeQueue'], resources: ['*'] }),
+    );
+  lanekeeper.deadLetterQueue('audit').applyRemovalPolicy(RemovalPolicy.DESTROY);
   return toTemplate(stack);
 });
 

@@ -14,7 +14,7 @@ import {
 } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { OrderedWorker, type OrderedWorkerProps } from '../../lib/infra/index.ts';
+import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
 import { arn, importQueues } from './company-stacks.ts';
 import { createApp, createStack, entry, synthesizeWorker, toTemplate } from './stacks.ts';
 
@@ -36,13 +36,13 @@ const topic =
       new subscriptions.SqsSubscription(queue),
     );
 
-function synthesize(connect: Connect, props: Partial<OrderedWorkerProps> = {}) {
+function synthesize(connect: Connect, props: Partial<QueueFunctionProps> = {}) {
   const stack = createStack();
-  connect(new OrderedWorker(stack, 'Orders', { entry, ...props }).queue, stack);
+  connect(new QueueFunction(stack, 'Orders', { entry, ...props }).queue, stack);
   return toTemplate(stack);
 }
 
-describe('an OrderedWorker with fifo: false', () => {
+describe('a QueueFunction with fifo: false', () => {
   it('has two standard queues, and no alarms about groups', () => {
     const { template, worker } = synthesizeWorker({ fifo: false, messageState: true });
     const absent = Match.absent();
@@ -71,9 +71,9 @@ describe('an OrderedWorker with fifo: false', () => {
   });
 
   it('takes existing standard queues, but no FIFO queues', () => {
-    const check = (getQueues: (stack: Stack) => Partial<OrderedWorkerProps>) => () => {
+    const check = (getQueues: (stack: Stack) => Partial<QueueFunctionProps>) => () => {
       const stack = createStack();
-      new OrderedWorker(stack, 'Orders', { entry, fifo: false, ...getQueues(stack) });
+      new QueueFunction(stack, 'Orders', { entry, fifo: false, ...getQueues(stack) });
       toTemplate(stack);
     };
     const standard = (stack: Stack) => ({
@@ -94,7 +94,7 @@ describe('an OrderedWorker with fifo: false', () => {
   });
 });
 
-describe('an AWS service that sends to an OrderedWorker', () => {
+describe('an AWS service that sends to a QueueFunction', () => {
   it.each<[string, Connect]>([
     ['S3 notifies no FIFO queue. Set fifo: false', bucket],
     ['Set contentBasedDeduplication: true', rule],
@@ -103,7 +103,7 @@ describe('an AWS service that sends to an OrderedWorker', () => {
     expect(() => synthesize(connect)).toThrow(message);
   });
 
-  it.each<[string, Connect, Partial<OrderedWorkerProps>]>([
+  it.each<[string, Connect, Partial<QueueFunctionProps>]>([
     ['a rule', rule, { contentBasedDeduplication: true }],
     ['a rule', rule, { fifo: false }],
     ['a FIFO topic', topic(true), {}],
@@ -115,7 +115,7 @@ describe('an AWS service that sends to an OrderedWorker', () => {
   it('may not have a FIFO dead-letter queue if it is a rule', () => {
     const connect = (fifo: boolean) => () => {
       const stack = createStack();
-      const { deadLetters } = new OrderedWorker(stack, 'Orders', { entry, fifo });
+      const { deadLetters } = new QueueFunction(stack, 'Orders', { entry, fifo });
       const target = new sqs.Queue(stack, 'Other');
       new events.Rule(stack, 'Rule', {
         eventPattern: { source: ['shop'] },
@@ -148,7 +148,7 @@ describe('an AWS service that sends to an OrderedWorker', () => {
       retentionPeriod: Duration.days(14),
       deadLetterQueue: { queue: new sqs.Queue(stack, 'Dead'), maxReceiveCount: 10 },
     });
-    rule(new OrderedWorker(stack, 'Orders', { entry, queue, fifo: false }).queue, stack);
+    rule(new QueueFunction(stack, 'Orders', { entry, queue, fifo: false }).queue, stack);
 
     expect(() => toTemplate(stack)).toThrow(
       'Test/Queue is encrypted with KMS_MANAGED, whose key events.amazonaws.com may not use',
@@ -158,7 +158,7 @@ describe('an AWS service that sends to an OrderedWorker', () => {
   it('gets a warning if the key of the queue is imported', () => {
     const stack = createStack();
     const encryptionKey = kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/shop'));
-    const worker = new OrderedWorker(stack, 'Orders', { entry, encryptionKey, fifo: false });
+    const worker = new QueueFunction(stack, 'Orders', { entry, encryptionKey, fifo: false });
     rule(worker.queue, stack);
     toTemplate(stack);
 
@@ -186,7 +186,7 @@ describe('a sender that has the same key as the queue', () => {
     const flags = { '@aws-cdk/aws-sns-subscriptions:restrictSqsDescryption': namesTopic };
     const stack = new Stack(createApp(flags), 'Test');
     const encryptionKey = new kms.Key(stack, 'Key');
-    const { queue } = new OrderedWorker(stack, 'Orders', { entry, encryptionKey, fifo: false });
+    const { queue } = new QueueFunction(stack, 'Orders', { entry, encryptionKey, fifo: false });
     connect(queue, isShared ? encryptionKey : new kms.Key(stack, 'OtherKey'));
     return toTemplate(stack);
   }

@@ -1,13 +1,13 @@
 import { CfnOutput, CfnResource, type aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { OrderedWorker } from '../../lib/infra/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { createApp, createStack, entry, toTemplate } from './stacks.ts';
 
 describe('the environment of a function', () => {
   it('is measured as JSON with the deployed names, including variables that are added later', () => {
     const synthesizeWithSize = (bytes: number) => {
       const stack = new Stack(createApp(), 'shop', { env: { region: 'eu-west-1' } });
-      const { worker } = new OrderedWorker(stack, 'Orders', { entry, monitoring: false });
+      const { function: worker } = new QueueFunction(stack, 'Orders', { entry, monitoring: false });
       const url =
         'https://sqs.eu-west-1.amazonaws.com/123456789012/shop-OrdersWorkerMessagesDeadLetters0A1B2C3D-1ABCDEFGHIJKL.fifo';
       const deployed = {
@@ -28,7 +28,7 @@ describe('the environment of a function', () => {
 describe('the number of resources in a stack', () => {
   function synthesizeWithCount(count: number) {
     const stack = createStack();
-    new OrderedWorker(stack, 'Orders', { entry });
+    new QueueFunction(stack, 'Orders', { entry });
     const existing = stack.node.findAll().filter(CfnResource.isCfnResource).length;
     for (let index = existing; index < count; index++)
       new CfnResource(stack, `Queue${index}`, { type: 'AWS::SQS::Queue' });
@@ -48,7 +48,7 @@ describe('the template of a stack', () => {
     (numbers: number, outputs: number, props = {}) =>
     () => {
       const stack = new Stack(createApp(), 'shop', props);
-      new OrderedWorker(stack, 'Orders', { entry, monitoring: false });
+      new QueueFunction(stack, 'Orders', { entry, monitoring: false });
       // A number takes 17 bytes, or 21 with its indentation.
       stack.addMetadata('Padding', Array(numbers).fill(1e15));
       for (let index = 1; index < outputs; index++)

@@ -1,15 +1,13 @@
 import { type aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import type { QueueFunction } from '../../lib/infra/index.ts';
 import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
 
 /** Has the settings of docs/reference/scale.md. */
 const getTemplate = memoize(() => {
   const relay = { batchSize: 1_000, parallelizationFactor: 4 };
   const lanekeeper = createLanekeeper({ monitoring: false, relay });
-  const worker = lanekeeper.workers.get('copy') as QueueFunction;
-  const mapping = worker.mapping.node.defaultChild as lambda.CfnEventSourceMapping;
+  const mapping = lanekeeper.mapping('copy').node.defaultChild as lambda.CfnEventSourceMapping;
   mapping.addPropertyDeletionOverride('ScalingConfig');
   mapping.provisionedPollerConfig = { minimumPollers: 5, maximumPollers: 200 };
   return toTemplate(Stack.of(lanekeeper));

@@ -1,10 +1,12 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Match } from 'aws-cdk-lib/assertions';
 import { build } from 'esbuild';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createExportStack } from '../../infra/export-stack.ts';
 import type { Config } from '../../lib/index.ts';
+import { readProject } from '../../lib/plan/read-project.ts';
 import { createApp, toTemplate } from './stacks.ts';
 
 const section = readFileSync('docs/guides/sample.md', 'utf8').split('## A second job')[1] ?? '';
@@ -70,13 +72,8 @@ describe("the sample's second job", () => {
       mkdirSync(dirname(join(folder, name)), { recursive: true });
       writeFileSync(join(folder, name), text);
     };
-    writeFile('functions/greet/job.ts', getCodeBlock('ts'));
-    writeFile('functions/greet/worker.ts', getCodeBlock('mts'));
+    writeFile('functions/greet.ts', getCodeBlock('ts'));
     symlinkSync(resolve('functions/export'), join(folder, 'functions/export'));
-    writeFile('infra/stage.ts', readFileSync('infra/stage.ts', 'utf8'));
-    const greet = relative('.', join(folder, 'functions/greet/worker.ts'));
-    const stack = applyDiff('infra/export-stack.ts');
-    writeFile('infra/export-stack.ts', stack.replace("'functions/greet/worker.ts'", `'${greet}'`));
     writeFile('lanekeeper.config.ts', applyDiff('lanekeeper.config.ts'));
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -84,28 +81,14 @@ describe("the sample's second job", () => {
   const importFile = <Module>(name: string): Promise<Module> =>
     import(/* @vite-ignore */ join(folder, name)) as Promise<Module>;
 
-  it('takes at most fifteen lines', () => {
-    const [stack, config] = [
-      listAddedLines('infra/export-stack.ts'),
-      listAddedLines('lanekeeper.config.ts'),
-    ];
-    const lines = [
-      ...nonEmptyLines(getCodeBlock('ts')),
-      ...nonEmptyLines(getCodeBlock('mts')),
-      ...stack,
-      ...config,
-    ];
-
-    expect([stack.length, config.length]).toEqual([2, 2]);
-    expect(lines.length).toBeGreaterThan(8);
-    expect(lines.length).toBeLessThanOrEqual(15);
+  it('takes one file and two lines of the config', () => {
+    expect(section.match(/^```\w+/gm)).toEqual(['```ts', '```diff']);
+    expect(listAddedLines('lanekeeper.config.ts')).toHaveLength(2);
   });
 
-  it('gets a queue, a dead-letter queue, a worker and monitoring', async () => {
-    const { createExportStack } =
-      await importFile<typeof import('../../infra/export-stack.ts')>('infra/export-stack.ts');
-    const app = createApp();
-    const template = toTemplate(createExportStack(app, 'prod'));
+  it('gets a queue, a dead-letter queue, a worker and monitoring', () => {
+    const config = join(folder, 'lanekeeper.config.ts');
+    const template = toTemplate(createExportStack(createApp(), 'prod', { config }));
 
     // The two jobs, the catalogue and the canary have two queues each, and the timer has one.
     template.resourceCountIs('AWS::SQS::Queue', 9);
@@ -130,19 +113,14 @@ describe("the sample's second job", () => {
   });
 
   it('compiles', () => {
-    const files = [
-      'functions/greet/job.ts',
-      'functions/greet/worker.ts',
-      'infra/export-stack.ts',
-      'lanekeeper.config.ts',
-    ];
+    const files = ['functions/greet.ts', 'lanekeeper.config.ts'];
 
     expect(findTypeErrors(files.map((file) => join(folder, file)))).toEqual([]);
   });
 
   it('has a worker that bundles and exports its handler', async () => {
     const { metafile, errors } = await build({
-      entryPoints: [join(folder, 'functions/greet/worker.ts')],
+      entryPoints: [String(readProject(join(folder, 'lanekeeper.config.ts')).entries['greet'])],
       bundle: true,
       write: false,
       metafile: true,

@@ -1,24 +1,15 @@
 import { Stack } from 'aws-cdk-lib';
-import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, minutes } from '../../lib/index.ts';
-import type { LanekeeperProps } from '../../lib/infra/index.ts';
-import type { AttemptSettings } from '../support/count-job.ts';
+import { minutes } from '../../lib/index.ts';
 import { formatValue, listDataAccess } from './permissions.ts';
-import { copyJob, createLanekeeper, entry, memoize, toTemplate } from './stacks.ts';
+import { copyJob, createLanekeeper, defineEmptyJob, memoize, toTemplate } from './stacks.ts';
 
-const define = (name: string, sharedQueue: string, limits: AttemptSettings = {}) =>
-  defineJob({ name, sharedQueue, ...limits, input: v.null(), run: async () => {} });
-
-const welcome = define('welcome', 'mail');
-const remind = define('remind', 'mail');
+const welcome = defineEmptyJob('welcome', { sharedQueue: 'mail', memorySize: 1_024 });
+const remind = defineEmptyJob('remind', { sharedQueue: 'mail', timeout: minutes(5) });
 
 const sharedStack = memoize(() => {
-  const jobs = [
-    { job: [welcome, remind], entry },
-    { job: [copyJob, define('move', 'copy')], entry },
-  ];
-  const lanekeeper = createLanekeeper({ jobs, consumers: {}, monitoring: false });
+  const jobs = [welcome, remind, copyJob, defineEmptyJob('move', { sharedQueue: 'copy' })];
+  const lanekeeper = createLanekeeper({ jobs, consumers: [], monitoring: false });
   return { lanekeeper, template: toTemplate(Stack.of(lanekeeper)) };
 });
 
@@ -26,8 +17,8 @@ describe('jobs with a shared queue', () => {
   it('have one queue and one function', () => {
     const { lanekeeper, template } = sharedStack();
 
-    expect([...lanekeeper.workers.keys()]).toEqual(['mail', 'copy']);
-    expect(lanekeeper.worker(welcome)).toBe(lanekeeper.worker(remind));
+    expect(lanekeeper.function('welcome')).toBe(lanekeeper.function('remind'));
+    expect(lanekeeper.function('welcome')).toBe(lanekeeper.function('mail'));
     template.resourceCountIs('AWS::SQS::Queue', 5);
   });
 
@@ -53,22 +44,18 @@ describe('jobs with a shared queue', () => {
     expect(jobNames.toSorted()).toEqual(['remind', 'welcome']);
   });
 
-  it('don’t stand in for a job that the stack lacks', () => {
-    expect(() => sharedStack().lanekeeper.worker(define('other', 'mail'))).toThrow(
-      'no worker for job "other"',
-    );
+  it('get the longest timeout and the most memory that one of them needs', () => {
+    sharedStack().template.hasResourceProperties('AWS::Lambda::Function', {
+      Timeout: 300,
+      MemorySize: 1_024,
+    });
   });
 
-  it.each<[string, LanekeeperProps['jobs'][number]['job'][], string]>([
-    ['in two entries', [welcome, remind], 'job "remind" shares the queue "mail" with jobs[0]'],
-    ['beside a job of another queue', [[welcome, copyJob]], 'the queues "mail" and "copy"'],
-    ['as an empty list', [copyJob, []], 'jobs[1].job is an empty list'],
-    [
-      'if one of them needs more time than the function has',
-      [[welcome, define('slow', 'mail', { timeout: minutes(5) })]],
-      'job "slow": timeout',
-    ],
-  ])('are refused %s', (_, jobs, message) => {
-    expect(() => createLanekeeper({ jobs: jobs.map((job) => ({ job, entry })) })).toThrow(message);
+  it('are refused if only one of them runs in containers', () => {
+    const slow = defineEmptyJob('slow', { sharedQueue: 'mail', runOn: 'container' });
+
+    expect(() => createLanekeeper({ jobs: [welcome, slow] })).toThrow(
+      `job "slow" has runOn: 'container', but shares its queue with job "welcome"`,
+    );
   });
 });

@@ -15,21 +15,48 @@ import {
 import { Template } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { vi } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
+import type { FunctionSettings } from '../../lib/core/function-settings.ts';
+import {
+  type Config,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  defineTable,
+  deltaProjection,
+  type JobSettings,
+  seconds,
+} from '../../lib/index.ts';
 import {
   Lanekeeper,
   type LanekeeperProps,
-  OrderedWorker,
-  type OrderedWorkerProps,
+  QueueFunction,
+  type QueueFunctionProps,
 } from '../../lib/infra/index.ts';
+import { describeConfig } from '../../lib/plan/describe-config.ts';
+import type { Project, WorkerDescription } from '../../lib/plan/project.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 
-export const copyJob = defineJob({
-  name: 'copy',
-  input: v.object({ text: v.string() }),
-  run: async () => {},
+type JobOptions = Omit<JobSettings<string, null, null, void, Usable>, 'name' | 'input' | 'run'>;
+
+export const defineEmptyJob = (name: string, settings: JobOptions = {}) =>
+  defineJob({ name, input: v.null(), run: async () => {}, ...settings });
+
+export const copyJob = defineEmptyJob('copy');
+
+export const defineEmptyConsumer = (
+  name: string,
+  settings: FunctionSettings & { readonly uses?: readonly Usable[] } = {},
+) => defineConsumer({ name, events: [copyJob], handle: async () => {}, ...settings });
+
+export const ownTable = defineTable({
+  name: 'own',
+  item: v.object({ pk: v.string(), sk: v.string() }),
+  partitionKey: 'pk',
+  sortKey: 'sk',
 });
 
-export const entry = 'functions/export/worker.ts';
+/** Any file will do for a function that is not bundled. */
+export const entry = 'functions/export/api.ts';
 
 /** One job and one consumer, with all defaults. */
 export const defaultStack = memoize(() => synthesize(createLanekeeper()));
@@ -43,14 +70,26 @@ export const temporaryStack = memoize(() =>
 
 export const unmonitoredStack = memoize(() => synthesize(createLanekeeper({ monitoring: false })));
 
-/** Sets most options. The consumer `copy` has the same name as the job. */
+/** Sets most options. The consumer `totals` fills gaps from the jobs table. */
 export const customStack = memoize(() => {
   const stack = createStack();
-  const tables = { own: importTable(stack) };
-  const timing = { timeout: Duration.seconds(30), margin: Duration.seconds(3) };
-  const props: LanekeeperProps = {
-    jobs: [{ job: copyJob, entry, batchSize: 5, maxConcurrency: 20, ...timing }],
-    consumers: { audit: { entry, tables, batchSize: 1 }, copy: { entry, tables, readsJobs: true } },
+  const totals = deltaProjection({
+    name: 'totals',
+    events: copyJob,
+    table: ownTable,
+    change: () => ({ kind: 'skip' }),
+  });
+  const props: TestProps = {
+    jobs: [defineEmptyJob('copy', { timeout: seconds(30) })],
+    consumers: [
+      defineEmptyConsumer('audit', { uses: [ownTable] }),
+      defineConsumer({ name: 'totals', events: [copyJob], projections: [totals] }),
+    ],
+    tables: { own: importTable(stack) },
+    functions: {
+      copy: { batchSize: 5, maxConcurrency: 20, margin: Duration.seconds(3) },
+      audit: { batchSize: 1 },
+    },
     eventBus: new events.EventBus(stack, 'Bus'),
     encryptionKey: new kms.Key(stack, 'Key', { enableKeyRotation: true }),
     alarmTopic: sns.Topic.fromTopicArn(
@@ -61,6 +100,12 @@ export const customStack = memoize(() => {
     tracing: true,
   };
   return synthesize(createLanekeeper(props, stack));
+});
+
+/** A config with one queue, and no jobs. */
+export const queueStack = memoize(() => {
+  const orders = defineQueue({ name: 'orders', schema: v.string(), handle: async () => {} });
+  return synthesize(createLanekeeper({ jobs: [], consumers: [], queues: [orders] }));
 });
 
 export const workerStack = memoize(() => synthesizeWorker({}));
@@ -80,10 +125,43 @@ export const createStack = (id = 'Test'): Stack => new Stack(createApp(), id);
 export const importTable = (stack: Stack) =>
   dynamodb.Table.fromTableName(stack, 'Own', 'own-table') as dynamodb.Table;
 
-/** Creates the construct without synthesizing it. */
-export function createLanekeeper(props: Partial<LanekeeperProps> = {}, stack = createStack()) {
-  const defaults = { jobs: [{ job: copyJob, entry }], consumers: { audit: { entry } } };
-  return new Lanekeeper(stack, 'Lanekeeper', { ...defaults, ...props });
+/** The props of the construct, and the lists of its config. */
+export type TestProps = LanekeeperProps & Pick<Config, 'jobs' | 'queues' | 'consumers'>;
+
+/** Creates the construct without synthesizing it, and without the child process that reads a config. */
+export function createLanekeeper(
+  {
+    jobs = [copyJob],
+    consumers = [defineEmptyConsumer('audit')],
+    queues = [],
+    ...props
+  }: TestProps = {},
+  stack = createStack(),
+  id = 'Lanekeeper',
+) {
+  return new Lanekeeper(stack, id, props, toProject({ jobs, queues, consumers }));
+}
+
+export function toProject(config: Config, getEntry = (_: WorkerDescription) => entry): Project {
+  const description = describeConfig(config);
+  const entries = description.workers.map((worker) => [worker.name, getEntry(worker)]);
+  const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? entry : undefined;
+  return {
+    ...description,
+    file: 'lanekeeper.config.ts',
+    entries: Object.fromEntries(entries),
+    schedulesEntry,
+  };
+}
+
+/** Stands in for `lanekeeper/infra`. Its `Lanekeeper` takes this config, whatever path it is given. */
+export function withConfig(config: Config): object {
+  class WithConfig extends Lanekeeper {
+    constructor(stack: Stack, id: string, props: LanekeeperProps = {}) {
+      super(stack, id, props, toProject(config));
+    }
+  }
+  return { Lanekeeper: WithConfig, QueueFunction };
 }
 
 function synthesize(lanekeeper: Lanekeeper) {
@@ -91,9 +169,9 @@ function synthesize(lanekeeper: Lanekeeper) {
   return { stack, lanekeeper, template: toTemplate(stack) };
 }
 
-export function synthesizeWorker(props: Partial<OrderedWorkerProps>) {
+export function synthesizeWorker(props: Partial<QueueFunctionProps>) {
   const stack = createStack();
-  const worker = new OrderedWorker(stack, 'Orders', { entry, ...props });
+  const worker = new QueueFunction(stack, 'Orders', { entry, ...props });
   return { stack, worker, template: toTemplate(stack) };
 }
 

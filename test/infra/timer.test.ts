@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listDataAccess } from './permissions.ts';
-import { basicStack, copyJob, createLanekeeper, entry, toTemplate } from './stacks.ts';
+import { basicStack, copyJob, createLanekeeper, toTemplate } from './stacks.ts';
 
 const { absent, arrayWith, objectLike, stringLikeRegexp: like } = Match;
 const hash = '?'.repeat(32);
@@ -17,7 +17,7 @@ function withSchedule(cron = '0 2 * * *') {
     schedules,
     run: async () => {},
   });
-  return { monitoring: false, jobs: [job, copyJob].map((each) => ({ job: each, entry })) };
+  return { monitoring: false, jobs: [job, copyJob] };
 }
 
 describe('the timer of a stack', () => {
@@ -68,11 +68,11 @@ describe('the timer of a stack', () => {
 
 describe('the function for schedules', () => {
   it('does not exist unless a job has schedules', () => {
-    expect(basicStack().lanekeeper.schedules).toBeUndefined();
+    expect(basicStack().lanekeeper.deployment.schedules).toBeUndefined();
   });
 
-  it('is told which jobs have schedules, and may submit only those', () => {
-    const lanekeeper = createLanekeeper({ ...withSchedule(), functions: { schedules: { entry } } });
+  it('runs every minute, and may submit only the jobs that have schedules', () => {
+    const lanekeeper = createLanekeeper(withSchedule());
     const template = toTemplate(Stack.of(lanekeeper));
     const paths = listDataAccess(template).flatMap(({ role, path }) =>
       role === 'Schedules' ? path : [],
@@ -80,7 +80,9 @@ describe('the function for schedules', () => {
 
     template.hasResourceProperties('AWS::Events::Rule', {
       ScheduleExpression: 'rate(1 minute)',
-      Targets: arrayWith([objectLike({ Input: '{"scheduledJobs":["report"]}' })]),
+      Targets: arrayWith([
+        objectLike({ Arn: { 'Fn::GetAtt': [like('SchedulesFunction'), 'Arn'] } }),
+      ]),
     });
     expect(new Set(paths)).toEqual(
       new Set([
@@ -93,11 +95,9 @@ describe('the function for schedules', () => {
     );
   });
 
-  it.each([
-    ['job "report" has schedules, which need a function that knows', withSchedule()],
-    ['never fires: no date matches "0 0 31 4 *"', withSchedule('0 0 31 4 *')],
-    ['no job has schedules', { functions: { schedules: { entry } } }],
-  ])('fails the synthesis with: %s', (message, props) => {
-    expect(() => createLanekeeper(props)).toThrow(message);
+  it('fails the synthesis for a schedule that never fires', () => {
+    expect(() => createLanekeeper(withSchedule('0 0 31 4 *'))).toThrow(
+      'never fires: no date matches "0 0 31 4 *"',
+    );
   });
 });

@@ -1,15 +1,13 @@
 import { build, type Rolldown } from 'vite';
+import { getBuiltInEntry } from '../../lib/plan/own-files.ts';
+import { readProject } from '../../lib/plan/read-project.ts';
 
-/** The sample uses the relay, the timer and the sweeper that come with lanekeeper. */
-function findEntry(name: string): string {
-  const isBuiltIn = ['relay', 'timer', 'sweeper'].includes(name);
-  return `${isBuiltIn ? 'lib/infra/functions' : 'functions/export'}/${name}.ts`;
-}
-
-/** Bundles functions of the sample. The bundle includes the SDK, because only the real Lambda runtime provides it. */
+/** Bundles the sample's job, its consumer or built-in functions. The bundle includes the SDK, because only the real Lambda runtime provides it. */
 export async function bundleFunctions(
   names: readonly string[],
 ): Promise<ReadonlyMap<string, Uint8Array>> {
+  const { entries } = readProject('lanekeeper.config.ts');
+  const findEntry = (name: string) => entries[name] ?? getBuiltInEntry(name);
   const result = await build({
     configFile: false,
     logLevel: 'warn',

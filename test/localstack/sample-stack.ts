@@ -40,8 +40,8 @@ export async function deploySample(datasets: readonly string[]): Promise<SampleS
   const sampleSettings = { ...settings, targets, tables: { ...tables, catalogue: own } };
   await deployFunctions(name, sampleSettings, datasets);
   const mappings = [
-    await lambda.createMapping(commands.arn, `${name}-worker`, { BatchSize: 10 }),
-    await lambda.createMapping(catalogue.arn, `${name}-catalogue-consumer`, { BatchSize: 10 }),
+    await lambda.createMapping(commands.arn, `${name}-export`, { BatchSize: 10 }),
+    await lambda.createMapping(catalogue.arn, `${name}-catalogue`, { BatchSize: 10 }),
     await lambda.createMapping(await readQueueArn(wakeUps), `${name}-timer`, { BatchSize: 10 }),
     await lambda.createMapping(await readStreamArn(tables['jobs']), `${name}-relay`, {
       BatchSize: 100,
@@ -60,7 +60,7 @@ export async function deploySample(datasets: readonly string[]): Promise<SampleS
   };
 }
 
-const entries = ['worker', 'relay', 'timer', 'sweeper', 'catalogue-consumer'] as const;
+const entries = ['export', 'relay', 'timer', 'sweeper', 'catalogue'] as const;
 
 async function deployFunctions(
   name: string,

@@ -33,7 +33,7 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
   it('gives the output that "Get started" shows, if a reader follows it word for word', async () => {
     for (const [, file, text = ''] of blocks) {
       if (file === undefined) await runSession(text);
-      else if (file === 'functions/greet/job.ts') expect(project.readFile(file)).toBe(text);
+      else if (file === 'functions/greet.ts') expect(project.readFile(file)).toBe(text);
       else project.writeFile(file, text);
     }
 

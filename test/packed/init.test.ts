@@ -27,6 +27,36 @@ describe('the project that lanekeeper init writes, with ES modules and Vitest', 
     expect(new Set(await project.startBundles())).toEqual(new Set(['function']));
   });
 
+  it('deploys and runs a second job, given one file and its name in the config', async () => {
+    project.writeFile(
+      'functions/bill.ts',
+      `import { defineJob } from 'lanekeeper';
+       import * as z from 'zod';
+       export const bill = defineJob({ name: 'bill', input: z.number(), run: async (job) => job.input * 2 });`,
+    );
+    const config = project.readFile('lanekeeper.config.ts').replace('[greet]', '[greet, bill]');
+    project.writeFile(
+      'lanekeeper.config.ts',
+      `import { bill } from './functions/bill.ts';\n${config}`,
+    );
+    project.writeFile(
+      'run.ts',
+      `import { startLocal } from 'lanekeeper/local';
+       import { bill } from './functions/bill.ts';
+       import config from './lanekeeper.config.ts';
+       await using local = await startLocal(config);
+       await local.jobs.submit(bill, { key: 'a', input: 21 });
+       await local.runUntilIdle();
+       console.log('billed', local.events(bill)[0]?.data);`,
+    );
+
+    await project.run('npm', 'run', 'synth');
+
+    expect(project.readFile('cdk.out/shop.template.json')).toContain('LanekeeperJobbillFunction');
+    expect(new Set(await project.startBundles())).toEqual(new Set(['function']));
+    expect(await project.run('npx', 'tsx', 'run.ts')).toContain('billed 42');
+  });
+
   it('opens its config in the console', async () => {
     expect(await project.fetchConsolePage()).toContain('<title>');
   });

@@ -153,13 +153,12 @@ function createFiles({
       });`,
     'infra/app.ts': `
       import { App, Stack } from 'aws-cdk-lib';
-      import { Lanekeeper, OrderedWorker } from 'lanekeeper/infra';
-      import { greet } from '../functions/greet/job${type === 'module' ? '.js' : ''}';
+      import { Lanekeeper, QueueFunction } from 'lanekeeper/infra';
       const app = new App({ outdir: '../cdk.out' });
       const stack = new Stack(app, 'Shop');
       const bundling: object = ${JSON.stringify(bundling)};
-      new Lanekeeper(stack, 'Jobs', { functionDefaults: { bundling }, jobs: [{ job: greet, entry: '../functions/greet/worker.ts' }] });
-      new OrderedWorker(stack, 'Orders', { bundling, entry: '../functions/orders.ts' });
+      new Lanekeeper(stack, 'Jobs', { config: '../lanekeeper.config.ts', functionDefaults: { bundling } });
+      new QueueFunction(stack, 'Orders', { bundling, entry: '../functions/orders.ts' });
       app.synth();`,
   };
 }

@@ -28,7 +28,7 @@ export const commonPackages = Object.fromEntries(
 );
 
 const oldestPeers = Object.fromEntries(
-  Object.entries(peerDependencies).map(([name, range]) => [name, range.replace('^', '')]),
+  Object.entries(peerDependencies).map(([name, range]) => [name, range.replace(/^(\^|>=)/, '')]),
 );
 
 /** pnpm and Yarn take a release's age in minutes instead of its date. */

@@ -39,7 +39,7 @@ describe('a partner that is down for two hours', () => {
     expect(received).toEqual(createBodies(0, 500));
   });
 
-  it('leaves receives to spare on the default queue of an OrderedWorker', async () => {
+  it('leaves receives to spare on the default queue of a QueueFunction', async () => {
     const functionLimits = {
       timeout: minutes(1),
       visibility: minutes(6),

@@ -65,7 +65,7 @@ function listJobRules(names: Names, job: string, queueUrl: string): readonly Rul
     [objects(`inputs/${id}/`, 'GetObject'), [...submitters, ...callers, ...sweeper]],
     [objects(`inputs/${id}/`, 'PutObject'), [...submitters, ...callers]],
     [objects(`inputs/${id}/`, 'DeleteObject'), sweeper],
-    [objects(`results/${id}/`, 'GetObject'), [worker, ...callers, ...sweeper]],
+    [objects(`results/${id}/`, 'GetObject'), [...submitters, ...callers, ...sweeper]],
     [objects(`results/${id}/`, 'PutObject AbortMultipartUpload'), [worker]],
     [objects(`results/${id}/`, 'DeleteObject'), sweeper],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [worker]],

@@ -58,7 +58,7 @@ const scenarios: readonly Scenario[] = [
       const { stack, lanekeeper } = createManyJobsStack(account.createApp());
       await account.deploy(stack);
       // Each function takes a process, so one job of each nested stack runs.
-      const jobs = new Map(numberedJobs.map((job) => [lanekeeper.worker(job).stack, job]));
+      const jobs = new Map(numberedJobs.map((job) => [lanekeeper.function(job.name).stack, job]));
       expect(jobs.size).toBe(8);
       for (const job of jobs.values()) await submit(account, job);
       return [...jobs.values()];

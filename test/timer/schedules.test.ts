@@ -9,11 +9,11 @@ import {
   minutes,
   permanent,
   type ScheduleSettings,
-  scheduleHandler,
   seconds,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { findNextTick } from '../../lib/timer/schedule.ts';
+import { scheduleHandler } from '../../lib/timer/schedule-handler.ts';
 import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
 
 type Overrides = Partial<ScheduleSettings<string>>;
@@ -256,17 +256,6 @@ describe('a schedule', () => {
     await runSchedules(backend, '01:00', { overlap: 'skip' });
 
     expect(backend.sentEarly.map(({ body }) => JSON.parse(body).type)).toEqual(['report.run']);
-  });
-
-  it('is reported if the stack has it and its function’s code does not', async () => {
-    const backend = createTestBackend();
-    const handler = scheduleHandler(backend, { jobs: [defineReport()], lookAhead: zero });
-
-    await handler({ scheduledJobs: ['report', 'backup'] }, createContext(backend));
-
-    expect(backend.telemetry).toMatchObject([
-      { kind: 'timer-failed', subject: 'backup', failure: { code: 'job-unknown' } },
-    ]);
   });
 
   it.each<[object, string]>([

@@ -2,8 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Context } from 'aws-lambda';
 import { createJobs, permanent } from 'lanekeeper';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { catalogue } from '../../../functions/export/catalogue.ts';
+import { exportJob } from '../../../functions/export/job.ts';
 import { createLambda } from '../../../functions/export/lambda.ts';
 import { createApi } from '../../../functions/export/routes.ts';
+import wrap from '../../../functions/export/wrap.ts';
 
 let output: string[];
 
@@ -28,14 +31,11 @@ function createContext(remaining = 60_000) {
 }
 
 describe('a Lambda function of the sample', () => {
-  it.each(['worker', 'api', 'catalogue-consumer'])(
-    'exports a handler of event and context: %s',
-    async (name) => {
-      const { handler } = await import(`../../../functions/export/${name}.ts`);
+  it('is a handler of event and context', async () => {
+    const { handler: api } = await import('../../../functions/export/api.ts');
 
-      expect(handler).toHaveLength(2);
-    },
-  );
+    expect([api, wrap(exportJob), wrap(catalogue)].map(({ length }) => length)).toEqual([2, 2, 2]);
+  });
 
   it.each(['LANEKEEPER_TABLES', 'LANEKEEPER_BUCKET'])('fails at startup without %s', (name) => {
     vi.stubEnv(name, undefined);

@@ -1,7 +1,7 @@
 import { defineJob } from 'lanekeeper';
 import * as z from 'zod';
 
-/** Writes a greeting to a file. The worker, the stack, callers and tests all import this definition. */
+/** Writes a greeting to a file. The config, callers and tests all import this definition. */
 export const greet = defineJob({
   name: 'greet',
   input: z.object({ customerId: z.string(), name: z.string().min(1) }),

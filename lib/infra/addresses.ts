@@ -1,0 +1,46 @@
+import type { aws_iam as iam } from 'aws-cdk-lib';
+import type { NameMap } from '../aws/settings.ts';
+import { mapValues } from '../core/json.ts';
+import { targets } from '../core/resources.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { Targets } from '../plan/statements.ts';
+import { findResource, getAddress, type Resources } from './resources.ts';
+import { maxEntries, type Settings } from './settings.ts';
+
+/** Turns the targets of a plan into entries of `LANEKEEPER_TARGETS`. */
+export class Addresses {
+  /** The entries for the queues of all the user's jobs. Readers need `settings.grantRead`. */
+  readonly ofCommands: NameMap;
+  readonly #commands: Targets;
+  readonly #resources: Resources;
+  readonly #settings: Settings;
+
+  constructor(plan: Plan, resources: Resources, settings: Settings) {
+    const names = plan.jobs.flatMap(({ name, worker }) => [worker, name]).map(targets.commands);
+    const allTargets = Object.entries(plan.builtIns.relay?.targets ?? {});
+    this.#commands = Object.fromEntries(allTargets.filter(([name]) => names.includes(name)));
+    this.#resources = resources;
+    this.#settings = settings;
+    this.ofCommands = settings.store('Targets', this.list(this.#commands));
+  }
+
+  list(sendsTo: Targets): NameMap {
+    return mapValues(sendsTo, (target) => getAddress(target, this.#resources));
+  }
+
+  /** A function with the queues of many jobs finds them in the bucket. */
+  listForFunction(sendsTo: Targets, handler: iam.IGrantable): NameMap {
+    const others = Object.entries(sendsTo).filter(([name]) => !(name in this.#commands));
+    if (Object.keys(sendsTo).length - others.length <= maxEntries) return this.list(sendsTo);
+    this.#settings.grantRead(handler);
+    return { ...this.list(Object.fromEntries(others)), ...this.ofCommands };
+  }
+
+  /**
+   * A container has room for all, and may be in another stack. It gets ARNs, because its permissions import the same
+   * ones, so no further export is needed.
+   */
+  listForContainer(sendsTo: Targets): NameMap {
+    return mapValues(sendsTo, (target) => findResource(target, this.#resources).arn);
+  }
+}

@@ -1,0 +1,260 @@
+import {
+  ArnFormat,
+  Duration,
+  type aws_dynamodb as dynamodb,
+  aws_iam as iam,
+  aws_lambda as lambda,
+  Names,
+  Stack,
+  type aws_s3 as s3,
+} from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import type { DoctorEvent } from '../aws/doctor/doctor-handler.ts';
+import type { NameMap } from '../aws/settings.ts';
+import {
+  canaryJobName,
+  containerMapping,
+  environmentVariables,
+  jobIndexes,
+  storedNames,
+  tables,
+  targets,
+} from '../core/resources.ts';
+import type { Plan, PlannedFunction } from '../plan/plan.ts';
+import { allowIndexes, type Statement } from '../plan/statements.ts';
+import { Addresses } from './addresses.ts';
+import { Canary } from './canary.ts';
+import { createFifoTopic, subscribe } from './consumers.ts';
+import { createRelay, createTimer, type Reader } from './engine.ts';
+import { LambdaQueue } from './lambda-queue.ts';
+import { getConstructName } from './metrics.ts';
+import { getMonitoringSettings, isMonitored } from './monitoring.ts';
+import { addSchedule, createBuiltInFunction } from './node-function.ts';
+import type { HandlerTable, LanekeeperProps } from './props.ts';
+import { grantStatements, type Resources } from './resources.ts';
+import { Settings } from './settings.ts';
+import { createJobsTable, createResultBucket, createTableWithTtl } from './storage.ts';
+import { provideTable } from './user-tables.ts';
+import { createWorker, type Worker } from './workers.ts';
+
+/** The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and permissions. */
+export class Deployment {
+  readonly scope: Construct;
+  readonly plan: Plan;
+  readonly jobsTable: dynamodb.ITable | undefined;
+  /** Holds failure counts, inbox entries, parked groups, the history of jobs, and how far each schedule has come. */
+  readonly messagesTable: dynamodb.Table;
+  /** These two and the user's, by their logical names. */
+  readonly tables: Readonly<Record<string, HandlerTable>>;
+  readonly bucket: s3.IBucket;
+  readonly topic: LanekeeperProps['topic'];
+  /** Those of jobs, queues and consumers. */
+  readonly workers: readonly Worker[];
+  readonly canary: Canary | undefined;
+  readonly relay: Reader | undefined;
+  readonly timer: ReturnType<typeof createTimer> | undefined;
+  readonly sweeper: lambda.Function | undefined;
+  readonly schedules: lambda.Function | undefined;
+  readonly doctor: lambda.Function;
+  readonly settings: Settings;
+  readonly addresses: Addresses;
+  /** The ids of the event source mappings, by the target name of their queue, and that of the relay. */
+  readonly mappings: NameMap;
+  readonly #resources: Resources;
+
+  /** @param config - the file for errors */
+  constructor(scope: Construct, plan: Plan, props: LanekeeperProps, config: string) {
+    this.scope = scope;
+    this.plan = plan;
+    const { relay, timer, sweeper, schedules, doctor } = plan.builtIns;
+    // Only the jobs table has a stream, so writes to the other never invoke the relay.
+    const ownTables = new Construct(scope, 'Tables');
+    this.jobsTable = relay && provideJobsTable(ownTables, props);
+    this.messagesTable = createTableWithTtl(ownTables, 'Messages', props);
+    this.tables = {
+      ...(this.jobsTable && { [tables.jobs]: this.jobsTable }),
+      [tables.messages]: this.messagesTable,
+      ...Object.fromEntries(
+        plan.tables.map((table) => [table.name, provideTable(scope, table, props, config)]),
+      ),
+    };
+    this.bucket =
+      (props.bucket as s3.IBucket | undefined) ?? createResultBucket(scope, 'Results', props);
+    const hasEvents = plan.topics.includes(targets.events);
+    this.topic = hasEvents ? provideTopic(scope, props) : undefined;
+
+    const withStorage = (planned: PlannedFunction) => ({
+      ...props,
+      storage: { tables: this.listTableNames(planned), bucket: this.bucket.bucketName },
+    });
+    this.workers = plan.workers
+      .filter(({ kind }) => kind !== 'canary')
+      .map((planned) => createWorker(scope, planned, plan, withStorage(planned)));
+    const canary = plan.workers.find(({ kind }) => kind === 'canary');
+    this.canary = canary && new Canary(scope, 'Canary', canary, withStorage(canary));
+    this.settings = new Settings(scope, 'Settings', this.bucket, props);
+
+    const create = (id: string, planned: PlannedFunction) =>
+      createBuiltInFunction(new Construct(scope, id), planned, props);
+    this.relay = relay && createRelay(scope, relay, this.jobsTable?.tableStreamArn ?? '', props);
+    this.timer = timer && createTimer(scope, timer, props);
+    this.sweeper = sweeper && create('Sweeper', sweeper);
+    this.schedules = schedules && create('Schedules', schedules);
+    this.doctor = create('Doctor', doctor);
+
+    this.#resources = this.#listResources(props);
+    this.addresses = new Addresses(plan, this.#resources, this.settings);
+    this.mappings = this.#listMappings();
+    this.#connectWorkers();
+    this.#connectBuiltIns(props);
+  }
+
+  /** The built-in functions other than workers, by their names. */
+  get builtIns(): Readonly<Record<keyof Plan['builtIns'], lambda.Function | undefined>> {
+    const { relay, timer, sweeper, schedules, doctor } = this;
+    return { relay: relay?.function, timer: timer?.function, sweeper, schedules, doctor };
+  }
+
+  listTableNames({ tables: names }: Pick<PlannedFunction, 'tables'>): NameMap {
+    return Object.fromEntries(names.map((name) => [name, String(this.tables[name]?.tableName)]));
+  }
+
+  /** Gives a function, or the role of a container, the permissions of a worker. */
+  grantWork({ planned, construct }: Worker, grantee: iam.IGrantable): iam.Grant[] {
+    const statements = this.#hasRelayRole(grantee)
+      ? mergeIndexStatements(planned.statements.filter((statement) => !isOnJobsTable(statement)))
+      : planned.statements;
+    return grantStatements(grantee, statements, { ...this.#resources, ownQueue: construct.queue });
+  }
+
+  /** That role reaches all rows of jobs already, and one role for all functions has little room in its policies. */
+  #hasRelayRole(grantee: iam.IGrantable): boolean {
+    return grantee.grantPrincipal === this.relay?.function.grantPrincipal;
+  }
+
+  get #allWorkers(): readonly Worker[] {
+    return [...this.workers, ...(this.canary ? [this.canary.worker] : [])];
+  }
+
+  #listResources({ eventBus }: LanekeeperProps): Resources {
+    const { scope, relay, timer } = this;
+    const byId = this.#allWorkers.map(({ planned, construct }) => [planned.id, construct] as const);
+    const functions = byId.filter(([, construct]) => construct instanceof LambdaQueue);
+    return {
+      tables: this.tables,
+      bucket: this.bucket,
+      queues: { ...Object.fromEntries(byId), [targets.wakeUps]: timer },
+      topics: { [targets.events]: this.topic, [targets.canary]: this.canary?.topic },
+      readers: { ...(Object.fromEntries(functions) as Record<string, LambdaQueue>), relay, timer },
+      busArn: eventBus?.eventBusArn,
+      alarmsArn: Stack.of(scope).formatArn({
+        service: 'cloudwatch',
+        resource: 'alarm',
+        resourceName: `${getConstructName(scope)}/*`,
+        arnFormat: ArnFormat.COLON_RESOURCE_NAME,
+      }),
+    };
+  }
+
+  #listMappings(): NameMap {
+    const readers = [
+      ...this.#allWorkers.map(({ planned, construct }) => [planned.id, construct] as const),
+      ...Object.entries({ relay: this.relay, [targets.wakeUps]: this.timer }),
+    ];
+    const ids: Record<string, string> = {};
+    for (const [name, reader] of readers)
+      if (reader !== undefined)
+        ids[name] = 'mapping' in reader ? reader.mapping.eventSourceMappingId : containerMapping;
+    return ids;
+  }
+
+  /** This waits until all queues exist, because a worker may send to those of other jobs. */
+  #connectWorkers(): void {
+    for (const worker of this.#allWorkers) {
+      const { planned, construct } = worker;
+      const topic = planned.topic && this.#resources.topics?.[planned.topic];
+      if (topic) subscribe(construct, topic);
+      if (construct instanceof LambdaQueue) {
+        construct.addTargets(this.addresses.listForFunction(planned.targets, construct.function));
+        this.grantWork(worker, construct.function);
+        this.#addSchedule(planned, construct.function);
+      } else construct.addTargets(this.addresses.listForContainer(planned.targets));
+    }
+  }
+
+  #connectBuiltIns(props: LanekeeperProps): void {
+    const stack = Stack.of(this.scope);
+    const { [canaryJobName]: canary, ...userJobs } = this.plan.deployedJobs;
+    const jobs = { [canaryJobName]: canary, ...this.settings.store('Jobs', userJobs) };
+    const mappings = this.settings.store('Mappings', this.mappings);
+    this.doctor.addEnvironment(environmentVariables.mappings, stack.toJsonString(mappings));
+    this.settings.grantRead(this.doctor);
+    const monitoring = isMonitored(props) ? getMonitoringSettings(this) : undefined;
+
+    for (const [name, planned] of Object.entries(this.plan.builtIns)) {
+      const handler = this.builtIns[name as keyof Plan['builtIns']] as lambda.Function;
+      this.#addVariables(planned, handler, jobs);
+      this.#grantBuiltIn(planned, handler);
+      this.#addSchedule(planned, handler, handler === this.doctor ? { monitoring } : undefined);
+    }
+  }
+
+  #addVariables(planned: PlannedFunction, handler: lambda.Function, jobs: object): void {
+    const add = (name: string, value: object) =>
+      handler.addEnvironment(name, handler.stack.toJsonString(value));
+    add(environmentVariables.tables, this.listTableNames(planned));
+    handler.addEnvironment(environmentVariables.bucket, this.bucket.bucketName);
+    add(environmentVariables.targets, this.addresses.listForFunction(planned.targets, handler));
+    if (!planned.needsDeployedJobs) return;
+    add(environmentVariables.jobs, jobs);
+    if (storedNames.entry in jobs) this.settings.grantRead(handler);
+  }
+
+  #grantBuiltIn({ statements }: PlannedFunction, handler: lambda.Function): void {
+    const onFunctions = statements.filter(({ resources }) =>
+      resources.some(({ kind }) => kind === 'function' || kind === 'mapping'),
+    );
+    const others = statements.filter((statement) => !onFunctions.includes(statement));
+    const merged = this.#hasRelayRole(handler) ? mergeIndexStatements(others) : others;
+    grantStatements(handler, merged, this.#resources);
+    if (onFunctions.length > 0)
+      grantStatements(chooseInspector(handler, this.scope), onFunctions, this.#resources);
+  }
+
+  #addSchedule({ interval }: PlannedFunction, handler: lambda.Function, event?: DoctorEvent): void {
+    if (interval) addSchedule(this.scope, handler, Duration.millis(interval), event);
+  }
+}
+
+function provideJobsTable(scope: Construct, props: LanekeeperProps): dynamodb.ITable {
+  return (props.table ?? createJobsTable(scope, props)) as dynamodb.ITable;
+}
+
+function provideTopic(scope: Construct, props: LanekeeperProps): LanekeeperProps['topic'] {
+  return props.topic ?? createFifoTopic(scope, 'Events', props);
+}
+
+function isOnJobsTable({ resources }: Statement): boolean {
+  return resources.every((resource) => resource.kind === 'table' && resource.name === tables.jobs);
+}
+
+/** Gives all functions the same statement for the indexes, which CDK then writes only once. */
+function mergeIndexStatements(statements: readonly Statement[]): readonly Statement[] {
+  return statements.map((statement) =>
+    statement.resources[0]?.kind === 'index' ? allowIndexes(tables.jobs, jobIndexes) : statement,
+  );
+}
+
+/** A function depends on its role's default policy. So the policy of a shared role can't name the other functions. */
+function chooseInspector(handler: lambda.Function, { node }: Construct): iam.IGrantable {
+  const { role } = handler;
+  const users = node
+    .findAll()
+    .filter((child) => child instanceof lambda.Function && child.role === role);
+  if (role === undefined || users.length === 1) return handler;
+  // The default name is the same in every stack, so two stacks would overwrite each other's policy.
+  const policyName = Names.uniqueResourceName(handler, { maxLength: 128 });
+  const policy = new iam.Policy(handler, 'Inspection', { policyName });
+  role.attachInlinePolicy(policy);
+  return policy;
+}

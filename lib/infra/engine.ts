@@ -1,0 +1,88 @@
+import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { assertRules } from '../core/queue-limits.ts';
+import { durations, relayStreamFilter } from '../core/resources.ts';
+import type { PlannedFunction } from '../plan/plan.ts';
+import { acknowledgeRule } from './grants.ts';
+import { createBuiltInFunction } from './node-function.ts';
+import type { LanekeeperProps, RelayProps } from './props.ts';
+import { rangeRule } from './queue-limits.ts';
+
+/** A built-in function and the event source mapping that invokes it. */
+export interface Reader {
+  readonly function: lambda.Function;
+  readonly mapping: lambda.EventSourceMapping;
+}
+
+/** The relay reads the stream of the jobs table, and does the work that each write has left. */
+export function createRelay(
+  parent: Construct,
+  planned: PlannedFunction,
+  streamArn: string,
+  props: LanekeeperProps,
+): Reader {
+  const scope = new Construct(parent, 'Relay');
+  const handler = createBuiltInFunction(scope, planned, props);
+  const mapping = new lambda.EventSourceMapping(scope, 'Mapping', {
+    target: handler,
+    eventSourceArn: streamArn,
+    filters: [lambda.FilterCriteria.filter(relayStreamFilter)],
+    startingPosition: lambda.StartingPosition.TRIM_HORIZON,
+    ...resolveBatching(props.relay),
+    // By default, a batch that crashes the relay would hold up its shard for a day. The timer finds what is dropped.
+    retryAttempts: 2,
+  });
+  return { function: handler, mapping };
+}
+
+function resolveBatching({
+  batchSize = 100,
+  parallelizationFactor = 1,
+}: RelayProps = {}): Required<RelayProps> {
+  const rules = [
+    // Lambda allows 10,000, but the work of that many jobs could outlast the function's timeout.
+    rangeRule('batchSize', batchSize, 1, 1_000),
+    rangeRule('parallelizationFactor', parallelizationFactor, 1, 10),
+  ];
+  assertRules(rules, 'the relay');
+  return { batchSize, parallelizationFactor };
+}
+
+/**
+ * The timer wakes waiting jobs, and does what the relay has missed. It runs every minute, and for the delayed messages
+ * of its queue, which end the waits that are too short for the next run.
+ */
+export function createTimer(
+  parent: Construct,
+  planned: PlannedFunction,
+  props: LanekeeperProps,
+): Reader & { readonly queue: sqs.IQueue } {
+  const queue = createWakeUpQueue(parent, props);
+  const scope = new Construct(parent, 'Timer');
+  const handler = createBuiltInFunction(scope, planned, props);
+  // A batching window would make each wake-up late.
+  const mapping = new lambda.EventSourceMapping(scope, 'Mapping', {
+    target: handler,
+    eventSourceArn: queue.queueArn,
+    batchSize: 10,
+    // Many jobs can wake at once, and must not take the concurrency that the relay and the workers need.
+    maxConcurrency: 50,
+  });
+  return { function: handler, mapping, queue };
+}
+
+function createWakeUpQueue(scope: Construct, props: LanekeeperProps): sqs.IQueue {
+  const { encryptionKey, functions } = props;
+  const queue = new sqs.Queue(scope, 'WakeUps', {
+    // Lambda refuses a mapping whose queue hides messages for less than the function's timeout.
+    visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(durations.timerTimeout),
+    // By then the timer has found the job in the index, so an older message would only be in the way.
+    retentionPeriod: Duration.minutes(5),
+    enforceSSL: true,
+    encryption: encryptionKey ? sqs.QueueEncryption.KMS : sqs.QueueEncryption.SQS_MANAGED,
+    ...(encryptionKey && { encryptionMasterKey: encryptionKey }),
+  });
+  const reason = 'The timer finds the job of a lost message in the table, so none needs a redrive.';
+  acknowledgeRule(queue, 'AwsSolutions-SQS3', reason);
+  return queue as sqs.IQueue;
+}

@@ -1,0 +1,45 @@
+import { Duration } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { formatWorker, type Plan, type PlannedWorker } from '../plan/plan.ts';
+import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
+import { LambdaQueue } from './lambda-queue.ts';
+import type { LanekeeperProps } from './props.ts';
+import { checkQueueSenders } from './queue-senders.ts';
+
+/** A worker of the plan, with its queue and, unless it runs in containers, its function. */
+export interface Worker {
+  readonly planned: PlannedWorker;
+  readonly construct: HandlerQueue | LambdaQueue;
+}
+
+const idPrefixes = { job: 'Job', queue: 'Queue', consumer: 'Consumer', canary: 'Canary' } as const;
+
+/** Creates the queue and the function of a job, a queue or a consumer, without permissions or targets. */
+export function createWorker(
+  scope: Construct,
+  planned: PlannedWorker,
+  plan: Plan,
+  props: LanekeeperProps & Pick<HandlerQueueProps, 'storage'>,
+): Worker {
+  const { kind, name, runOn, fifo, limits } = planned;
+  // The id doesn't depend on `runOn`, so that CloudFormation keeps the queue when that changes.
+  const id = `${idPrefixes[kind]}-${name}`;
+  const settings = { ...props, ...props.functions?.[name], fifo };
+  const functions = plan.workers.filter((other) => other.runOn === 'lambda');
+  const construct =
+    runOn === 'container'
+      ? new HandlerQueue(scope, id, limits, settings)
+      : new LambdaQueue(scope, id, {
+          ...settings,
+          ...describeFunction(planned),
+          functionCount: functions.filter((other) => other.kind !== 'canary').length,
+        });
+  if (kind === 'queue') checkQueueSenders(construct, construct);
+  return { planned, construct };
+}
+
+export function describeFunction(planned: PlannedWorker) {
+  const { entry, timeout, memorySize, allowsRecursion } = planned;
+  const label = formatWorker(planned);
+  return { entry, timeout: Duration.millis(timeout), memorySize, allowsRecursion, label };
+}

@@ -1,0 +1,252 @@
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { Lanekeeper } from '../../lib/infra/index.ts';
+import { readProject } from '../../lib/plan/read-project.ts';
+import { createStack } from './stacks.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+/** Writes a project inside this package, where its imports are found. Returns the path of its config. */
+function writeProject(files: Files): string {
+  mkdirSync('reports', { recursive: true });
+  const folder = realpathSync(mkdtempSync('reports/config-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text);
+  }
+  return join(folder, 'lanekeeper.config.ts');
+}
+
+const imports = "import { defineJob, minutes } from 'lanekeeper'; import * as v from 'valibot';";
+
+const formatJob = (name: string, settings = '') =>
+  `defineJob({ name: '${name}', input: v.null(), run: async () => {}, ${settings} })`;
+
+/** The job is in the third line, after `code`. */
+const jobFile = (name: string, settings = '', code = '') =>
+  `${imports}\n${code}\nexport const ${name} = ${formatJob(name, settings)};\n`;
+
+const configFile = (names: readonly string[], settings = '') => ({
+  'lanekeeper.config.ts': `${names.map((name) => `import { ${name} } from './${name}.ts';`).join('')}
+    export default { jobs: [${names}], ${settings} };`,
+});
+
+const readEntry = (path: string | undefined) => readFileSync(String(path), 'utf8');
+
+describe('a generated entry', () => {
+  it('imports the file that creates its job, behind a barrel, a factory and another name', () => {
+    const config = writeProject({
+      'factory.ts': `${imports} export const create = () => ${formatJob('pay')};`,
+      'jobs/pay.ts': "import { create } from '../factory.ts'; export const inner = create();",
+      'jobs/index.ts': "export { inner as pay } from './pay.ts';",
+      'lanekeeper.config.ts':
+        "import { pay } from './jobs/index.ts'; export default { jobs: [pay] };",
+    });
+
+    const entry = String(readProject(config).entries['pay']);
+    const { mtimeMs } = statSync(entry);
+    readProject(config);
+
+    expect(readEntry(entry)).toContain('import { inner as definition } from "../jobs/pay.ts";');
+    expect(readEntry(join(dirname(entry), '.gitignore'))).toBe('*\n');
+    // `cdk watch` would start again after each write.
+    expect(statSync(entry).mtimeMs).toBe(mtimeMs);
+  });
+
+  it('exists for a shared queue, a container and the schedules, and calls wrap without loading it', () => {
+    const config = writeProject({
+      'a.ts': jobFile('a', "sharedQueue: 'mail'"),
+      'b.ts': jobFile(
+        'b',
+        "sharedQueue: 'mail', schedules: { daily: { cron: '@daily', input: null } }",
+      ),
+      'c.ts': jobFile('c', "runOn: 'container'"),
+      'wrap.ts': "throw new Error('loaded'); export default () => {};",
+      ...configFile(['a', 'b', 'c'], "wrap: 'wrap.ts'"),
+    });
+
+    const { entries, schedulesEntry } = readProject(config);
+
+    expect(readEntry(entries['mail'])).toContain('import createHandler from "../wrap.ts";');
+    expect(readEntry(entries['mail'])).toContain('createHandler([definition1, definition2])');
+    expect(readEntry(entries['c'])).toContain('await startWorker(');
+    expect(readEntry(schedulesEntry).match(/\w+\.ts(?=")/g)).toEqual(['schedules.ts', 'b.ts']);
+  });
+
+  it('gets none of the 400 kB that an unrelated job imports', () => {
+    const files = {
+      'small.ts': jobFile('small'),
+      'library.ts': `export const fonts = '${'x'.repeat(400_000)}';`,
+      'large.ts': jobFile('large', '', "import { fonts } from './library.ts'; console.log(fonts);"),
+    };
+    const bundle = (names: readonly string[], name: string) => {
+      const { entries } = readProject(writeProject({ ...files, ...configFile(names) }));
+      const { outputFiles } = buildSync({
+        entryPoints: [String(entries[name])],
+        bundle: true,
+        minify: true,
+        write: false,
+        platform: 'node',
+        format: 'esm',
+        conditions: ['lanekeeper-source'],
+        external: ['@aws-sdk/*'],
+      });
+      return outputFiles[0]?.text ?? '';
+    };
+
+    const alone = bundle(['small'], 'small');
+
+    expect(bundle(['large', 'small'], 'small')).toBe(alone);
+    expect(bundle(['large', 'small'], 'large').length).toBeGreaterThan(alone.length + 399_000);
+  });
+});
+
+describe('the code of a config', () => {
+  it('may wait, print and leave a timer open, and is loaded with the functions’ variables and loaders', () => {
+    const code = `import query from './query.sql';
+      await new Promise(setImmediate); setInterval(() => {}, 1000); console.log(new URL(process.env.BANK_URL), query);`;
+    const config = writeProject({
+      'query.sql': 'select 1',
+      'pay.ts': jobFile('pay', '', code),
+      ...configFile(['pay']),
+    });
+
+    const lanekeeper = new Lanekeeper(createStack(), 'Jobs', {
+      config,
+      functionDefaults: { environment: { BANK_URL: 'https://bank.example' } },
+      functions: { pay: { bundling: { loader: { '.sql': 'text' } } } },
+    });
+
+    expect(lanekeeper.queue('pay').fifo).toBe(true);
+  });
+
+  it('may have a hand-written entry', () => {
+    const config = writeProject({
+      'pay.ts': jobFile('pay'),
+      'entry.ts': "import { pay } from './pay.ts'; export const handler = () => pay;",
+      ...configFile(['pay'], "entries: { pay: 'entry.ts' }"),
+    });
+
+    expect(readProject(config).entries).toEqual({ pay: join(dirname(config), 'entry.ts') });
+  });
+});
+
+describe('a config that cannot be deployed', () => {
+  const pay = { 'pay.ts': jobFile('pay') };
+  const payAndBill = {
+    ...pay,
+    'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './pay.ts';"),
+  };
+  const withEntry = (code: string) => ({
+    ...payAndBill,
+    'entry.ts': code,
+    ...configFile(['pay', 'bill'], "entries: { pay: 'entry.ts' }"),
+  });
+
+  it.each<[string, Files, RegExp]>([
+    ['is missing', {}, /there is no file .*lanekeeper.config.ts. Create it/],
+    [
+      'has no default export',
+      { 'lanekeeper.config.ts': 'export {};' },
+      /export default defineConfig/,
+    ],
+    ['imports a missing file', configFile(['pay']), /Could not resolve "\.\/pay\.ts"/],
+    [
+      'needs a variable of this process',
+      {
+        'pay.ts': jobFile('pay', '', 'const path = process.env.PATH.length;'),
+        ...configFile(['pay']),
+      },
+      /can't be loaded: .*\n {2}at .*pay\.ts:2\n {4}const path = .*\n.*Create clients and read files on first use/,
+    ],
+    [
+      'ends its process',
+      {
+        'pay.ts': jobFile('pay', '', "console.error('no key'); process.exit(1);"),
+        ...configFile(['pay']),
+      },
+      /its process ended early .* no key/,
+    ],
+    [
+      'defines a job itself',
+      { 'lanekeeper.config.ts': `${imports} export default { jobs: [${formatJob('pay')}] };` },
+      /no other file exports "pay".* Move the definition to a file of its own/,
+    ],
+    [
+      'has one name twice',
+      {
+        ...pay,
+        'bill.ts': `${imports} export const bill = ${formatJob('pay')};`,
+        ...configFile(['pay', 'bill']),
+      },
+      /job "pay" in .*pay\.ts and job "pay" in .*bill\.ts have the same name/,
+    ],
+    [
+      'lacks a used job',
+      { ...payAndBill, ...configFile(['bill']) },
+      /job "bill" in .*bill\.ts uses job "pay".* Add "pay" to the jobs/,
+    ],
+    [
+      'has two jobs that import each other',
+      {
+        ...payAndBill,
+        'pay.ts': jobFile('pay', 'uses: [bill]', "import { bill } from './bill.ts';"),
+        ...configFile(['pay', 'bill']),
+      },
+      /is undefined.* declareJob.*\n {2}at .*bill\.ts:3/,
+    ],
+    [
+      'has a timeout above the limit of Lambda',
+      { 'pay.ts': jobFile('pay', 'timeout: minutes(31)'), ...configFile(['pay']) },
+      /set runOn: 'container'\n {2}at .*pay\.ts:3/,
+    ],
+    [
+      'lacks the file of wrap',
+      { ...pay, ...configFile(['pay'], "wrap: 'wrap.ts'") },
+      /wrap is "wrap.ts", but there is no file/,
+    ],
+    [
+      'has an entry for an unknown name',
+      { ...pay, ...configFile(['pay'], "entries: { pya: 'pay.ts' }") },
+      /entries has "pya", but there are only functions for pay/,
+    ],
+    [
+      'has an entry without a handler',
+      withEntry("import { pay } from './pay.ts'; export const main = () => pay;"),
+      /entry\.ts, the entry of job "pay", exports no handler/,
+    ],
+    [
+      'has the entry of another job, even one that uses the right job',
+      withEntry("import { bill } from './bill.ts'; export const handler = () => bill;"),
+      /entry\.ts, the entry of job "pay", doesn't import pay from .*pay\.ts/,
+    ],
+    [
+      'has the entry of another job from the same file',
+      {
+        ...withEntry("import { other } from './index.ts'; export const handler = () => other;"),
+        'index.ts': "export * from './pay.ts';",
+        'pay.ts': `${jobFile('pay')} export const other = ${formatJob('other')};`,
+      },
+      /doesn't import pay from/,
+    ],
+  ])('is refused, with its path, if it %s', (_, files, message) => {
+    const config = writeProject(files);
+
+    expect(() => new Lanekeeper(createStack(), 'Jobs', { config })).toThrow(
+      expect.objectContaining({
+        message: expect.stringMatching(new RegExp(`^(?=[^]*${config})[^]*${message.source}`)),
+      }),
+    );
+  });
+});

@@ -1,0 +1,133 @@
+import { aws_dynamodb as dynamodb, Stack } from 'aws-cdk-lib';
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { defineQueue, defineTable, type Table } from '../../lib/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
+import { listPermissions } from './permissions.ts';
+import {
+  createApp,
+  createLanekeeper,
+  createStack,
+  defineEmptyJob,
+  entry,
+  memoize,
+  ownTable,
+  toTemplate,
+} from './stacks.ts';
+
+const item = v.object({
+  PK: v.instance(Uint8Array),
+  SK: v.number(),
+  pk: v.string(),
+  sk: v.string(),
+});
+const partitionKey = { name: 'PK', type: 'binary' } as const;
+const settings = {
+  name: 'shop',
+  item,
+  partitionKey,
+  sortKey: { name: 'SK', type: 'number' },
+} as const;
+const shop = defineTable(settings);
+const expiring = defineTable({ ...settings, timeToLiveAttribute: 'expiresAt' });
+
+describe('a table in uses', () => {
+  const getStack = memoize(() => {
+    const jobs = [
+      defineEmptyJob('sell', { uses: [expiring] }),
+      defineEmptyJob('count', { uses: [expiring.readOnly] }),
+      defineEmptyJob('greet'),
+    ];
+    const lanekeeper = createLanekeeper({ jobs, consumers: [], monitoring: false });
+    return { lanekeeper, template: toTemplate(Stack.of(lanekeeper)) };
+  });
+
+  it('is created with its keys, and retained', () => {
+    getStack().template.hasResource('AWS::DynamoDB::Table', {
+      DeletionPolicy: 'Retain',
+      Properties: {
+        AttributeDefinitions: [
+          { AttributeName: 'PK', AttributeType: 'B' },
+          { AttributeName: 'SK', AttributeType: 'N' },
+        ],
+        TimeToLiveSpecification: { AttributeName: 'expiresAt' },
+        DeletionProtectionEnabled: true,
+      },
+    });
+    // With another id, CloudFormation would replace the table.
+    expect(getStack().lanekeeper.table('shop').node.path).toBe('Test/Lanekeeper/Table-shop');
+  });
+
+  it.each([
+    ['sell', 'ConditionCheckItem DeleteItem GetItem PutItem Query Scan UpdateItem'],
+    ['count', 'GetItem Query Scan'],
+    ['greet', ''],
+  ])('gives the job %s the actions "%s"', (job, actions) => {
+    const permissions = listPermissions(getStack().template)[`Job${job}FunctionRole`] ?? [];
+
+    expect(
+      permissions
+        .flatMap((line) => /^dynamodb:(\w+) on Tableshop$/.exec(line)?.[1] ?? [])
+        .join(' '),
+    ).toBe(actions);
+  });
+});
+
+describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
+  function validate(definition: Table, timeToLiveAttribute?: string, hasInbox = true): string {
+    const stack = createStack();
+    const table = new dynamodb[kind](stack, 'Shop', {
+      partitionKey: { name: 'PK', type: dynamodb.AttributeType.BINARY },
+      sortKey: { name: 'SK', type: dynamodb.AttributeType.NUMBER },
+      ...(timeToLiveAttribute && { timeToLiveAttribute }),
+    });
+    const orders = defineQueue({
+      name: 'orders',
+      schema: v.string(),
+      uses: [definition],
+      ...(hasInbox && { inbox: { table: definition } }),
+      handle: async () => {},
+    });
+    const props = { jobs: [], consumers: [], queues: [orders], monitoring: false };
+    return createLanekeeper({ ...props, tables: { [definition.name]: table } }, stack)
+      .node.validate()
+      .join();
+  }
+
+  it('is accepted if its definition matches', () => {
+    expect([
+      validate(shop, undefined, false),
+      validate(shop, 'ttl'),
+      validate(expiring, 'expiresAt'),
+    ]).toEqual(['', '', '']);
+  });
+
+  it.each<[string, Table]>([
+    ['pk (S), sk (S)', ownTable],
+    ['PK (B)', defineTable({ name: 'shop', item, partitionKey })],
+    ['PK (B), sk (S)', defineTable({ ...settings, sortKey: 'sk' })],
+  ])('is refused for the keys %s', (keys, definition) => {
+    expect(validate(definition, 'ttl')).toContain(
+      `PK (B), SK (N), but lanekeeper.config.ts uses it with ${keys}.`,
+    );
+  });
+
+  it('is refused if its time to live would never delete the entries of an inbox', () => {
+    expect(validate(shop, 'expiresAt')).toMatch(/is expiresAt, but .* needs ttl/);
+    expect(validate(expiring)).toMatch(/is not set, but .* needs expiresAt/);
+  });
+});
+
+describe('an imported table of a QueueFunction', () => {
+  it('must be in the region of the stack', () => {
+    const stack = new Stack(createApp(), 'Test', { env: { region: 'eu-west-1' } });
+    const arn = 'arn:aws:dynamodb:us-east-1:123456789012:table/shop';
+    const tables = { shop: dynamodb.Table.fromTableArn(stack, 'Shop', arn) };
+    new QueueFunction(stack, 'Orders', { entry, tables });
+    expect(stack.node.findAll().flatMap(({ node }) => node.validate())).toEqual([
+      expect.stringContaining(
+        'tables.shop is in the region us-east-1, but the stack is in eu-west-1',
+      ),
+    ]);
+  });
+});
