@@ -71,15 +71,14 @@ async function runJob(backend: Backend, mebibytes: number): Promise<void> {
   const jobs = createJobs(backend);
   const key = `${mebibytes} MiB in ${chunkKind}`;
   const submission = await jobs.submit(job, { key, input: { mebibytes } });
-  if (submission.kind === 'refused') throw submission.failure;
 
-  const command = await readCommandRecord(backend, submission.job);
+  const command = await readCommandRecord(backend, submission);
   await createHandler(job, backend)({ Records: [command] }, context);
 
   const view = await jobs.get(job, key);
-  if (view?.status !== 'succeeded' || view.result?.size !== mebibytes * mebibyte)
+  if (view?.status !== 'succeeded' || view.file?.size !== mebibytes * mebibyte)
     throw new Error(`job "${key}" did not succeed: ${JSON.stringify(view)}`);
-  await backend.bucket.delete(view.result.key);
+  await backend.bucket.delete(view.file.key);
 }
 
 async function* generateChunks(mebibytes: number): AsyncGenerator<string> {

@@ -58,7 +58,7 @@ function formatTotal({ groupId, exports, rows }: GroupTotal): string {
 
 function formatExpectedOutcome(job: ExportView): readonly string[] {
   const name = `export#${job.id} ${job.key} of ${job.groupId}`;
-  if (job.status === 'succeeded') return [`${name}: ${job.data.rows} rows in ${job.result?.key}`];
+  if (job.status === 'succeeded') return [`${name}: ${job.output.rows} rows in ${job.file?.key}`];
   return job.status === 'failed' ? [`${name}: ${job.failure.code}`] : [];
 }
 
@@ -66,7 +66,7 @@ function sumByGroup(jobs: readonly ExportView[]): readonly GroupTotal[] {
   const successes = jobs.filter((job) => job.status === 'succeeded');
   return [...new Set(successes.map(({ groupId }) => groupId))].map((groupId) => {
     const group = successes.filter((job) => job.groupId === groupId);
-    const rows = group.reduce((sum, { data }) => sum + data.rows, 0);
+    const rows = group.reduce((sum, { output }) => sum + output.rows, 0);
     return { groupId, exports: group.length, rows };
   });
 }

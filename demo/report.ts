@@ -55,7 +55,7 @@ function describeJob(local: LocalEnvironment, job: ExportView) {
     generation: job.generation,
     version: job.version,
     result:
-      job.status === 'succeeded' && job.result ? { ...job.result, rows: job.data.rows } : undefined,
+      job.status === 'succeeded' && job.file ? { ...job.file, rows: job.output.rows } : undefined,
     failure: failure && { code: failure.code, message: failure.message },
     events: events
       .map(({ id, sequence, type }) => ({ id, sequence, type }))

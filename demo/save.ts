@@ -8,10 +8,10 @@ export async function saveResults({ local, jobKeys }: ScenarioResult, folder: st
   await mkdir(folder, { recursive: true });
   const paths: string[] = [];
   for (const key of jobKeys) {
-    const result = await local.jobs.result(exportJob, key);
-    if (result.kind !== 'ready') continue;
-    const path = join(folder, basename(result.key).replace('export', key));
-    await writeAtomically(path, result.open());
+    const job = await local.jobs.get(exportJob, key);
+    if (job?.status !== 'succeeded' || job.file === undefined) continue;
+    const path = join(folder, basename(job.file.key).replace('export', key));
+    await writeAtomically(path, job.file.open());
     paths.push(path);
   }
   return paths;

@@ -51,18 +51,16 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
 
   let duplicateSubmissions = 0;
   for (const request of [...requests, ...requests]) {
-    const result = await local.jobs.submit(job, request);
-    if (result.kind === 'refused') throw result.failure;
-    if (result.kind === 'existing') duplicateSubmissions += 1;
-    keysById.set(result.job.id, request.key);
+    const { id, created } = await local.jobs.submit(job, request);
+    if (!created) duplicateSubmissions += 1;
+    keysById.set(id, request.key);
   }
 
   // In 20 minutes the leases expire, and other workers take over from the crashed and the frozen one.
   await local.clock.advance(minutes(20));
   copyDataset(lateExport.dataset, folder);
   frozenWorker.thaw();
-  const retry = await local.jobs.retry(job, lateExport.key, { reason: 'its dataset has arrived' });
-  if (retry.kind !== 'changed') throw new Error(`${lateExport.key} was not queued again`);
+  await local.jobs.retry(job, lateExport.key, { reason: 'its dataset has arrived' });
   await local.runUntilIdle();
 
   await lostFailure.deliver(local.backend);

@@ -42,9 +42,8 @@ export type { ChildRequest, Children, ChildSteps } from './jobs/children/api.ts'
 export {
   createJobs,
   type JobClient,
-  type JobResult,
-  type SubmitResult,
 } from './jobs/client.ts';
+export { declareJob, type JobDeclaration } from './jobs/declare-job.ts';
 export {
   type Attempt,
   defineJob,
@@ -56,12 +55,11 @@ export {
 export type { EventOf, JobEvent } from './jobs/job-event.ts';
 export type { JobView } from './jobs/job-view.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
-export type { ChangeResult } from './jobs/operator-actions.ts';
+export type { ResultFile } from './jobs/result-file.ts';
 export type { ScheduleSettings } from './jobs/schedule-settings.ts';
 export type {
   NotificationRequest,
   NotificationSchemas,
-  NotifyResult,
   ReceivedNotification,
   StepContext,
   Steps,

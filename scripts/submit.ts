@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createJobs, type JobClient } from 'lanekeeper';
+import { createJobs, isFailure, type JobClient } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import type { ExportInput } from '../functions/export/input.ts';
 import { exportJob } from '../functions/export/job.ts';
@@ -25,17 +25,18 @@ async function main(): Promise<number> {
   const jobs = createJobs(onAws());
   // `submit` validates the format.
   const input = { dataset, format: format as ExportInput['format'] };
-  const submission = await jobs.submit(exportJob, { key, input });
-  if (submission.kind === 'refused') {
-    console.log(`refused: ${submission.failure.message}`);
+  try {
+    const { id, created } = await jobs.submit(exportJob, { key, input });
+    console.log(`${created ? 'created' : 'existing'} ${id}`);
+  } catch (error) {
+    if (!isFailure(error) || error.action !== 'give-up') throw error;
+    console.log(`refused: ${error.message}`);
     return 1;
   }
-  console.log(`${submission.kind} ${submission.job.id}`);
 
-  await watchJob(jobs, key);
-  const result = await jobs.result(exportJob, key);
-  if (result.kind !== 'ready') return 1;
-  console.log(`${result.size} bytes: ${result.url}`);
+  const job = await watchJob(jobs, key);
+  if (job.status !== 'succeeded' || job.file === undefined) return 1;
+  console.log(`${job.file.size} bytes: ${await job.file.url()}`);
   return 0;
 }
 
@@ -59,14 +60,14 @@ function parseOptions() {
 }
 
 /** Prints each new status until the job has finished. */
-async function watchJob(jobs: JobClient, key: string): Promise<void> {
+async function watchJob(jobs: JobClient, key: string) {
   let lastStatus = '';
   while (true) {
     const job = await jobs.get(exportJob, key);
     if (job === undefined) throw new Error(`the job "${key}" was deleted`);
     const status = job.status === 'failed' ? `failed: ${job.failure.message}` : job.status;
     if (status !== lastStatus) console.log(status);
-    if (!['queued', 'running', 'waiting'].includes(status)) return;
+    if (job.ended) return job;
     lastStatus = status;
     await sleep(200);
   }

@@ -79,8 +79,7 @@ async function submitJob({ hasFile }: Scenario): Promise<SQSEvent> {
     key: '1',
     input: { name: 'Ada', hasFile },
   });
-  if (result.kind === 'refused') throw result.failure;
-  return { Records: [await readCommandRecord(backend, result.job)] };
+  return { Records: [await readCommandRecord(backend, result)] };
 }
 
 /** Returns each handler's median elapsed time and CPU time, and their ratios to Powertools. */

@@ -64,15 +64,15 @@ function createWithLanekeeper(environment: Environment): Contestant {
   const jobs = createJobs(onAws({ tables, bucket, targets: {}, observe: () => {} }));
   return {
     async submit(name) {
-      const result = await jobs.submit(reportJob, { key: name, input: { name } });
-      if (result.kind === 'refused') throw result.failure;
+      await jobs.submit(reportJob, { key: name, input: { name } });
     },
     worker: createHandler(reportJob, backend),
     relay: relayHandler(backend),
     isForRelay: needsRelay,
     async readResult(name) {
-      const result = await jobs.result(reportJob, name);
-      return result.kind === 'ready' ? (await fetch(result.url)).text() : undefined;
+      const job = await jobs.get(reportJob, name);
+      const url = job?.status === 'succeeded' ? await job.file?.url() : undefined;
+      return url && (await fetch(url)).text();
     },
     parseRunId: (eventBody) => JSON.parse(eventBody).data.run,
   };

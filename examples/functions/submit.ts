@@ -7,6 +7,5 @@ const jobs = createJobs(onAws());
 /** Stands for your API, or any other code that submits jobs. */
 export async function handler({ key, name }: { key: string; name: string }) {
   const submitted = await jobs.submit(greet, { key, input: { name } });
-  if (submitted.kind === 'refused') throw submitted.failure;
-  return submitted.job.status;
+  return submitted.status;
 }

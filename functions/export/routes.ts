@@ -61,31 +61,39 @@ async function submit(jobs: JobClient, event: ApiEvent) {
   if (!body.success) throw permanent('input-invalid', v.summarize(body.issues));
   const { jobKey, groupId = jobKey, input } = body.output;
   const request = { key: prefix + jobKey, input: { ...input, groupId: prefix + groupId } };
-  const result = await jobs.submit(exportJob, request);
-  if (result.kind === 'refused') throw result.failure;
-  const status = result.kind === 'created' ? 202 : 200;
-  return respond(status, describeJob(result.job), { location: `/exports/${jobKey}` });
+  const job = await jobs.submit(exportJob, request);
+  return respond(job.created ? 202 : 200, describeJob(job), { location: `/exports/${jobKey}` });
 }
 
-async function getStatus(jobs: JobClient, event: ApiEvent, statusCode = 200) {
-  const job = await jobs.get(exportJob, getJobKey(event));
-  if (job === undefined) throw permanent('not-found', 'you have no export with this key');
-  return respond(statusCode, describeJob(job));
+async function getStatus(jobs: JobClient, event: ApiEvent) {
+  return respond(200, describeJob(await requireJob(jobs, event)));
 }
 
 async function getResult(jobs: JobClient, event: ApiEvent) {
-  const result = await jobs.result(exportJob, getJobKey(event));
-  if (result.kind === 'ready') return respond(302, {}, { location: result.url });
-  if (result.kind === 'missing') throw permanent('not-found', 'you have no export with this key');
-  if (result.kind === 'not-yet') throw permanent('result-not-ready', 'the export has not finished');
-  throw permanent('no-result', `the export has no file. Its status is "${result.kind}"`);
+  const job = await requireJob(jobs, event);
+  if (!job.ended) throw permanent('result-not-ready', 'the export has not finished');
+  if (job.status === 'succeeded' && job.file)
+    return respond(302, {}, { location: await job.file.url() });
+  throw permanent('no-result', `the export has no file. Its status is "${job.status}"`);
 }
 
 async function cancel(jobs: JobClient, event: ApiEvent) {
-  const { kind } = await jobs.cancel(exportJob, getJobKey(event));
-  if (kind === 'finished') throw permanent('job-finished', 'the export has already finished');
-  return getStatus(jobs, event, kind === 'requested' ? 202 : 200);
+  const finished = permanent('job-finished', 'the export has already finished');
+  const job = await jobs.cancel(exportJob, getJobKey(event)).catch((error) => {
+    if (isFailure(error, 'job-missing')) throw notFoundFailure();
+    throw isFailure(error, 'job-ended') ? finished : error;
+  });
+  if (job.status === 'failed') throw finished;
+  return respond(job.ended ? 200 : 202, describeJob(job));
 }
+
+async function requireJob(jobs: JobClient, event: ApiEvent) {
+  const job = await jobs.get(exportJob, getJobKey(event));
+  if (job === undefined) throw notFoundFailure();
+  return job;
+}
+
+const notFoundFailure = () => permanent('not-found', 'you have no export with this key');
 
 function getJobKey(event: ApiEvent): string {
   return getCallerPrefix(event) + event.pathParameters?.['key'];
@@ -104,7 +112,7 @@ export function getCallerPrefix(event: ApiEvent): string {
 function describeJob(job: JobView<unknown>) {
   const { id, status } = job;
   if (status === 'running') return { id, status, progress: job.progress };
-  if (status === 'succeeded') return { id, status, data: job.data };
+  if (status === 'succeeded') return { id, status, data: job.output };
   if (status !== 'failed') return { id, status };
   return { id, status, failure: { code: job.failure.code, message: job.failure.message } };
 }

@@ -1,7 +1,6 @@
 import type { JobId } from '../core/ids.ts';
 import { createEngine } from '../jobs/early-send.ts';
 import { type EraseResult, eraseJob } from '../jobs/erase.ts';
-import { readJobRow } from '../jobs/job-row.ts';
 import {
   type ChangeResult,
   changeJob,
@@ -70,14 +69,9 @@ export async function applyAction(
   const deployment = await connect(shell, options);
   if (options['dry-run']) return previewAction(deployment, id, action);
   const result = await changeJob(createEngine(deployment.backend), id, action);
-  if (action.kind === 'cancel' && result.kind === 'changed')
-    return printCancellation(deployment, id);
-  return printChange(deployment, id, action.kind, result);
-}
-
-async function printCancellation(deployment: Deployment, id: JobId): Promise<CommandResult> {
-  const job = await readJobRow(deployment.backend.store, id);
-  if (job?.status !== 'failed') return printChange(deployment, id, 'cancel', { kind: 'changed' });
+  const freesGroup =
+    action.kind === 'cancel' && result.kind === 'changed' && result.job?.status === 'failed';
+  if (!freesGroup) return printChange(deployment, id, action.kind, result);
   deployment.printResult({ id, kind: 'changed' }, [`${id}: ${groupGoesOn}`]);
   return 'succeeded';
 }

@@ -48,12 +48,9 @@ export const jobsSubmit = defineCommand({
       printResult({ id, groupId, would: kind }, [`would ${effect}`]);
       return 'succeeded';
     }
-    const result = await createJobs(backend).submit(definition, request);
-    if (result.kind === 'refused') throw result.failure;
-    const { kind, job } = result;
-    const { id, groupId, status } = job;
-    const effect =
-      kind === 'created' ? 'submitted' : `already submitted, with the status ${status}`;
+    const { id, groupId, status, created } = await createJobs(backend).submit(definition, request);
+    const kind = created ? 'created' : 'existing';
+    const effect = created ? 'submitted' : `already submitted, with the status ${status}`;
     printResult({ id, groupId, kind, status }, [`${id}: ${effect}`]);
     return 'succeeded';
   },

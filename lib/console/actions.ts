@@ -61,10 +61,9 @@ async function submitJob(
   input: unknown,
 ): Promise<Notice> {
   const job = requireJob(state, jobName);
-  const result = await state.local.jobs.submit(job, { key, input });
-  if (result.kind === 'refused') throw result.failure;
+  const { created } = await state.local.jobs.submit(job, { key, input });
   state.markKeyUsed(jobName, key);
-  if (result.kind !== 'existing') return undefined;
+  if (created) return undefined;
   return `A job with the key "${key}" already exists, so no new job was created.`;
 }
 

@@ -107,7 +107,12 @@ export function settingFailure(message: string): Failure {
   return permanent('setting-invalid', message);
 }
 
-/** Checks whether a value is a {@link Failure}. Unlike `instanceof`, it works across two copies of this library. */
-export function isFailure(error: unknown): error is Failure {
-  return error instanceof Error && error.name === 'Failure' && 'code' in error && 'action' in error;
+/**
+ * Checks whether a value is a {@link Failure}, and has this `code` if you pass one. Unlike `instanceof`, it works across
+ * two copies of this library.
+ */
+export function isFailure(error: unknown, code?: string): error is Failure {
+  if (!(error instanceof Error && error.name === 'Failure' && 'code' in error && 'action' in error))
+    return false;
+  return code === undefined || error.code === code;
 }

@@ -1,11 +1,11 @@
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
-import type { Job } from '../jobs/define-job.ts';
+import type { DefinedJob } from '../jobs/declare-job.ts';
 import type { Consumer, Queue } from './definition.ts';
 
 /** The parts of a project, as `lanekeeper.config.ts` lists them. Only tools read it, deployed functions don't. */
 export interface Config {
   /** Each job gets its own queue and function, unless it has a `sharedQueue`. @default none */
-  readonly jobs?: readonly Job[];
+  readonly jobs?: readonly DefinedJob[];
   /** The results of `defineQueue`. Each gets a queue and a function. @default none */
   readonly queues?: readonly Queue[];
   /** The results of `defineConsumer`. Each gets a function, and a FIFO queue that receives all events. @default none */

@@ -1,6 +1,6 @@
-// The checks of `defineJob`.
+// The checks of `defineJob` and `declareJob`.
 
-import { permanent } from '../core/failure.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
 import { functionSettingNames } from '../core/function-settings.ts';
 import { checkKeyText, isName } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
@@ -8,20 +8,31 @@ import { isSchema, type Schema } from '../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
 import { retryNames } from '../queue/options.ts';
-import type { JobSettings } from './define-job.ts';
+import type { JobContract } from './declare-job.ts';
+import type { CodeSettings, JobDefinition } from './define-job.ts';
 import type { ScheduleSettings } from './schedule-settings.ts';
 import type { NotificationSchemas } from './steps/api.ts';
 
-const jobSettingNames: SettingNames<JobSettings<string, null, unknown, unknown>> = {
+/** The settings of a declaration, without the types of one job. */
+export type Contract = JobContract<string, unknown, unknown, unknown> & {
+  readonly output?: Schema<unknown, unknown>;
+};
+
+type Code = CodeSettings<string, unknown, unknown, unknown, unknown, never>;
+
+const contractNames: SettingNames<Omit<Contract, 'output'>> = {
   name: true,
   input: true,
   group: true,
   limit: { key: true, name: true, concurrency: true, rate: { count: true, per: true } },
+  notifications: true,
+};
+
+const codeNames: SettingNames<Code> = {
   nextJobs: true,
   uses: true,
   sharedQueue: true,
   schedules: true,
-  notifications: true,
   codeVersion: true,
   retention: true,
   ...functionSettingNames,
@@ -37,23 +48,47 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
   overlap: true,
 };
 
-/** Checks the names and types of the settings, for callers without TypeScript. */
-export function checkSettings(
-  settings: Pick<JobSettings<string, unknown, unknown, unknown>, 'name' | 'schedules'> & {
-    readonly input: unknown;
-    readonly run: unknown;
-  },
-): void {
-  const { name, input, run } = settings;
+/** Checks the settings of `defineJob` as far as a declaration has them, for callers without TypeScript. */
+export function checkSettings(settings: object): Contract {
+  const { name, input, group, limit, notifications } = settings as Required<Contract>;
   checkName(name);
-  checkSettingNames<object>(`job "${name}"`, settings, jobSettingNames);
-  for (const [key, schedule] of Object.entries(settings.schedules ?? {}))
-    checkSettingNames<object>(`job "${name}"`, schedule, scheduleSettingNames, `schedules.${key}.`);
+  if ('kind' in settings && settings.kind === 'job')
+    throw settingFailure(
+      `defineJob got the declaration of job "${name}" without its code. Pass { run } as the second argument`,
+    );
+  checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, ...codeNames });
+  return checkContract({ name, input, group, limit, notifications });
+}
+
+export function checkContract(settings: object): Contract {
+  const { name, input, output } = settings as Contract;
+  checkName(name);
+  checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, output: true });
   if (!isSchema(input))
     throw permanent(
       'job-input-invalid',
       `input of job "${name}" must be a Standard Schema, got ${typeof input}`,
     );
+  if (output !== undefined && !isSchema(output))
+    throw settingFailure(`output of job "${name}" must be a Standard Schema, got ${typeof output}`);
+  return settings as Contract;
+}
+
+/** Checks the two arguments of `defineJob(declaration, settings)`. */
+export function checkDeclaredCode(declaration: Partial<JobDefinition>, settings: object): void {
+  if (declaration?.kind !== 'job' || declaration.run !== undefined)
+    throw settingFailure(
+      `the first of two arguments of defineJob must be the result of declareJob, got ${declaration?.kind === 'job' ? `job "${declaration.name}", which has its code` : typeof declaration}`,
+    );
+  checkSettingNames<object>(`the code of job "${declaration.name}"`, settings, codeNames);
+}
+
+export function checkCode(
+  name: string,
+  { schedules = {}, run }: Pick<Code, 'schedules'> & { readonly run: unknown },
+): void {
+  for (const [key, schedule] of Object.entries(schedules))
+    checkSettingNames<object>(`job "${name}"`, schedule, scheduleSettingNames, `schedules.${key}.`);
   if (typeof run !== 'function')
     throw permanent(
       'job-code-invalid',

@@ -1,7 +1,7 @@
 import { instrument } from '../batch/telemetry.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import { type Cursor, createCursor } from '../core/cursor.ts';
-import { type Failure, isFailure, permanent, settingFailure } from '../core/failure.ts';
+import { type Failure, permanent, settingFailure } from '../core/failure.ts';
 import { tables } from '../core/resources.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../core/setting-names.ts';
 import {
@@ -10,15 +10,14 @@ import {
   elapsed,
   milliseconds,
   min,
-  minutes,
   multiply,
   seconds,
 } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
-import { type Bucket, checkExpiresIn, type ObjectInfo, openExisting } from '../ports/bucket.ts';
 import type { Store, Write } from '../ports/store.ts';
+import { type InUses, requireUse, type User } from '../tables/uses.ts';
 import { applyCorrection, prepareCorrection } from './correct-input.ts';
-import type { Job, JobRequest } from './define-job.ts';
+import type { Job, JobRequest, TypesOf } from './define-job.ts';
 import { listLineNames } from './deployment.ts';
 import { createEngine } from './early-send.ts';
 import { type Engine, sendIfQueued } from './engine.ts';
@@ -29,7 +28,7 @@ import { createJobView, type JobView } from './job-view.ts';
 import { checkFilter, type JobFilter, listJobs } from './list.ts';
 import { parseJobRowOrThrow } from './malformed-rows.ts';
 import { type ChangeResult, changeJob } from './operator-actions.ts';
-import type { NotificationRequest, NotifyResult, StepView } from './steps/api.ts';
+import type { NotificationRequest, StepView } from './steps/api.ts';
 import { notifyJob, prepareNotification } from './steps/notifications.ts';
 import { readStep } from './steps/read-step.ts';
 import { buildSubmitWrites, createDraft, submitJob } from './submit.ts';
@@ -43,99 +42,43 @@ import { submitMany } from './submit-many.ts';
  * await jobs.submit(greet, { key: 'guest-1', input: { name: 'Ada' } });
  */
 export function createJobs(backend: Backend): JobClient {
-  const { store, bucket } = backend;
-  const engine = createEngine(backend);
-  return {
-    async submit(job, request, ...rest: unknown[]) {
-      checkNoMoreArguments('jobs.submit', rest);
-      return traceSubmission(backend, job, (trace) =>
-        submitOrRefuse({ backend, engine }, job, request, trace),
-      );
-    },
-    async submitMany(job, requests, ...rest: unknown[]) {
-      checkNoMoreArguments('jobs.submitMany', rest);
-      return traceSubmission(backend, job, async (trace) => {
-        const checked = await checkRequests(getDefinition(job), requests);
-        return { created: await submitMany({ backend, engine }, checked, trace) };
-      });
-    },
-    submitWrites: async (job, request) =>
-      traceSubmission(backend, job, async (trace) => {
-        const checked = await checkRequest(getDefinition(job), request);
-        return buildSubmitWrites(engine, [await createDraft(backend, checked, { trace })]);
-      }),
-    async get(job, key) {
-      const row = await readJob(store, job, key);
-      return row && createJobView(row);
-    },
-    async wait(job, key, settings) {
-      checkRequestFields('jobs.wait', settings, { timeout: true });
-      return createJobView(await waitForEnd(engine, job, key, settings.timeout));
-    },
-    list(job, filter = {}) {
-      const kind = { name: job.name, groupName: listLineNames(job).group };
-      checkFilter(kind, filter);
-      return createCursor(async function* () {
-        for await (const row of listJobs(engine, kind, filter)) yield createJobView(row);
-      });
-    },
-    async result(job, key, settings = {}) {
-      checkRequestFields('jobs.result', settings, { expiresIn: true });
-      const { expiresIn = minutes(15) } = settings;
-      checkExpiresIn(expiresIn);
-      return getResult(bucket, await readJob(store, job, key), expiresIn);
-    },
-    readStep: async (job, key, name) => readStep(bucket, await readJob(store, job, key), name),
-    async notify(job, key, request) {
-      const notification = await prepareNotification(getDefinition(job), request);
-      return notifyJob(engine, createJobId(job.name, key), notification);
-    },
-    async cancel(job, key, settings = {}) {
-      checkRequestFields('jobs.cancel', settings, { force: true, reason: true });
-      const { force = false, reason } = settings;
-      return changeJob(engine, createJobId(job.name, key), { kind: 'cancel', force, reason });
-    },
-    async retry(job, key, settings = {}) {
-      checkRequestFields('jobs.retry', settings, { force: true, reason: true, input: true });
-      const { force = false, reason, input } = settings;
-      const id = createJobId(job.name, key);
-      if (input === undefined) return changeJob(engine, id, { kind: 'retry', force, reason });
-      const correction = await prepareCorrection(backend, job, id, { input, reason });
-      return applyCorrection({ backend, engine }, correction);
-    },
-  };
+  return createClient(backend);
 }
 
 /**
  * Submits, reads and changes jobs by their key. Only a job's own `run` function can complete it.
  *
+ * A call does what it says, or throws. In a job or a handler, a job that is not in `uses` gives the Failure `not-in-uses`.
+ *
  * The `reason` of a change is stored with the job, and may have at most 4 KB. A method that finds a damaged row throws
  * the Failure `row-malformed`. After `change-unconfirmed`, read the job before you call the method again.
  */
-export interface JobClient {
+export interface JobClient<in Used = Job> {
   /**
-   * Creates the job, unless one with this key exists. Once this has returned, a job that is submitted to the same group
-   * runs after it.
+   * Creates the job, unless one with this key exists, and returns it. `created` says which it was. Once this has
+   * returned, a job that is submitted to the same group runs after it.
    *
    * If the job can run at once, it then sends the message that starts it, and waits at most 500 ms for SQS. If that
    * fails, the submission still succeeds, and the relay starts the job.
    *
-   * @throws Failure `submit-unconfirmed` if DynamoDB did not respond. It is safe to submit the same key again.
+   * @throws Failure `job-key-invalid`, `job-key-conflict`, `input-invalid`, `input-too-large`, `group-id-invalid`,
+   * `limit-key-invalid`, `start-at-invalid` or `setting-unknown`, and then creates nothing. After `submit-unconfirmed`,
+   * DynamoDB did not respond, and it is safe to submit the same key again.
    */
-  submit<In, Data>(
-    job: Job<string, In, Data>,
-    request: JobRequest<NoInfer<In>>,
-  ): Promise<SubmitResult<Data>>;
+  submit<J extends Job>(
+    job: InUses<J, Used>,
+    request: JobRequest<TypesOf<J>['in']>,
+  ): Promise<ViewOf<J> & { readonly created: boolean }>;
   /**
    * Submits any number of jobs. Those of a group run in the order of the list. `created` counts the new ones.
    *
    * It checks all requests before it writes any. It is not atomic, so after any other error call it again.
    *
-   * @throws Failure with one of the codes of a refused {@link SubmitResult}, or `submit-unconfirmed`
+   * @throws Failure as {@link submit} does
    */
-  submitMany<In>(
-    job: Job<string, In>,
-    requests: readonly JobRequest<NoInfer<In>>[],
+  submitMany<J extends Job>(
+    job: InUses<J, Used>,
+    requests: readonly JobRequest<TypesOf<J>['in']>[],
   ): Promise<{ readonly created: number }>;
   /**
    * Returns the writes of a submission, for `done({ writes })`, which treats them as `complete` treats those of
@@ -149,58 +92,56 @@ export interface JobClient {
     request: JobRequest<NoInfer<In>>,
   ): Promise<readonly Write[]>;
   /** Returns the job's current state, or `undefined` if no job has this key. */
-  get<Data>(job: Job<string, unknown, Data>, key: string): Promise<JobView<Data> | undefined>;
+  get<J extends Job>(job: InUses<J, Used>, key: string): Promise<ViewOf<J> | undefined>;
   /**
    * Returns the job once it has ended, or as it is at the timeout. It reads the job after 50 ms, and then less often,
    * down to once a second. With `startLocal` and its manual clock, it advances the time.
    *
    * @throws Failure `job-missing` if no job has this key
    */
-  wait<Data>(
-    job: Job<string, unknown, Data>,
+  wait<J extends Job>(
+    job: InUses<J, Used>,
     key: string,
     settings: { readonly timeout: Duration },
-  ): Promise<JobView<Data>>;
+  ): Promise<ViewOf<J>>;
   /**
    * Lists the jobs of a kind without a scan, newest first. With the status `queued`, `running` or `waiting` and no group,
    * they come in no particular order. It reads an index, so a job that has just changed may be missing.
    *
    * @throws Failure `setting-invalid` for an unknown status, or a group of a job that has none
    */
-  list<Data>(job: Job<string, unknown, Data>, filter?: JobFilter): Cursor<JobView<Data>>;
-  /**
-   * Returns the job's result object. Its `url` is valid for `expiresIn`, by default 15 minutes, but no longer than the
-   * credentials that signed it. Those of a role, as in Lambda, last a few hours at most.
-   *
-   * @throws Failure `expires-in-invalid` unless `expiresIn` is from a second to 7 days
-   */
-  result(job: Job, key: string, settings?: { readonly expiresIn?: Duration }): Promise<JobResult>;
+  list<J extends Job>(job: InUses<J, Used>, filter?: JobFilter): Cursor<ViewOf<J>>;
   /** Returns what the job has saved of a step, for example to clean up after the job has failed or was cancelled. */
-  readStep(job: Job, key: string, name: string): Promise<StepView>;
+  readStep<J extends Job>(job: InUses<J, Used>, key: string, name: string): Promise<StepView>;
   /**
    * Sends data to a job, for `job.waitFor`. It works as soon as the job is submitted, also before the wait has begun.
+   * An id that the job has had is ignored, even after the job has ended.
    *
-   * @throws Failure `notification-unknown`, `notification-id-invalid`, `notification-invalid` or
+   * @throws Failure `job-missing` or `job-ended`.
+   * `notification-unknown`, `notification-id-invalid`, `notification-invalid` or
    * `notification-too-large` for a mistake in the request, and `notifications-full` if the job would have more than
    * 32 KB of them. After `change-unconfirmed` it is safe to send the same id again.
    */
-  notify<Notifications>(
-    job: Job<string, unknown, unknown, Notifications>,
+  notify<J extends Job>(
+    job: InUses<J, Used>,
     key: string,
-    notification: NoInfer<NotificationRequest<Notifications>>,
-  ): Promise<NotifyResult>;
+    notification: NotificationRequest<TypesOf<J>['notifications']>,
+  ): Promise<void>;
   /**
    * Cancels a queued or waiting job at once. The abort signal of a running job fires within 30 seconds.
    * With `force`, which is off by default, a running job ends at once too, and its worker can no longer change it.
    *
    * The children that the job waits for are cancelled too. A failed job that holds its group lets it go on, but
    * stays failed, and its children go on too.
+   *
+   * @returns the job after the change
+   * @throws Failure `job-missing`, or `job-ended` if the job has succeeded
    */
-  cancel(
-    job: Job,
+  cancel<J extends Job>(
+    job: InUses<J, Used>,
     key: string,
-    settings?: { readonly reason?: string; readonly force?: boolean },
-  ): Promise<ChangeResult>;
+    settings?: ChangeSettings,
+  ): Promise<ViewOf<J>>;
   /**
    * Lets a failed job run again, with its limits reset and its saved steps kept. It goes to the end of its group, unless
    * it holds that with `onFailure: 'hold'`. No other ended job runs again.
@@ -210,34 +151,141 @@ export interface JobClient {
    *
    * `input` replaces the job's input. The job keeps its `idempotencyKey`, and `submit` then accepts both inputs.
    *
-   * @throws Failure `input-invalid` or `input-too-large` for a wrong `input`, `job-key-conflict` if it belongs to
+   * @returns the job after the change
+   * @throws Failure `job-missing`, `job-ended` if it can't run again, or `job-running` without `force`.
+   * `input-invalid` or `input-too-large` for a wrong `input`, `job-key-conflict` if it belongs to
    * another group or limit, and `job-unfinished` if the job is under way with another one
    */
-  retry<In>(
-    job: Job<string, In>,
+  retry<J extends Job>(
+    job: InUses<J, Used>,
     key: string,
-    settings?: { readonly reason?: string; readonly force?: boolean; readonly input?: NoInfer<In> },
-  ): Promise<ChangeResult>;
+    settings?: ChangeSettings & { readonly input?: TypesOf<J>['in'] },
+  ): Promise<ViewOf<J>>;
 }
 
-/**
- * The result of a submission. A refused one has created no job. Its failure has the code `job-key-invalid`,
- * `job-key-conflict`, `input-invalid`, `input-too-large`, `group-id-invalid`, `limit-key-invalid`, `start-at-invalid` or,
- * for a field that a request doesn't have, `setting-unknown`.
- */
-export type SubmitResult<Data> =
-  | { readonly kind: 'created' | 'existing'; readonly job: JobView<Data> }
-  | { readonly kind: 'refused'; readonly failure: Failure };
+interface ChangeSettings {
+  /** Stored with the job, at most 4 KB. @default none */
+  readonly reason?: string;
+  /** Takes a running job from its worker. @default false */
+  readonly force?: boolean;
+}
 
-/** A job's result object, or the reason why it has none. */
-export type JobResult =
-  | (ObjectInfo & {
-      readonly kind: 'ready';
-      readonly url: string;
-      /** Streams the object's bytes. @throws Failure `object-missing`, for which a handler waits as for `unavailable` */
-      open(): AsyncIterable<Uint8Array>;
-    })
-  | { readonly kind: 'not-yet' | 'failed' | 'cancelled' | 'erased' | 'without-result' | 'missing' };
+type ViewOf<J extends Job> = JobView<TypesOf<J>['output']>;
+
+/**
+ * Creates a client. It uses the backend only when it is called, so a file that creates one can be imported anywhere.
+ *
+ * @param user - the code that gets the client. Jobs that are not in its `uses` are refused.
+ * @param engine - that of a worker, which has one already
+ */
+export function createClient(backend: Backend, user?: User, engine?: Engine): JobClient {
+  let ownEngine = engine;
+  function prepare(job: Job): Engine {
+    if (user !== undefined) requireUse(user, job);
+    ownEngine ??= createEngine(backend);
+    return ownEngine;
+  }
+  const parts = { backend, prepare };
+  return Object.assign(
+    createSubmitMethods(parts),
+    createReadMethods(parts),
+    createChangeMethods(parts),
+  ) as JobClient;
+}
+
+interface Parts {
+  readonly backend: Backend;
+  /** @throws Failure `not-in-uses` */
+  readonly prepare: (job: Job) => Engine;
+}
+
+function createSubmitMethods({ backend, prepare }: Parts) {
+  return {
+    async submit(job: Job, request: JobRequest<unknown>, ...rest: unknown[]) {
+      checkNoMoreArguments('jobs.submit', rest);
+      const engine = prepare(job);
+      return traceSubmission(backend, job, async (trace) => {
+        const checked = await checkRequest(getDefinition(job), request);
+        const result = await submitJob(engine, await createDraft(backend, checked, { trace }));
+        const created = result.kind === 'created';
+        if (created) await sendIfQueued(engine, result.job);
+        return { ...createJobView(backend, result.job), created };
+      });
+    },
+    async submitMany(job: Job, requests: readonly JobRequest<unknown>[], ...rest: unknown[]) {
+      checkNoMoreArguments('jobs.submitMany', rest);
+      const engine = prepare(job);
+      return traceSubmission(backend, job, async (trace) => {
+        const checked = await checkRequests(getDefinition(job), requests);
+        return { created: await submitMany({ backend, engine }, checked, trace) };
+      });
+    },
+    submitWrites: async (job: Job, request: JobRequest<unknown>) =>
+      traceSubmission(backend, job, async (trace) => {
+        const checked = await checkRequest(getDefinition(job), request);
+        return buildSubmitWrites(prepare(job), [await createDraft(backend, checked, { trace })]);
+      }),
+  };
+}
+
+function createReadMethods({ backend, prepare }: Parts) {
+  return {
+    async get(job: Job, key: string) {
+      const row = await readJob(prepare(job).store, job, key);
+      return row && createJobView(backend, row);
+    },
+    async wait(job: Job, key: string, settings: { readonly timeout: Duration }) {
+      checkRequestFields('jobs.wait', settings, { timeout: true });
+      return createJobView(backend, await waitForEnd(prepare(job), job, key, settings.timeout));
+    },
+    list(job: Job, filter: JobFilter = {}) {
+      const engine = prepare(job);
+      const kind = { name: job.name, groupName: listLineNames(job).group };
+      checkFilter(kind, filter);
+      return createCursor(async function* () {
+        for await (const row of listJobs(engine, kind, filter)) yield createJobView(backend, row);
+      });
+    },
+    readStep: async (job: Job, key: string, name: string) =>
+      readStep(backend.bucket, await readJob(prepare(job).store, job, key), name),
+  };
+}
+
+function createChangeMethods({ backend, prepare }: Parts) {
+  return {
+    async notify(job: Job, key: string, request: Parameters<typeof prepareNotification>[1]) {
+      const engine = prepare(job);
+      const notification = await prepareNotification(getDefinition(job), request);
+      const { kind } = await notifyJob(engine, createJobId(job.name, key), notification);
+      if (kind === 'missing') throw missingFailure(job, key);
+      if (kind === 'ended') throw endedFailure(job, key, 'it takes no more notifications');
+    },
+    async cancel(job: Job, key: string, settings: ChangeSettings = {}) {
+      checkRequestFields('jobs.cancel', settings, { force: true, reason: true });
+      const { force = false, reason } = settings;
+      const action = { kind: 'cancel', force, reason } as const;
+      const change = await changeJob(prepare(job), createJobId(job.name, key), action);
+      return createJobView(backend, requireCancelled(job, key, change));
+    },
+    async retry(
+      job: Job,
+      key: string,
+      settings: ChangeSettings & { readonly input?: unknown } = {},
+    ) {
+      checkRequestFields('jobs.retry', settings, { force: true, reason: true, input: true });
+      const { force = false, reason, input } = settings;
+      const [engine, id] = [prepare(job), createJobId(job.name, key)];
+      const correction =
+        input === undefined
+          ? undefined
+          : await prepareCorrection(backend, job, id, { input, reason });
+      const change = await (correction
+        ? applyCorrection({ backend, engine }, correction)
+        : changeJob(engine, id, { kind: 'retry', force, reason }));
+      return createJobView(backend, requireRetried(job, key, change));
+    },
+  };
+}
 
 /** Runs a submission in a span, so that the job's command carries the caller's trace. */
 function traceSubmission<T>(
@@ -246,24 +294,6 @@ function traceSubmission<T>(
   submit: (trace?: TraceContext) => Promise<T>,
 ): Promise<T> {
   return instrument(observe, () => ({ kind: 'submission', job: name }), submit);
-}
-
-/** Submits a job. A mistake in the request is returned, and an error that a retry may fix is thrown. */
-async function submitOrRefuse<Data>(
-  { backend, engine }: { readonly backend: Backend; readonly engine: Engine },
-  job: Job,
-  request: JobRequest<unknown>,
-  trace: TraceContext | undefined,
-): Promise<SubmitResult<Data>> {
-  try {
-    const checked = await checkRequest(getDefinition(job), request);
-    const result = await submitJob(engine, await createDraft(backend, checked, { trace }));
-    if (result.kind === 'created') await sendIfQueued(engine, result.job);
-    return { kind: result.kind, job: createJobView(result.job) };
-  } catch (error) {
-    if (isFailure(error) && error.action === 'give-up') return { kind: 'refused', failure: error };
-    throw error;
-  }
 }
 
 async function readJob(store: Store, job: Job, key: string): Promise<JobRow | undefined> {
@@ -279,27 +309,40 @@ async function waitForEnd({ store, clock }: Engine, job: Job, key: string, timeo
   const deadline = addDuration(clock.now(), timeout);
   for (let pause = milliseconds(50); ; pause = min(multiply(pause, 1.5), seconds(1))) {
     const row = await readJob(store, job, key);
-    if (row === undefined)
-      throw permanent(
-        'job-missing',
-        `no job "${job.name}" has the key ${JSON.stringify(key)}. Submit it before you wait for it`,
-      );
+    if (row === undefined) throw missingFailure(job, key);
     if (hasEnded(row) || clock.now() >= deadline) return row;
     await clock.sleep(min(pause, elapsed(clock.now(), deadline)));
   }
 }
 
-async function getResult(
-  bucket: Bucket,
-  job: JobRow | undefined,
-  expiresIn: Duration,
-): Promise<JobResult> {
-  if (job === undefined) return { kind: 'missing' };
-  if (job.erasedAt !== undefined) return { kind: 'erased' };
-  if (job.status === 'failed' || job.status === 'cancelled') return { kind: job.status };
-  if (job.status !== 'succeeded') return { kind: 'not-yet' };
-  if (job.result === undefined) return { kind: 'without-result' };
-  const object = job.result;
-  const url = await bucket.url(object.key, expiresIn);
-  return { ...object, kind: 'ready', url, open: () => openExisting(bucket, object.key) };
+function requireCancelled(job: Job, key: string, { job: row }: ChangeResult): JobRow {
+  if (row === undefined) throw missingFailure(job, key);
+  if (row.status === 'succeeded') throw endedFailure(job, key, "it can't be cancelled");
+  return row;
+}
+
+function requireRetried(job: Job, key: string, { kind, job: row }: ChangeResult): JobRow {
+  if (row === undefined) throw missingFailure(job, key);
+  if (kind === 'finished')
+    throw endedFailure(job, key, "it can't run again. Submit it with a new key");
+  if (kind === 'already' && row.status === 'running')
+    throw permanent(
+      'job-running',
+      `job "${job.name}" with the key ${JSON.stringify(key)} is running. Wait for its end, or take it from its worker with force: true`,
+    );
+  return row;
+}
+
+function missingFailure({ name }: Job, key: string): Failure {
+  return permanent(
+    'job-missing',
+    `no job "${name}" has the key ${JSON.stringify(key)}. Submit it first`,
+  );
+}
+
+function endedFailure({ name }: Job, key: string, consequence: string): Failure {
+  return permanent(
+    'job-ended',
+    `job "${name}" with the key ${JSON.stringify(key)} has ended, so ${consequence}`,
+  );
 }

@@ -57,7 +57,7 @@ export async function applyCorrection(
 ): Promise<ChangeResult> {
   // A large input is uploaded only if the job will use it.
   const { kind, job } = await previewChange(backend, id, action);
-  if (kind !== 'changed' || job === undefined) return { kind };
+  if (kind !== 'changed' || job === undefined) return { kind, job };
   const correction = await storeInput(backend, job, json, undefined);
   return changeJob(engine, id, { kind: 'retry', force: false, reason: action.reason, correction });
 }

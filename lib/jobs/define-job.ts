@@ -18,25 +18,26 @@ import type { Tables } from '../tables/reader.ts';
 import { checkUses, type Usable } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import {
+  checkCode,
   checkCodeVersion,
-  checkNotifications,
+  checkDeclaredCode,
   checkRetention,
   checkSettings,
 } from './check-settings.ts';
 import type { ChildSteps } from './children/api.ts';
-import { createJobHandler } from './job-handler.ts';
+import type { JobClient } from './client.ts';
 import {
-  type Group,
-  type GroupSettings,
-  type Limit,
-  type LimitSettings,
-  resolveGroup,
-  resolveLimit,
-} from './lines/settings.ts';
+  checkOutputOf,
+  createDeclaration,
+  type JobContract,
+  type JobDeclaration,
+} from './declare-job.ts';
+import { createJobHandler } from './job-handler.ts';
+import type { Group, Limit } from './lines/settings.ts';
 import { checkNextJobs } from './next-jobs.ts';
 import type { Bytes } from './result-objects.ts';
 import type { ScheduleSettings } from './schedule-settings.ts';
-import type { NotificationSchemas, Steps } from './steps/api.ts';
+import type { Steps } from './steps/api.ts';
 
 /**
  * Defines a job: its name, the schema of its input, and the function that runs it.
@@ -62,30 +63,49 @@ export function defineJob<
   const Used extends Usable = never,
 >(
   settings: JobSettings<Name, In, Out, Returned, Notifications, Used>,
-): Job<Name, In, OutputOf<Returned>, Notifications> {
-  const { name, input, run } = settings;
-  checkSettings(settings);
-  const codeVersion = checkCodeVersion(name, settings.codeVersion);
-  const notifications = checkNotifications(name, settings.notifications);
+): Job<Name, In, OutputOf<Returned>, Notifications>;
+/** Adds the code to a job of {@link declareJob}. */
+export function defineJob<
+  Name extends string,
+  In,
+  Out,
+  Output,
+  Notifications,
+  const Used extends Usable = never,
+>(
+  declaration: JobDeclaration<Name, In, Out, Output, Notifications>,
+  settings: NoContract &
+    CodeSettings<Name, In, Out, NoInfer<JobAnswer<Output>>, Notifications, Used>,
+): Job<Name, In, Output, Notifications>;
+export function defineJob(first: object, second?: object): Job {
+  const declaration = (
+    second === undefined ? createDeclaration(checkSettings(first)) : first
+  ) as JobDefinition;
+  const settings = (second ?? first) as CodeSettings<
+    string,
+    unknown,
+    unknown,
+    unknown,
+    unknown,
+    Usable
+  >;
+  if (second !== undefined) checkDeclaredCode(declaration, second);
+  const { name } = declaration;
+  checkCode(name, settings);
   const job = {
-    kind: 'job',
+    ...declaration,
     uses: checkUses(`job "${name}"`, settings.uses),
-    name,
     ...resolveFunctionSettings(`job "${name}"`, settings),
     retry: resolveRetryPolicy(settings.retry),
-    input,
-    group: resolveGroup(name, settings.group),
-    limit: resolveLimit(name, settings.limit),
     nextJobs: checkNextJobs(name, settings.nextJobs),
     sharedQueue: settings.sharedQueue,
-    codeVersion,
+    codeVersion: checkCodeVersion(name, settings.codeVersion),
     retention: checkRetention(name, settings.retention),
-    notifications,
     schedules: settings.schedules ?? {},
-    run: run.bind(settings),
+    run: checkOutputOf(settings.run.bind(settings) as JobDefinition['run'], declaration),
     '~createHandler': createJobHandler,
   };
-  return Object.freeze(job) as unknown as Job<Name, In, OutputOf<Returned>, Notifications>;
+  return Object.freeze(job);
 }
 
 /** Options of {@link defineJob}. */
@@ -96,25 +116,12 @@ export interface JobSettings<
   Returned,
   Notifications = unknown,
   Used = Usable,
-> extends FunctionSettings {
-  /** 1 to 64 letters, digits and dashes. The types of the job's events start with it, as in `export.succeeded`. */
-  readonly name: Name;
-  /** The schema of the input. The submitted JSON is checked against it at submission, and again in the worker. */
-  readonly input: Schema<In, Out> &
-    (
-      | ([In] extends [Jsonable<In, undefined>] ? unknown : 'a job input must survive JSON')
-      // In generic code, the compiler never resolves that condition.
-      | Schema<Json, unknown>
-    );
-  /**
-   * Makes the jobs with the same key, such as a customer's id, run one after the other in the order of their submission.
-   * That holds across waits, retries and outages. A function is short for `{ key }`.
-   *
-   * @default no order, so that all jobs run in parallel
-   */
-  readonly group?: ((input: NoInfer<Out>) => string) | GroupSettings<NoInfer<Out>>;
-  /** Limits how many jobs run at once, or how fast they start, for example for each customer. @default none */
-  readonly limit?: LimitSettings<NoInfer<Out>>;
+> extends JobContract<Name, In, Out, Notifications>,
+    CodeSettings<Name, In, Out, Returned, Notifications, Used> {}
+
+/** The settings of a job that only its worker needs. */
+export interface CodeSettings<Name extends string, In, Out, Returned, Notifications, Used>
+  extends FunctionSettings {
   /**
    * The names of the other jobs that this one may start with `job.submit`, `job.call`, `job.all` and `job.next`. On AWS,
    * the worker can submit no other kinds.
@@ -137,12 +144,6 @@ export interface JobSettings<
    * @default none
    */
   readonly schedules?: Readonly<Record<string, ScheduleSettings<NoInfer<In>>>>;
-  /**
-   * The schemas of the data that `jobs.notify` can send and `job.waitFor` returns.
-   *
-   * @default none
-   */
-  readonly notifications?: Notifications & NotificationSchemas;
   /**
    * Raise this integer when you add, rename or remove steps or waits, and branch on `job.codeVersion`, so that jobs
    * that are under way keep their steps. A worker lets jobs that began with a higher version wait.
@@ -194,11 +195,11 @@ type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
 
-/** The result of {@link defineJob}. It needs no AWS, so workers, callers, consumers and the CDK app can share it. */
+/** The result of {@link defineJob} or {@link declareJob}. It needs no AWS, so workers, callers, consumers and the CDK app can share it. */
 export interface Job<
   Name extends string = string,
   In = unknown,
-  Data = unknown,
+  Output = unknown,
   Notifications = unknown,
 > extends Required<FunctionSettings> {
   readonly kind: 'job';
@@ -206,10 +207,13 @@ export interface Job<
   readonly [brand]: 'job';
   readonly [types]?: {
     readonly in: In;
-    readonly data: Data;
+    readonly output: Output;
     readonly notifications: Notifications;
   };
 }
+
+/** The types of a job's input as it is submitted, of its output, and of its notifications. */
+export type TypesOf<J extends Job> = NonNullable<J[typeof types]>;
 
 /** A job to submit. */
 export interface JobRequest<In> {
@@ -248,6 +252,11 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   readonly codeVersion: number;
   /** The same in every attempt of the job. Pass it to systems that take an idempotency key. */
   readonly idempotencyKey: string;
+  /**
+   * Reads and changes the jobs in `uses`, and other jobs of this kind. These calls are no steps, so put them into one
+   * unless every run may repeat them. To start jobs, use {@link submit}, {@link call} or {@link all}.
+   */
+  readonly jobs: Omit<JobClient<Used>, 'submit' | 'submitMany' | 'wait'>;
   /** Reads the tables in `uses`. */
   readonly tables: Tables<Used>;
   /**
@@ -311,10 +320,11 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   ): Promise<readonly Write[]>;
 }
 
-/** A job with the settings that its public type hides. */
+/** A job with the settings that its public type hides. A declaration has their defaults, and no `run`. */
 export type JobDefinition = Job & {
   readonly retry: RetryPolicy;
   readonly input: Schema<unknown, unknown>;
+  readonly output: Schema<unknown, unknown> | undefined;
   readonly group: Group | undefined;
   readonly limit: Limit | undefined;
   readonly nextJobs: readonly string[];

@@ -255,6 +255,11 @@ function mapByName(jobs: readonly Job[]): ReadonlyMap<string, JobDefinition> {
   const definitions = new Map<string, JobDefinition>();
   for (const definition of jobs.map(getDefinition)) {
     const { name } = definition;
+    if (typeof definition.run !== 'function')
+      throw permanent(
+        'job-not-defined',
+        `job "${name}" is only declared. Pass the result of defineJob(declaration, { run })`,
+      );
     if (definitions.has(name))
       throw permanent('job-name-twice', `two jobs are named "${name}": rename one of them`);
     definitions.set(name, definition);

@@ -49,6 +49,8 @@ export interface ChangeResult {
    * - `missing`: no job has this key.
    */
   readonly kind: 'changed' | 'requested' | 'woken' | 'already' | 'finished' | 'missing';
+  /** The job after the change. */
+  readonly job: JobRow | undefined;
 }
 
 type Retry = OperatorAction & { readonly kind: 'retry' };
@@ -66,21 +68,24 @@ export async function changeJob(
   action: OperatorAction,
 ): Promise<ChangeResult> {
   checkReason(action.reason);
-  const kind = await updateJob(engine, id, async (job, now) => {
+  async function decideChange(job: JobRow | undefined, now: Instant) {
     const decision = decideOperatorAction(action, job, now);
     // A failed job that has given up its turn goes to the end of its group.
     if (action.kind !== 'retry' || !decision.transition || !job?.group || job.turn) return decision;
     return decideOperatorAction(action, job, now, await takeTickets(engine, job.group, 1));
+  }
+  return updateJob(engine, id, async (job, now) => {
+    const decision = await decideChange(job, now);
+    return { ...decision, result: { kind: decision.result, job: decision.transition?.job ?? job } };
   });
-  return { kind };
 }
 
-/** Reads a job and returns what an action would do to it now. It writes nothing. */
+/** Reads a job and returns what an action would do to it now. It writes nothing, so `job` is as it was. */
 export async function previewChange(
   { store, clock }: Pick<Backend, 'store' | 'clock'>,
   id: JobId,
   action: OperatorAction,
-): Promise<ChangeResult & { readonly job: JobRow | undefined }> {
+): Promise<ChangeResult> {
   checkReason(action.reason);
   const row = await store.read(tables.jobs, jobRowKey(id));
   const job = row && parseJobRowOrThrow(row);

@@ -3,8 +3,10 @@ import { checkRequestFields } from '../core/setting-names.ts';
 import { checkContentType } from '../ports/bucket.ts';
 import { createTables } from '../tables/reader.ts';
 import type { AttemptState } from './attempt.ts';
+import { createAttemptClient } from './attempt-client.ts';
 import { createChildSteps } from './children/child-steps.ts';
 import type { Attempt, JobDefinition } from './define-job.ts';
+import type { Engine } from './engine.ts';
 import { getDefinition, getUser } from './get-definition.ts';
 import { checkRequest, isOwnJob } from './job-request.ts';
 import { requireNextJob } from './next-jobs.ts';
@@ -20,7 +22,7 @@ export function createRunArgument(
   attempt: AttemptState,
   steps: StepRunner,
   definition: JobDefinition,
-  input: unknown,
+  { input, engine }: { readonly input: unknown; readonly engine: Engine },
 ): Attempt<unknown> {
   const { job, backend, context: messageContext } = attempt;
   const progress = new ProgressWriter(attempt);
@@ -58,6 +60,7 @@ export function createRunArgument(
         () => prepareJobWrites(attempt, definition, 'job.commit', writes),
         rest,
       ) as Promise<void>,
+    jobs: createAttemptClient(attempt, steps, definition, engine),
     tables: createTables(backend, getUser(definition)),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],

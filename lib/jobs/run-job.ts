@@ -46,7 +46,8 @@ export async function runJob(policy: JobHandlerPolicy, run: JobRun): Promise<Out
       const input = await parseInput(backend, run, await readStoredInput(backend.bucket, job));
       await attempt.lease?.waitUntilHeld();
       if (!attempt.isOpen() || !hasTimeLeft(context)) throw noTimeFailure('the job');
-      const code = () => definition.run(createRunArgument(attempt, steps, definition, input));
+      const code = () =>
+        definition.run(createRunArgument(attempt, steps, definition, { input, engine }));
       const end = await steps.run(code);
       if (end.kind === 'returned') attempt.answers.requireReturned([end.answer]);
       return end;

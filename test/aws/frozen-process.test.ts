@@ -100,8 +100,7 @@ describe('a real process that is frozen beyond its deadline', () => {
       key,
       input: { size },
     });
-    if (result.kind === 'refused') throw result.failure;
-    return createSqsEvent(await readCommandRecord(resources.backend, result.job));
+    return createSqsEvent(await readCommandRecord(resources.backend, result));
   }
 
   async function readRowAndResult(jobKey: string) {

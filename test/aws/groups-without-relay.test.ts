@@ -87,7 +87,7 @@ describe('groups in real processes, without a relay', { timeout: 600_000 }, () =
     for (const [n, { key, account, mishap }] of requests.entries()) {
       const previous = requests[n - accounts.length]?.key;
       const input = { account, mishap, ...(previous && { previous }) };
-      expect((await jobs.submit(kinds[getKind(key)], { key, input })).kind).toBe('created');
+      expect((await jobs.submit(kinds[getKind(key)], { key, input })).created).toBe(true);
     }
     using workers = new Workers(stack);
 

@@ -28,7 +28,7 @@ describe('a delayed job on AWS', () => {
   it('runs at once after a retry, before the rest of its group', async () => {
     const { jobs, job, runs, runCommands } = await delayGroup();
 
-    expect(await jobs.retry(job, 'first')).toEqual({ kind: 'woken' });
+    expect(await jobs.retry(job, 'first')).toMatchObject({ status: 'queued' });
     await runCommands();
 
     expect(runs).toEqual(['first', 'first', 'second']);
@@ -37,11 +37,11 @@ describe('a delayed job on AWS', () => {
   it('frees its group after a cancel', async () => {
     const { jobs, job, runs, runCommands, runTimer } = await delayGroup();
 
-    expect(await jobs.cancel(job, 'first')).toEqual({ kind: 'changed' });
+    expect(await jobs.cancel(job, 'first')).toMatchObject({ status: 'cancelled' });
     await runTimer(minutes(3));
     await runCommands();
 
     expect(runs).toEqual(['first', 'second']);
-    expect(await jobs.cancel(job, 'first')).toEqual({ kind: 'already' });
+    expect(await jobs.cancel(job, 'first')).toMatchObject({ status: 'cancelled' });
   });
 });

@@ -85,10 +85,10 @@ class JobDriver {
   async perform(action: Action): Promise<unknown> {
     const jobs = createJobs(this.#backend);
     switch (action.kind) {
-      case 'submit': {
-        const result = await jobs.submit(count, { key: this.#jobKey, input: { n: action.n } });
-        return result.kind === 'refused' ? result.failure.code : result;
-      }
+      case 'submit':
+        return jobs
+          .submit(count, { key: this.#jobKey, input: { n: action.n } })
+          .catch(getFailureCode);
       case 'claim':
         return this.#claim(action.worker);
       case 'progress':
@@ -161,9 +161,13 @@ class JobDriver {
         return eraseJob(this.#backend, this.#id, { reason }).catch(getFailureCode);
       case 'forced-retry':
       case 'retry':
-        return jobs.retry(count, this.#jobKey, { reason, force: command !== 'retry' });
+        return jobs
+          .retry(count, this.#jobKey, { reason, force: command !== 'retry' })
+          .catch(getFailureCode);
       default:
-        return jobs.cancel(count, this.#jobKey, { reason, force: command === 'force' });
+        return jobs
+          .cancel(count, this.#jobKey, { reason, force: command === 'force' })
+          .catch(getFailureCode);
     }
   }
 

@@ -25,14 +25,14 @@ describe('the jobs of a group on AWS', () => {
     const first = await jobs.submit(orderedJob, { key: 'first', input: 'costs' });
     const second = await jobs.submit(orderedJob, { key: 'second', input: 'costs' });
 
-    expect(first).toMatchObject({ kind: 'created', job: { status: 'queued' } });
-    expect(second).toMatchObject({ kind: 'created', job: { status: 'waiting', reason: 'turn' } });
+    expect(first).toMatchObject({ created: true, status: 'queued' });
+    expect(second).toMatchObject({ created: true, status: 'waiting', reason: 'turn' });
     expect(proxy.requests.map(({ operation }) => operation)).toEqual([
       ...['Query', 'TransactWriteItems', 'SendMessageBatch'],
       ...['Query', 'UpdateItem', 'TransactWriteItems'],
     ]);
     for (const key of ['first', 'second'])
-      expect((await jobs.submit(orderedJob, { key, input: 'costs' })).kind).toBe('existing');
+      expect((await jobs.submit(orderedJob, { key, input: 'costs' })).created).toBe(false);
   });
 
   it('can be submitted by a hundred callers at once, although transactions conflict', async () => {
@@ -50,7 +50,7 @@ describe('the jobs of a group on AWS', () => {
     await vi.waitUntil(() => proxy.countConflicts() > 0, { timeout: 60_000 });
     await hold.release();
 
-    expect((await submitting).map(({ kind }) => kind)).toEqual(keys.map(() => 'created'));
+    expect((await submitting).map(({ created }) => created)).toEqual(keys.map(() => true));
     const views = await jobs.list(orderedJob, { group: 'busy' }).toArray();
     expect(views.map(({ status }) => status).toSorted()).toEqual([
       'queued',

@@ -4,6 +4,7 @@ import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { createSqsEvent } from '../support/backend.ts';
+import { getFile } from '../support/job-file.ts';
 import { stopClock } from './support/clocks.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { context } from './support/fixtures.ts';
@@ -21,9 +22,7 @@ const countJob = defineJob({
 
 async function submit(backend: Backend, jobKey: string) {
   const jobs = createJobs(stopClock(backend));
-  const submission = await jobs.submit(countJob, { key: jobKey, input: { n: 1 } });
-  if (submission.kind === 'refused') throw submission.failure;
-  return submission;
+  return jobs.submit(countJob, { key: jobKey, input: { n: 1 } });
 }
 
 describe('a job on AWS', () => {
@@ -39,7 +38,7 @@ describe('a job on AWS', () => {
 
   it('costs one write to submit, one to claim, one object and one write to complete: no read, no transaction', async () => {
     proxy.clear();
-    const { job } = await submit(backend, 'happy');
+    const job = await submit(backend, 'happy');
     const submitOperations = proxy.requests.map(({ operation }) => operation);
     const record = await readCommandRecord(resources.backend, job);
     proxy.clear();
@@ -57,8 +56,8 @@ describe('a job on AWS', () => {
       status: 'succeeded',
       generation: 1,
       version: 3,
-      data: { n: 1 },
-      result: { size: 1 },
+      output: { n: 1 },
+      file: { size: 1 },
     });
   });
 
@@ -69,7 +68,7 @@ describe('a job on AWS', () => {
   ])(
     'succeeds once even if the response to %s is lost',
     async (step, operation, earlierUpdates) => {
-      const { job } = await submit(backend, step);
+      const job = await submit(backend, step);
       const record = await readCommandRecord(resources.backend, job);
       proxy.clear();
       const { store, bucket, sender } = backend;
@@ -101,7 +100,7 @@ describe('a job on AWS', () => {
     const submissions = await Promise.all(
       Array.from({ length: 50 }, () => jobs.submit(countJob, { key: 'race', input: { n: 1 } })),
     );
-    const { job } = await submit(resources.backend, 'race');
+    const job = await submit(resources.backend, 'race');
     const record = await readCommandRecord(resources.backend, job);
     let runs = 0;
     let finishJob = (): void => {};
@@ -130,7 +129,7 @@ describe('a job on AWS', () => {
       }),
     );
 
-    expect(submissions.filter(({ kind }) => kind === 'created')).toHaveLength(1);
+    expect(submissions.filter(({ created }) => created)).toHaveLength(1);
     expect(runs).toBe(1);
     expect(
       responses.filter(({ batchItemFailures }) => batchItemFailures.length === 0),
@@ -138,17 +137,17 @@ describe('a job on AWS', () => {
   });
 
   it('offers its result at a presigned URL', async () => {
-    const { job } = await submit(backend, 'address');
+    const job = await submit(backend, 'address');
     await createHandler(countJob, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, job)),
       context,
     );
 
-    const result = await createJobs(resources.backend).result(countJob, 'address', {
-      expiresIn: minutes(5),
-    });
+    const result = await getFile(createJobs(resources.backend), countJob, 'address');
 
-    const text = result.kind === 'ready' ? await (await fetch(result.url)).text() : '';
+    const text = result
+      ? await (await fetch(await result.url({ expiresIn: minutes(5) }))).text()
+      : '';
     expect(text).toBe('1');
   });
 

@@ -75,7 +75,7 @@ async function runOrder(stack: JobStack, isApproved: boolean, crashPoint: number
 
 describe('an order on AWS', { timeout: 600_000 }, () => {
   it.each([
-    [true, ['charge', 'ship'], { status: 'succeeded', data: { payment: 'charge-1' } }],
+    [true, ['charge', 'ship'], { status: 'succeeded', output: { payment: 'charge-1' } }],
     [false, ['charge', 'refund'], { status: 'failed', failure: { code: 'not-approved' } }],
   ])(
     'uses one idempotency key per step and repeats no saved step, wherever its worker crashes (approved: %s)',

@@ -50,12 +50,11 @@ describe('a job that uploads its result', () => {
     });
     const jobKey = `${performance.now()}`;
     const submission = await createJobs(resources.backend).submit(job, { key: jobKey, input: {} });
-    if (submission.kind === 'refused') throw submission.failure;
     await createHandler(job, backend)(
-      createSqsEvent(await readCommandRecord(resources.backend, submission.job)),
+      createSqsEvent(await readCommandRecord(resources.backend, submission)),
       context,
     );
-    return resources.backend.store.read('jobs', jobRowKey(submission.job.id as JobRow['id']));
+    return resources.backend.store.read('jobs', jobRowKey(submission.id as JobRow['id']));
   }
 
   const uploads = [

@@ -38,7 +38,7 @@ describe('the sample in a worker', () => {
 
     expect(await jobs.get(exportJob, 'a')).toMatchObject({
       status: 'succeeded',
-      data: { rows: 406 },
+      output: { rows: 406 },
     });
     expect(await countMessages(QueueUrl)).toBe(0);
   });

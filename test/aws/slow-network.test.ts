@@ -33,7 +33,7 @@ async function submitAtOnce(backend: Backend, count: number, text = ''): Promise
   const results = await runAtOnce(count, (index) =>
     jobs.submit(mailJob, { key: `${index} of ${count}`, input: { text } }),
   );
-  return results.filter(({ kind }) => kind === 'created').length;
+  return results.filter(({ created }) => created).length;
 }
 
 let resources: TestResources;

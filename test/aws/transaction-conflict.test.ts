@@ -37,7 +37,7 @@ describe.concurrent('a write that DynamoDB turns away', () => {
 
     const submission = await jobs.submit(orderedJob, { key: 'a', input: {} });
 
-    expect(submission).toMatchObject({ kind: 'created', job: { status: 'queued' } });
+    expect(submission).toMatchObject({ created: true, status: 'queued' });
     expect(new Set(proxy.tokens).size).toBe(3);
   });
 

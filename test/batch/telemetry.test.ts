@@ -44,7 +44,7 @@ describe('an observer', () => {
       backend.clock.step((backend.clock.now() + hours(1)) as never);
       const sweepReport = await sweepHandler(backend)({}, createContext(backend));
 
-      expect(submitResult).toMatchObject({ kind: 'created' });
+      expect(submitResult).toMatchObject({ created: true });
       expect(jobResponse).toEqual({ batchItemFailures: [] });
       expect(backend.job('quiet', 'a')).toMatchObject({ status: 'failed', published: 1 });
       expect(sweepReport).toMatchObject({ deleted: 1 });

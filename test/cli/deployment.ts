@@ -55,10 +55,9 @@ export async function createFailedJob(backend: Backend, key: string): Promise<Jo
 /** Submits an order, which is charged and then waits for its approval. */
 export async function createWaitingJob(backend: Backend, key: string): Promise<JobId> {
   const result = await createJobs(backend).submit(order, { key, input: { id: key, total: 1 } });
-  if (result.kind === 'refused') throw result.failure;
-  const event = createSqsEvent(await readCommandRecord(backend, result.job));
+  const event = createSqsEvent(await readCommandRecord(backend, result));
   await createHandler(order, backend)(event, context);
-  return result.job.id;
+  return result.id;
 }
 
 /** Its first attempt has thrown an error. */
@@ -106,8 +105,7 @@ export async function createTakenOverJob(backend: Backend, key: string): Promise
 async function submit(backend: Backend, key: string, n = 1) {
   const request = { key, input: { n } };
   const result = await createJobs(backend).submit(testJob, request);
-  if (result.kind === 'refused') throw result.failure;
-  return result.job;
+  return result;
 }
 
 async function runAttempt(backend: Backend, job: JobView<unknown>, run: CountRun): Promise<JobId> {

@@ -9,7 +9,7 @@ const job = {
   ...identity,
   id: 'export-1',
   status: 'succeeded',
-  data: { rows: 5 },
+  output: { rows: 5 },
   result,
 } as unknown;
 const cancelled = { ...identity, id: 'export-2', status: 'cancelled' } as unknown;

@@ -38,6 +38,6 @@ it('a dev server wakes a waiting job, and submits the tick that a schedule has m
   const submission = await createJobs(backend).submit(remind, request);
   await waitUntil(() => project.readLog().length === 2);
 
-  expect(submission).toMatchObject({ job: { status: 'waiting' } });
+  expect(submission).toMatchObject({ status: 'waiting' });
   expect(project.readLog().toSorted()).toEqual(['later', `yearly/${newYear}`]);
 });

@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
 import type { Backend, Consumer, Job } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { getFile } from '../support/job-file.ts';
 import { connectionRefused, fakeServer, loadExample, repeat } from './examples.ts';
 
 const { invoice } = loadExample<{ invoice: Job }>('invoice.ts');
@@ -48,8 +49,8 @@ describe('"Run it locally"', () => {
 
     await runJob(local, receipt);
 
-    const result = await local.jobs.result(receipt, 'order-1');
-    assert(result.kind === 'ready');
+    const result = await getFile(local.jobs, receipt, 'order-1');
+    assert(result);
     expect(await text(result.open())).toBe('Paid: 1200 cents');
   });
 });
@@ -100,7 +101,7 @@ describe('"Start jobs from a job"', () => {
     const charges = [500, 0, 700].map((cents, i) => ({ customerId: `customer-${i}`, cents }));
 
     expect(await runJob(local, billingRun, { charges })).toMatchObject({
-      data: { succeeded: 2, failed: 1 },
+      output: { succeeded: 2, failed: 1 },
     });
     expect(requests).toHaveLength(2);
   });
@@ -151,8 +152,8 @@ describe('"Write a result file"', () => {
     expect(await download('customer-7', 'may')).toEqual({ statusCode: 202 });
     await local.runUntilIdle();
 
-    const result = await local.jobs.result(statement, 'customer-7:may');
-    assert(result.kind === 'ready');
+    const result = await getFile(local.jobs, statement, 'customer-7:may');
+    assert(result);
     expect(await text(result.open())).toBe('the whole file');
     expect(await download('customer-7', 'may')).toMatchObject({ statusCode: 303 });
     expect(await download('customer-8', 'may')).toEqual({ statusCode: 404 });

@@ -39,7 +39,7 @@ describe('"Charge once, even after a crash"', () => {
 
     expect(await runJob(local, purchase)).toMatchObject({
       generation: 3,
-      data: { paymentId: 'id-0' },
+      output: { paymentId: 'id-0' },
     });
     expect(listPaths(requests)).toBe('charges shipments shipments');
     expect(requests.map(({ key }) => key === requests[2]?.key)).toEqual([false, true, true]);

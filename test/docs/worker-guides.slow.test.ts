@@ -32,7 +32,7 @@ describe('"Long jobs"', () => {
     expect(await local.jobs.get(render, 'a')).toMatchObject({
       status: 'succeeded',
       generation: 1,
-      result: { size: 4 },
+      file: { size: 4 },
     });
     expect(packages['node:fs/promises'].rm).toHaveBeenCalledOnce();
   });

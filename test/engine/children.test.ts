@@ -56,12 +56,12 @@ describe('a parent', () => {
       const parent = defineParent(async (job) => {
         const { results, ...counts } = await job.all('doubles', double, inputs('ada', count));
         const views = await results().toArray();
-        return { ...counts, data: views.map((view) => view.status === 'succeeded' && view.data) };
+        return { ...counts, data: views.map((view) => view.status === 'succeeded' && view.output) };
       });
       await using local = await runParent(parent);
 
       expect(await local.getParent()).toMatchObject({
-        data: { succeeded: count, failed: 0, data: range(count).map((n) => n * 2) },
+        output: { succeeded: count, failed: 0, data: range(count).map((n) => n * 2) },
       });
     },
   );
@@ -81,7 +81,7 @@ describe('a parent', () => {
 
     await local.clock.advance(days(1.1));
 
-    expect(await local.getParent()).toMatchObject({ data: [4, 20] });
+    expect(await local.getParent()).toMatchObject({ output: [4, 20] });
   });
 
   it('can race a child against a timeout', async () => {
@@ -95,7 +95,7 @@ describe('a parent', () => {
 
     await local.clock.advance(hours(1.1));
 
-    expect(await local.getParent()).toMatchObject({ data: 'too late' });
+    expect(await local.getParent()).toMatchObject({ output: 'too late' });
   });
 
   it.each([0, 8])(
@@ -114,7 +114,7 @@ describe('a parent', () => {
 
       await local.clock.advance(minutes(1));
 
-      expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ data: 2 });
+      expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ output: 2 });
     },
   );
 
@@ -129,7 +129,7 @@ describe('a parent', () => {
     await local.runUntilIdle();
 
     expect(local.telemetry('job-taken-over')).toHaveLength(1);
-    expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ data: 2 });
+    expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ output: 2 });
   });
 
   it('treats its own key as a job that exists when it submits jobs', async () => {
@@ -177,7 +177,7 @@ describe('a parent', () => {
     await local.jobs.retry(parent, 'ada-0');
     await local.runUntilIdle();
 
-    expect(await local.getParent()).toMatchObject({ data: 2 });
+    expect(await local.getParent()).toMatchObject({ output: 2 });
   });
 
   it('counts failures if it allows them', async () => {
@@ -188,7 +188,7 @@ describe('a parent', () => {
     });
     await using local = await runParent(parent);
 
-    expect(await local.getParent()).toMatchObject({ data: [2, 3] });
+    expect(await local.getParent()).toMatchObject({ output: [2, 3] });
   });
 
   it('cancels its children when it is cancelled, but not the jobs that it has only submitted', async () => {

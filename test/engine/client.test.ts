@@ -53,7 +53,7 @@ describe('jobs.wait', () => {
     await local.clock.advance(minutes(59));
 
     expect(await local.jobs.wait(report, 'slow-7', { timeout: hours(1) })).toMatchObject({
-      data: 7,
+      output: 7,
     });
   });
 
@@ -61,7 +61,7 @@ describe('jobs.wait', () => {
     await using local = await startLocal({ jobs: [report] });
 
     await expect(local.jobs.wait(report, 'typo', { timeout: hours(1) })).rejects.toThrow(
-      'no job "report" has the key "typo". Submit it before you wait for it',
+      'no job "report" has the key "typo". Submit it first',
     );
   });
 });

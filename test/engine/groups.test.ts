@@ -155,7 +155,9 @@ describe('the jobs of a group', () => {
     expect(ended).toEqual([]);
     expect(local.telemetry('group-held')[0]?.job).toBe(createJobId('payout', 'ada-0'));
 
-    expect(await local.jobs[action](payout, 'ada-0')).toEqual({ kind: 'changed' });
+    expect(await local.jobs[action](payout, 'ada-0')).toMatchObject({
+      status: action === 'retry' ? 'queued' : 'failed',
+    });
     await local.runUntilIdle();
 
     expect(ended).toEqual(order);
@@ -201,8 +203,8 @@ describe('the jobs of a group', () => {
 
     for (const n of range(2))
       expect(await local.jobs.submit(regrouped, request('ada', n))).toMatchObject({
-        kind: 'existing',
-        job: { groupId: 'ada' },
+        created: false,
+        groupId: 'ada',
       });
   });
 

@@ -220,9 +220,8 @@ describe('a limit', () => {
     const call = defineLimited({ key: ({ n }) => n as unknown as string, concurrency: 1 });
     await using local = await startLocal({ jobs: [call] });
 
-    expect(await local.jobs.submit(call, request('ada', 0))).toMatchObject({
-      kind: 'refused',
-      failure: { code: 'limit-key-invalid' },
+    await expect(local.jobs.submit(call, request('ada', 0))).rejects.toMatchObject({
+      code: 'limit-key-invalid',
     });
     expect(await local.jobs.get(call, 'ada-0')).toBeUndefined();
   });

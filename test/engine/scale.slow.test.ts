@@ -43,7 +43,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     const { requests, writeUnits } = local.meter;
     const time = Math.round((performance.now() - start) / 1_000);
     print(`${size} children: ${time} s, ${requests} requests, ${writeUnits} write units`);
-    expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ data: size });
+    expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ output: size });
     expect([runs.size, new Set(runs.values()), resumptions]).toEqual([size, new Set([1]), 1]);
   });
 

@@ -20,7 +20,7 @@ export function testDeployment(getAccount: () => Account): void {
     const job = await createJobs(backend).get(greet, 'first');
     if (job?.status !== 'succeeded') throw new Error(`the job is ${job?.status}`);
     expect(event).toEqual({ type: 'greet.succeeded', id: expect.stringContaining(job.id) });
-    expect(await readText(backend.bucket, job.result?.key ?? '')).toBe('Hello Ada');
+    expect(await readText(backend.bucket, job.file?.key ?? '')).toBe('Hello Ada');
   });
 
   it('runs its scheduled functions, and the doctor finds no error', async () => {

@@ -155,6 +155,6 @@ describe('a cancel request', () => {
       result = await createJobs({ ...backend, store }).cancel(job, 'A1');
     });
 
-    expect(result).toEqual({ kind: 'requested' });
+    expect(result).toMatchObject({ status: 'running', cancelRequestedAt: expect.any(Number) });
   });
 });

@@ -55,8 +55,8 @@ describe('submitting a job', () => {
     const first = await jobs.submit(exportJob, { key: 'a', input });
     const second = await jobs.submit(exportJob, { key: 'a', input: { dataset: 'cars' } });
 
-    expect(first).toMatchObject({ kind: 'created', job: { status: 'queued', version: 1 } });
-    expect(second).toMatchObject({ kind: 'existing' });
+    expect(first).toMatchObject({ created: true, status: 'queued', version: 1 });
+    expect(second).toMatchObject({ created: false });
     expect(backend.kinds().filter((kind) => kind === 'job-submitted')).toHaveLength(1);
   });
 
@@ -67,14 +67,11 @@ describe('submitting a job', () => {
 
     const both = await Promise.all(
       ['cars', 'movies'].map((dataset) =>
-        jobs.submit(exportJob, { key: 'a', input: large(dataset) }),
+        jobs.submit(exportJob, { key: 'a', input: large(dataset) }).catch((error) => error),
       ),
     );
 
-    expect(both).toMatchObject([
-      { kind: 'created' },
-      { kind: 'refused', failure: { code: 'job-key-conflict' } },
-    ]);
+    expect(both).toMatchObject([{ created: true }, { code: 'job-key-conflict' }]);
     expect(backend.sent).toEqual([]);
     await runJob(backend);
     expect(backend.job('export', 'a')).toMatchObject({ status: 'succeeded' });
@@ -106,8 +103,8 @@ describe('submitting a job', () => {
       Array.from({ length: 50 }, () => jobs.submit(exportJob, { key: 'a', input })),
     );
 
-    expect(all.filter(({ kind }) => kind === 'created')).toHaveLength(1);
-    expect(all.filter(({ kind }) => kind === 'existing')).toHaveLength(49);
+    expect(all.filter(({ created }) => created)).toHaveLength(1);
+    expect(all.filter(({ created }) => !created)).toHaveLength(49);
   });
 
   it.each([
@@ -134,9 +131,9 @@ describe('submitting a job', () => {
     await jobs.submit(exportJob, { key: 'a', input });
     const before = backend.store.all('jobs');
 
-    const submitted = await jobs.submit(exportJob, request);
+    const submitted = jobs.submit(exportJob, request);
 
-    expect(submitted).toMatchObject({ kind: 'refused', failure: { code, action: 'give-up' } });
+    await expect(submitted).rejects.toMatchObject({ code, action: 'give-up' });
     expect(backend.store.all('jobs')).toEqual(before);
   });
 
@@ -153,9 +150,9 @@ describe('submitting a job', () => {
       run: async () => {},
     });
 
-    const submitted = await createJobs(backend).submit(job, { key: 'a', input: {} });
+    const submitted = createJobs(backend).submit(job, { key: 'a', input: {} });
 
-    expect(submitted).toMatchObject({ kind: 'refused', failure: { code: 'group-id-invalid' } });
+    await expect(submitted).rejects.toMatchObject({ code: 'group-id-invalid' });
     expect(backend.store.all('jobs')).toEqual([]);
   });
 
@@ -164,9 +161,9 @@ describe('submitting a job', () => {
     const cyclic: { dataset: string; self?: unknown } = { dataset: 'cars' };
     cyclic.self = cyclic;
 
-    const submitted = await jobs.submit(exportJob, { key: 'a', input: cyclic });
+    const submitted = jobs.submit(exportJob, { key: 'a', input: cyclic });
 
-    expect(submitted).toMatchObject({ kind: 'refused', failure: { code: 'input-invalid' } });
+    await expect(submitted).rejects.toMatchObject({ code: 'input-invalid' });
   });
 
   it('compares inputs before the schema’s defaults are applied', async () => {
@@ -174,12 +171,12 @@ describe('submitting a job', () => {
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input });
 
-    const explicit = await jobs.submit(exportJob, {
+    const explicit = jobs.submit(exportJob, {
       key: 'a',
       input: { ...input, padding: '' },
     });
 
-    expect(explicit).toMatchObject({ kind: 'refused', failure: { code: 'job-key-conflict' } });
+    await expect(explicit).rejects.toMatchObject({ code: 'job-key-conflict' });
   });
 
   it('stores an input above 16 KB in S3 under its hash, where the worker reads it', async () => {
@@ -203,7 +200,7 @@ describe('submitting a job', () => {
     const submitting = jobs.submit(exportJob, { key: 'a', input });
     await skipDelays(backend);
 
-    expect(await submitting).toMatchObject({ kind: 'created' });
+    expect(await submitting).toMatchObject({ created: true });
   });
 
   it('throws if DynamoDB never responds, because the job may exist', async () => {
@@ -259,48 +256,50 @@ async function skipDelays(backend: TestBackend): Promise<void> {
 }
 
 describe('reading a job', () => {
-  it('returns the data and the result of a job that succeeded', async () => {
+  it('returns the output and the file of a job that succeeded', async () => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input });
     await runJob(backend);
 
     const view = await jobs.get(exportJob, 'a');
-    const result = await jobs.result(exportJob, 'a', { expiresIn: minutes(5) });
+    const url = view?.status === 'succeeded' && (await view.file?.url({ expiresIn: minutes(5) }));
 
-    expect(view).toMatchObject({ status: 'succeeded', data: { rows: 1 }, result: { size: 3 } });
-    expect(result).toMatchObject({ kind: 'ready', size: 3, contentType: 'text/plain' });
-    expect(result.kind === 'ready' && result.url).toContain('memory://results/results/export-');
+    expect(view).toMatchObject({ ended: true, output: { rows: 1 } });
+    expect(view).toMatchObject({ file: { size: 3, contentType: 'text/plain' } });
+    expect(url).toContain('memory://results/results/export-');
   });
 
-  it('says why a job has no result', async () => {
+  it('says whether a job has ended, and why it has no file', async () => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'bad', input: { dataset: 'bad' } });
 
-    const kinds = [await jobs.result(exportJob, 'none'), await jobs.result(exportJob, 'bad')];
+    const views = [await jobs.get(exportJob, 'none'), await jobs.get(exportJob, 'bad')];
     await runJob(backend);
-    kinds.push(await jobs.result(exportJob, 'bad'));
     await jobs.submit(exportJob, { key: 'c', input });
     await jobs.cancel(exportJob, 'c');
-    kinds.push(await jobs.result(exportJob, 'c'));
+    views.push(await jobs.get(exportJob, 'bad'), await jobs.get(exportJob, 'c'));
 
-    expect(kinds.map(({ kind }) => kind)).toEqual(['missing', 'not-yet', 'failed', 'cancelled']);
-    expect(await jobs.get(exportJob, 'none')).toBeUndefined();
-    expect(await jobs.get(exportJob, 'bad')).toMatchObject({ failure: { code: 'no-dataset' } });
+    expect(views).toMatchObject([
+      undefined,
+      { ended: false, status: 'queued' },
+      { ended: true, status: 'failed', failure: { code: 'no-dataset' } },
+      { ended: true, status: 'cancelled' },
+    ]);
   });
 });
 
 describe('an operator', () => {
   it.each([
-    ['cancels', 'a queued job at once', 'cancel', 'queued', 'changed'],
-    ['finds', 'a cancelled job cancelled already', 'cancel', 'cancelled', 'already'],
-    ['can’t cancel', 'a job that succeeded', 'cancel', 'succeeded', 'finished'],
-    ['can’t cancel', 'a failed job', 'cancel', 'failed', 'finished'],
-    ['queues', 'a failed job again', 'retry', 'failed', 'changed'],
-    ['can’t queue', 'a succeeded job again', 'retry', 'succeeded', 'finished'],
-    ['can’t queue', 'a cancelled job again', 'retry', 'cancelled', 'finished'],
-    ['finds', 'a queued job queued already in a retry', 'retry', 'queued', 'already'],
+    ['cancels', 'a queued job at once', 'cancel', 'queued', 'cancelled'],
+    ['finds', 'a cancelled job cancelled already', 'cancel', 'cancelled', 'cancelled'],
+    ['can’t cancel', 'a job that succeeded', 'cancel', 'succeeded', 'job-ended'],
+    ['leaves', 'a failed job failed in a cancel', 'cancel', 'failed', 'failed'],
+    ['queues', 'a failed job again', 'retry', 'failed', 'queued'],
+    ['can’t queue', 'a succeeded job again', 'retry', 'succeeded', 'job-ended'],
+    ['can’t queue', 'a cancelled job again', 'retry', 'cancelled', 'job-ended'],
+    ['finds', 'a queued job queued already in a retry', 'retry', 'queued', 'queued'],
   ] as const)('%s %s', async (_result, _subject, action, state, expected) => {
     const backend = createTestBackend();
     const jobs = createJobs(backend);
@@ -311,15 +310,27 @@ describe('an operator', () => {
     if (state === 'cancelled') await jobs.cancel(exportJob, 'a');
     if (state === 'succeeded' || state === 'failed') await runJob(backend);
 
-    const changed = await jobs[action](exportJob, 'a', { reason: 'a test' });
+    const changed = await jobs[action](exportJob, 'a', { reason: 'a test' }).then(
+      ({ status }) => status,
+      ({ code }) => code,
+    );
 
-    expect(changed).toEqual({ kind: expected });
+    expect(changed).toBe(expected);
   });
 
-  it('gets the result missing for an unknown key', async () => {
+  it.each(['cancel', 'retry'] as const)('can’t %s a job that does not exist', async (action) => {
     const jobs = createJobs(createTestBackend());
 
-    expect(await jobs.cancel(exportJob, 'none')).toEqual({ kind: 'missing' });
+    await expect(jobs[action](exportJob, 'none')).rejects.toMatchObject({ code: 'job-missing' });
+  });
+
+  it('can’t retry a running job without force', async () => {
+    const backend = createTestBackend();
+    const jobs = createJobs(backend);
+    await jobs.submit(exportJob, { key: 'a', input });
+    await startHangingWorker(backend);
+
+    await expect(jobs.retry(exportJob, 'a')).rejects.toMatchObject({ code: 'job-running' });
   });
 
   it('retries a failed job with reset limits, a new generation and a new command', async () => {
@@ -373,9 +384,9 @@ describe('an operator', () => {
       commit: (writes: Parameters<Store['commit']>[0]) => backend.store.commit(writes),
     });
 
-    const changed = await createJobs({ ...backend, store: late }).cancel(exportJob, 'a');
+    const change = createJobs({ ...backend, store: late }).cancel(exportJob, 'a');
 
-    expect(changed).toEqual({ kind: 'finished' });
+    await expect(change).rejects.toMatchObject({ code: 'job-ended' });
     expect(backend.job('export', 'a')).toMatchObject({ status: 'succeeded' });
   });
 
@@ -412,7 +423,7 @@ describe('an operator', () => {
 
       const changed = await change();
 
-      expect(changed).toEqual({ kind: 'changed' });
+      expect(changed).toMatchObject({ ended: false });
       const { generation, events } = backend.job('export', 'a');
       expect({ generation, events }).toEqual(stateAfterChange);
     },

@@ -7,6 +7,7 @@ import {
   fullPathJob,
   type PathEnding,
 } from '../support/full-path-job.ts';
+import { getFile } from '../support/job-file.ts';
 import { listKeys } from './helpers.ts';
 
 describe.each([
@@ -35,8 +36,8 @@ describe.each([
     const events = local.events(fullPathJob);
     expect(events.map(({ type }) => type)).toEqual(jobKeys.map(() => finalEventTypes[ending]));
     expect(events.map(({ sequence }) => sequence)).toEqual([1, 1, 1, 1]);
-    const results = await Promise.all(jobKeys.map((it) => local.jobs.result(fullPathJob, it)));
-    const promoted = results.flatMap((it) => (it.kind === 'ready' ? [it.key] : []));
+    const results = await Promise.all(jobKeys.map((it) => getFile(local.jobs, fullPathJob, it)));
+    const promoted = results.flatMap((it) => it?.key ?? []);
     expect(promoted).toHaveLength(ending === 'fail' ? 0 : 4);
     expect(await listKeys(local.backend.bucket)).toEqual(promoted.sort());
   });

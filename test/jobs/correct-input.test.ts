@@ -33,10 +33,12 @@ describe('a retry with a corrected input', () => {
   ])('replaces %s', async (_, before, after) => {
     await using local = await startWithFailedJob(before);
 
-    expect(await local.jobs.retry(mail, 'a', withAddress(after))).toEqual({ kind: 'changed' });
+    expect(await local.jobs.retry(mail, 'a', withAddress(after))).toMatchObject({
+      ended: false,
+    });
     await local.runUntilIdle();
 
-    expect(await local.jobs.get(mail, 'a')).toMatchObject({ status: 'succeeded', data: after });
+    expect(await local.jobs.get(mail, 'a')).toMatchObject({ status: 'succeeded', output: after });
   });
 
   it.each([
@@ -50,13 +52,17 @@ describe('a retry with a corrected input', () => {
       await local.runUntilIdle();
       await local.jobs.retry(mail, 'a', withAddress(`a@b${rest}`));
 
-      const results = await Promise.all(
+      const results = await Promise.allSettled(
         ['wrong', 'a@b', 'a@c'].map((address) =>
           local.jobs.submit(mail, { key: 'a', ...withAddress(address + rest) }),
         ),
       );
 
-      expect(results.map(({ kind }) => kind)).toEqual(['existing', 'existing', 'refused']);
+      expect(results).toMatchObject([
+        { value: { created: false } },
+        { value: { created: false } },
+        { reason: { code: 'job-key-conflict' } },
+      ]);
     },
   );
 
@@ -68,7 +74,7 @@ describe('a retry with a corrected input', () => {
     );
 
     expect(results).toMatchObject([
-      { value: { kind: 'changed' } },
+      { value: { ended: false } },
       { reason: { code: 'job-unfinished' } },
     ]);
   });
@@ -81,7 +87,9 @@ describe('a retry with a corrected input', () => {
     expect(
       await eraseJob(local.backend, createJobId('mail', 'a'), { reason: 'asked' }),
     ).toMatchObject({ objects: 2 });
-    expect(await local.jobs.retry(mail, 'a', withAddress(large))).toEqual({ kind: 'finished' });
+    await expect(local.jobs.retry(mail, 'a', withAddress(large))).rejects.toMatchObject({
+      code: 'job-ended',
+    });
     expect(await Readable.from(local.backend.bucket.list('inputs/')).toArray()).toEqual([]);
   });
 
@@ -89,7 +97,9 @@ describe('a retry with a corrected input', () => {
     await using local = await startWithFailedJob();
     await local.jobs.retry(mail, 'a', withAddress('a@b'));
 
-    expect(await local.jobs.retry(mail, 'a', withAddress('a@b'))).toEqual({ kind: 'already' });
+    expect(await local.jobs.retry(mail, 'a', withAddress('a@b'))).toMatchObject({
+      ended: false,
+    });
     await expect(local.jobs.retry(mail, 'a', withAddress('a@c'))).rejects.toMatchObject({
       code: 'job-unfinished',
     });
@@ -108,7 +118,9 @@ describe('a retry with a corrected input', () => {
   it('uploads nothing for a job that does not exist', async () => {
     await using local = await startWithFailedJob();
 
-    expect(await local.jobs.retry(mail, 'b', withAddress(large))).toEqual({ kind: 'missing' });
+    await expect(local.jobs.retry(mail, 'b', withAddress(large))).rejects.toMatchObject({
+      code: 'job-missing',
+    });
     expect(await Readable.from(local.backend.bucket.list('inputs/')).toArray()).toEqual([]);
   });
 });

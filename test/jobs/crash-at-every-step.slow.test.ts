@@ -7,6 +7,7 @@ import {
   groupedFullPathJob,
   type PathEnding,
 } from '../support/full-path-job.ts';
+import { getFile } from '../support/job-file.ts';
 
 /** Runs three jobs of one group with a fault. */
 async function runScenario(ending: PathEnding, fault: (local: LocalEnvironment) => void) {
@@ -24,9 +25,9 @@ async function runScenario(ending: PathEnding, fault: (local: LocalEnvironment) 
     jobKeys.map((jobKey) => local.jobs.get(groupedFullPathJob, jobKey)),
   );
   const results = await Promise.all(
-    jobKeys.map((jobKey) => local.jobs.result(groupedFullPathJob, jobKey)),
+    jobKeys.map((jobKey) => getFile(local.jobs, groupedFullPathJob, jobKey)),
   );
-  const kept = new Set(results.map((result) => (result.kind === 'ready' ? result.key : undefined)));
+  const kept = new Set(results.map((result) => result?.key));
   const orphans: string[] = [];
   for await (const key of local.backend.bucket.list('results/'))
     if (!kept.has(key)) orphans.push(key);

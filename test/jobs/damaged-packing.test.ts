@@ -6,6 +6,7 @@ import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { runRelay } from '../support/count-job.ts';
+import { getFile } from '../support/job-file.ts';
 import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
 
 const report = defineJob({
@@ -50,7 +51,7 @@ describe('a job whose packed fields were edited', () => {
     await edit(damage(backend.job('report', 'a')));
 
     expect(await sweep()).toMatchObject({ deleted: 0, failed: 1 });
-    await expect(jobs.result(report, 'a')).rejects.toThrow(`"${field}" is missing or invalid`);
+    await expect(jobs.get(report, 'a')).rejects.toThrow(`"${field}" is missing or invalid`);
   });
 
   it('keeps its files if it has another incarnation', async () => {
@@ -92,6 +93,6 @@ describe('a job whose packed fields were edited', () => {
     await edit({ events: [] });
     advanceClock(backend, days(1));
     await deliverLastCommand(backend, report);
-    expect(await jobs.result(report, 'a')).toMatchObject({ kind: 'ready' });
+    expect(await getFile(jobs, report, 'a')).toBeDefined();
   });
 });

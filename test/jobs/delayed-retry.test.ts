@@ -44,7 +44,7 @@ describe('a job whose next attempt is delayed', () => {
     const result = await local.jobs.cancel(local.job, 'first');
     await local.clock.advance(seconds(5));
 
-    expect(result).toEqual({ kind: 'changed' });
+    expect(result).toMatchObject({ status: 'cancelled' });
     expect(local.runs).toEqual(['first', 'second']);
   });
 
@@ -63,7 +63,7 @@ describe('a job whose next attempt is delayed', () => {
     const result = await local.jobs.retry(local.job, 'first');
     await local.clock.advance(seconds(5));
 
-    expect(result).toEqual({ kind: 'woken' });
+    expect(result).toMatchObject({ status: 'queued' });
     expect(local.runs).toEqual(['first', 'first', 'second']);
   });
 
@@ -93,7 +93,7 @@ describe('a job whose next attempt is delayed', () => {
     const result = await local.jobs.cancel(local.job, 'first');
     await local.clock.advance(minutes(10));
 
-    expect(result).toEqual({ kind: 'changed' });
+    expect(result).toMatchObject({ status: 'cancelled' });
     expect(local.runs).toEqual(['first', 'second']);
   });
 

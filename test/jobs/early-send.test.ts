@@ -133,7 +133,7 @@ describe('an early send that fails', () => {
   it('does not pass an error on to the caller', async () => {
     const { jobs, listWarnings } = createClient(() => Promise.reject(new Error('no credentials')));
 
-    expect(await jobs.submit(job, request('a'))).toMatchObject({ kind: 'created' });
+    expect(await jobs.submit(job, request('a'))).toMatchObject({ created: true });
     expect(listWarnings()).toMatchObject([{ reason: expect.stringContaining('no credentials') }]);
   });
 
@@ -142,7 +142,7 @@ describe('an early send that fails', () => {
 
     const result = await advanceUntilSettled(backend, jobs.submit(job, request('a')));
 
-    expect(result.kind).toBe('created');
+    expect(result.created).toBe(true);
     expect(listWarnings()).toMatchObject([{ at: testTime(500), target: 'commands-count' }]);
     expect(calls[0]?.scope?.isOpen()).toBe(false);
   });

@@ -89,9 +89,8 @@ describe('erasing a job', () => {
       status: 'erased',
       finalStatus: 'failed',
     });
-    expect(await jobs.result(twoFileJob, 'a')).toEqual({ kind: 'erased' });
-    expect(submitted).toMatchObject({ kind: 'existing', job: { status: 'erased' } });
-    expect(await jobs.retry(twoFileJob, 'a')).toEqual({ kind: 'finished' });
+    expect(submitted).toMatchObject({ created: false, status: 'erased' });
+    await expect(jobs.retry(twoFileJob, 'a')).rejects.toMatchObject({ code: 'job-ended' });
   });
 
   it('keeps a duplicate command from running it again', async () => {

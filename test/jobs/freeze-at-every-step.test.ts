@@ -7,6 +7,7 @@ import {
   fullPathJob,
   type PathEnding,
 } from '../support/full-path-job.ts';
+import { getFile } from '../support/job-file.ts';
 
 /** Freezes a function's first worker at a step, and thaws it after the job has ended. */
 async function runScenario(ending: PathEnding, functionName: string, step: number) {
@@ -27,7 +28,7 @@ async function runScenario(ending: PathEnding, functionName: string, step: numbe
     idleResult: await local.runUntilIdle(),
     events: local.events(fullPathJob),
     published,
-    result: await local.jobs.result(fullPathJob, 'a'),
+    result: await getFile(local.jobs, fullPathJob, 'a'),
     refusedWrites: local.telemetry('write-refused').length,
     takenOver: local.telemetry('job-taken-over').length,
   };
@@ -48,8 +49,7 @@ describe.each<PathEnding>(['complete', 'fail', 'retry-later'])(
         expect(outcome.after, `step ${step}`).toEqual(outcome.before);
         expect(outcome.events.length, `step ${step}`).toBe(outcome.published);
         expect(outcome.events.map(({ type }) => type)).toEqual([finalEventTypes[ending]]);
-        if (ending !== 'fail')
-          expect(outcome.result, `step ${step}`).toMatchObject({ kind: 'ready', size: 6 });
+        if (ending !== 'fail') expect(outcome.result, `step ${step}`).toMatchObject({ size: 6 });
         // DynamoDB refuses a request that was already on its way. Later requests are never sent.
         expect(outcome.refusedWrites, `step ${step}`).toBeLessThanOrEqual(1);
         refusedWrites += outcome.refusedWrites;

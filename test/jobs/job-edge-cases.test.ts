@@ -368,8 +368,9 @@ describe('a job’s row', () => {
     });
 
     expect(again).toMatchObject({
-      kind: 'existing',
-      job: { status: 'succeeded', data: { n: 1 } },
+      created: false,
+      status: 'succeeded',
+      output: { n: 1 },
     });
   });
 });

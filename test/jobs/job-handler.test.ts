@@ -688,7 +688,7 @@ describe('cancelling a job', () => {
     const changed = await cancel(backend, job);
     const response = await deliver(backend, job, record);
 
-    expect(changed).toEqual({ kind: 'changed' });
+    expect(changed).toMatchObject({ status: 'cancelled' });
     expect(getFailedIds(response)).toEqual([]);
     expect(backend.job('count', 'a')).toMatchObject({ status: 'cancelled' });
   });

@@ -19,6 +19,6 @@ describe('a job whose data has a number beyond 2^53', () => {
     await local.runUntilIdle();
 
     expect(local.events(countJob)).toMatchObject([{ type: 'count.succeeded', data: { letters } }]);
-    expect(await local.jobs.get(countJob, 'a')).toMatchObject({ data: { letters } });
+    expect(await local.jobs.get(countJob, 'a')).toMatchObject({ output: { letters } });
   });
 });

@@ -46,7 +46,7 @@ describe('the check of a job’s row', () => {
 });
 
 describe('a job with a malformed row', () => {
-  it.each(['get', 'result', 'cancel', 'retry'] as const)(
+  it.each(['get', 'cancel', 'retry'] as const)(
     'makes jobs.%s name the row and the field',
     async (method) => {
       const backend = createTestBackend();

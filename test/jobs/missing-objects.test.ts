@@ -16,6 +16,7 @@ import {
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import { subscribeHandler } from '../support/consumers.ts';
+import { getFile } from '../support/job-file.ts';
 
 const large = 'x'.repeat(250_000);
 const text = { contentType: 'text/plain' };
@@ -92,8 +93,8 @@ describe('an object that S3 does not find yet', () => {
     const chunks: Uint8Array[] = [];
     const reader: HandlerFactory = (backend) => {
       async function handle() {
-        const result = await createJobs(backend).result(job, 'a');
-        if (result.kind === 'ready') for await (const chunk of result.open()) chunks.push(chunk);
+        const result = await getFile(createJobs(backend), job, 'a');
+        if (result) for await (const chunk of result.open()) chunks.push(chunk);
       }
       return createHandler(defineConsumer({ name: 'reader', events: job, handle }), backend);
     };

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hours, minutes } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
+import { getFile } from '../support/job-file.ts';
 
 type Action = (local: LocalEnvironment) => Promise<unknown>;
 
@@ -20,9 +21,9 @@ async function runScenario(action: Action, step: number) {
   idleResult.push(await local.runUntilIdle());
 
   const orphans: string[] = [];
-  const result = await local.jobs.result(fullPathJob, 'a');
+  const result = await getFile(local.jobs, fullPathJob, 'a');
   for await (const key of local.backend.bucket.list('results/'))
-    if (result.kind !== 'ready' || key !== result.key) orphans.push(key);
+    if (key !== result?.key) orphans.push(key);
   return {
     triggered: local.triggeredFaults().some(({ kind }) => kind === 'freeze'),
     idleResult: idleResult.map(({ kind }) => kind),

@@ -278,6 +278,6 @@ describe('a lease', () => {
     await createHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
 
     const view = await createJobs(backend).get(job, 'A1');
-    expect(view).toMatchObject({ data: backend.clock.now() + minutes(15) + seconds(1 + 7) });
+    expect(view).toMatchObject({ output: backend.clock.now() + minutes(15) + seconds(1 + 7) });
   });
 });

@@ -79,7 +79,7 @@ describe('a large input', () => {
     await eraseJob(local.backend, createJobId('note', 'a'), { reason: 'requested' });
     await local.clock.advance(hours(26));
 
-    expect(await local.jobs.submit(note, large)).toMatchObject({ job: { status: 'erased' } });
+    expect(await local.jobs.submit(note, large)).toMatchObject({ status: 'erased' });
     await local.clock.advance(hours(25));
 
     expect(await listKeys(local.backend.bucket, '')).toEqual([]);
@@ -121,7 +121,7 @@ describe('a family of jobs', () => {
 
     await local.clock.advance(days(9.5));
 
-    expect(await local.jobs.get(parent, 'a')).toMatchObject({ data: ['succeeded'] });
+    expect(await local.jobs.get(parent, 'a')).toMatchObject({ output: ['succeeded'] });
     expect(await countChildren(local)).toBe(0);
   });
 

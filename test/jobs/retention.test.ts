@@ -21,6 +21,7 @@ import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
+import { getFile } from '../support/job-file.ts';
 import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
 
 const defineReport = (settings: Partial<JobSettings<string, string, string, undefined>> = {}) =>
@@ -53,7 +54,7 @@ describe('a job with a retention', () => {
     await using local = await startLocal({ jobs: [report] });
     await local.jobs.submit(report, { key: 'a', input });
     await local.runUntilIdle();
-    await local.jobs.cancel(report, 'a');
+    if (status !== 'succeeded') await local.jobs.cancel(report, 'a');
 
     await local.clock.advance(hours(71));
     expect(await local.jobs.get(report, 'a')).toMatchObject({ status });
@@ -83,10 +84,10 @@ describe('a job with a retention', () => {
     await local.jobs.submit(report, { key: 'a', input: 'first' });
     await local.clock.advance(days(4));
 
-    const { kind } = await local.jobs.submit(report, { key: 'a', input: 'second' });
+    const { created } = await local.jobs.submit(report, { key: 'a', input: 'second' });
     await local.runUntilIdle();
 
-    expect(kind).toBe('created');
+    expect(created).toBe(true);
     expect(new Set(local.events(report).map((event) => event.id)).size).toBe(2);
   });
 
@@ -172,19 +173,19 @@ describe('an expired job', () => {
   it('counts as erased, so it is neither retried nor submitted again', async () => {
     const { jobs } = await createExpiredJob('fails');
 
-    expect(await jobs.retry(report, 'a')).toEqual({ kind: 'finished' });
+    await expect(jobs.retry(report, 'a')).rejects.toMatchObject({ code: 'job-ended' });
     expect(await jobs.submit(report, { key: 'a', input: 'fails' })).toMatchObject({
-      kind: 'existing',
-      job: { status: 'erased', finalStatus: 'failed' },
+      created: false,
+      status: 'erased',
+      finalStatus: 'failed',
     });
   });
 
   it('refuses another input, which would never run', async () => {
     const { jobs } = await createExpiredJob('works');
 
-    expect(await jobs.submit(report, { key: 'a', input: 'other' })).toMatchObject({
-      kind: 'refused',
-      failure: { code: 'job-key-conflict' },
+    await expect(jobs.submit(report, { key: 'a', input: 'other' })).rejects.toMatchObject({
+      code: 'job-key-conflict',
     });
   });
 
@@ -266,7 +267,7 @@ describe('an expired job', () => {
 
       expect(await sweep()).toMatchObject({ expired: 0, failed: 0 });
 
-      expect(await jobs.result(report, 'a')).toMatchObject({ kind: 'ready' });
+      expect(await getFile(jobs, report, 'a')).toBeDefined();
       expect(await listKeys(backend.bucket, '')).toHaveLength(objects);
     },
   );

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Backend, defineJob, done, fifoHandler, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { subscribeHandler } from '../support/consumers.ts';
+import { getFile } from '../support/job-file.ts';
 
 const exportJob = defineJob({
   name: 'export',
@@ -49,8 +50,8 @@ describe('a worker that was frozen just before it completed', () => {
     ]);
     expect(local.telemetry('job-taken-over')).toHaveLength(1);
     expect(consumed).toHaveLength(1);
-    const result = await local.jobs.result(exportJob, 'a');
-    expect(result).toMatchObject({ kind: 'ready', size: 7 });
+    const result = await getFile(local.jobs, exportJob, 'a');
+    expect(result).toMatchObject({ size: 7 });
     expect(local.telemetry('orphans-collected')).toMatchObject([{ count: 1 }]);
   });
 });

@@ -23,7 +23,7 @@ describe('a submission', () => {
   it('creates a queued row that calls the relay and stays due until the job runs', async () => {
     const { backend, first } = await submitOnce();
 
-    expect(first.kind).toBe('created');
+    expect(first.created).toBe(true);
     expect(backend.storedJob('count', 'a')).toMatchObject({
       status: 'queued',
       generation: 0,
@@ -47,23 +47,23 @@ describe('a submission', () => {
       createJobs({ ...backend, store }).submit(job, request),
     );
 
-    expect([result.kind, sends]).toEqual(['created', 2]);
+    expect([result.created, sends]).toEqual([true, 2]);
   });
 
   it('returns the job of an earlier submission with the same input', async () => {
     const { backend, jobs, first } = await submitOnce();
     const row = backend.storedJob('count', 'a');
 
-    expect(await jobs.submit(job, request)).toEqual({ ...first, kind: 'existing' });
+    expect(await jobs.submit(job, request)).toEqual({ ...first, created: false });
     expect(backend.storedJob('count', 'a')).toEqual(row);
   });
 
   it('conflicts with an earlier submission that has a different input', async () => {
     const { jobs } = await submitOnce();
 
-    expect(await jobs.submit(job, { ...request, input: { n: 2 } })).toMatchObject({
-      kind: 'refused',
-      failure: { code: 'job-key-conflict', facts: { job: id } },
+    await expect(jobs.submit(job, { ...request, input: { n: 2 } })).rejects.toMatchObject({
+      code: 'job-key-conflict',
+      facts: { job: id },
     });
   });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createJobs, days, done, minutes } from '../../lib/index.ts';
+import { StoredFile } from '../../lib/jobs/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {
   define,
@@ -11,6 +12,13 @@ import {
   startQueue,
   text,
 } from './user-values.ts';
+
+const file = new StoredFile(createTestBackend(), {
+  key: 'a',
+  size: 1,
+  checksum: '',
+  contentType: 'a/b',
+});
 
 describe('a field that a request does not have', () => {
   const jobs = createJobs(createTestBackend());
@@ -26,9 +34,9 @@ describe('a field that a request does not have', () => {
     ['groupId', 'Set group in defineJob'],
     ['lifo', 'Use one of input, key, startAt'],
   ])('is refused by submit with advice: %s', async (field, advice) => {
-    expect(await jobs.submit(job, { ...request, [field]: 1 })).toMatchObject({
-      kind: 'refused',
-      failure: { code: 'setting-unknown', message: expect.stringContaining(advice) },
+    await expect(jobs.submit(job, { ...request, [field]: 1 })).rejects.toMatchObject({
+      code: 'setting-unknown',
+      message: expect.stringContaining(advice),
     });
   });
 
@@ -37,7 +45,7 @@ describe('a field that a request does not have', () => {
     const { view } = await runJob(async ({ complete }) => complete({ writes: [write] }));
     const submitted = await jobs.submit(job, { ...request, ...({ delay: undefined } as object) });
 
-    expect([view?.status, submitted.kind]).toEqual(['succeeded', 'created']);
+    expect([view?.status, submitted.created]).toEqual(['succeeded', true]);
   });
 
   it.each<[string, Parameters<typeof runJob>[0]]>([
@@ -56,7 +64,7 @@ describe('a field that a request does not have', () => {
     ['wait', () => jobs.wait(job, 'a', { timeout: minutes(1), ...extra })],
     ['list', () => jobs.list(job, extra)],
     ['retry', () => jobs.retry(job, 'a', extra)],
-    ['result', () => jobs.result(job, 'a', extra)],
+    ['file.url', () => file.url(extra)],
     ['done', () => done({ writes: [], ...extra })],
     [
       'the send of a local queue',
@@ -88,7 +96,7 @@ describe('a field that a request does not have', () => {
 it.each([days(30), Number.NaN])(
   'refuses a link that lasts %d ms, even before there is a result',
   async (expiresIn) => {
-    const result = createJobs(createTestBackend()).result(define(), 'a', {
+    const result = file.url({
       expiresIn: expiresIn as never,
     });
 

@@ -14,14 +14,15 @@ import {
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
+import { getFile } from '../support/job-file.ts';
 import { define, findFailure, name, put, runJob, startQueue, text } from './user-values.ts';
 
 /** Each of these hands a value to lanekeeper, and returns what refused it. */
 const places: Record<string, (value: never) => Promise<unknown>> = {
-  async input(input) {
-    const result = await createJobs(createTestBackend()).submit(define(), { key: 'a', input });
-    return result.kind === 'refused' && result.failure;
-  },
+  input: (input) =>
+    createJobs(createTestBackend())
+      .submit(define(), { key: 'a', input })
+      .catch((error) => error),
   'corrected input': (input) =>
     createJobs(createTestBackend())
       .retry(define(), 'a', { input })
@@ -109,7 +110,7 @@ describe('JSON that DynamoDB’s own types can’t hold', () => {
     ['very small and very large numbers', [1e-200, 1e300, 1.7e23]],
     ['300 levels', nest(300)],
     ['an empty key and __proto__', JSON.parse('{"":1,"__proto__":{"a":1}}')],
-  ])('passes through input, notification, step, progress and data: %s', async (_, value) => {
+  ])('passes through input, notification, step, progress and output: %s', async (_, value) => {
     const seen: unknown[] = [];
     let readProgress = async (): Promise<unknown> => undefined;
     const job = define(async (attempt) => {
@@ -127,7 +128,7 @@ describe('JSON that DynamoDB’s own types can’t hold', () => {
     await local.jobs.notify(job, 'a', { name, id: 'a', data: value });
     await local.clock.advance(minutes(10));
 
-    seen.push(Object(await local.jobs.get(job, 'a')).data, local.events(job)[0]?.data);
+    seen.push(Object(await local.jobs.get(job, 'a')).output, local.events(job)[0]?.data);
     expect(JSON.stringify(seen)).toBe(JSON.stringify(Array(4).fill(value)));
   });
 });
@@ -211,14 +212,16 @@ describe('a text from the user’s data', () => {
     await local.jobs.submit(job, { key: label, input: null });
     await local.clock.advance(minutes(10));
     const notify = () => local.jobs.notify(job, label, { name, id: label, data: null });
-    expect([await notify(), await notify()]).toEqual([{ kind: 'accepted' }, { kind: 'duplicate' }]);
+    await notify();
+    await notify();
+    expect(local.telemetry('job-notified')).toHaveLength(1);
     await local.clock.advance(minutes(60));
 
     expect(runs).toBe(1);
     expect(local.events(job)).toMatchObject([
       { data: [5_000, label, label], job: { key: label, groupId: label }, result: { size: 5 } },
     ]);
-    expect(await local.jobs.result(job, label)).toMatchObject({ kind: 'ready', size: 5 });
+    expect(await getFile(local.jobs, job, label)).toMatchObject({ size: 5 });
   });
 
   it('keeps the order of a group that SQS could not name', async () => {
@@ -249,7 +252,7 @@ describe('a text from the user’s data', () => {
       return job.complete({ file: await job.writeFile('a', chunks, text) });
     });
 
-    expect(view).toMatchObject({ result: { size: Buffer.byteLength('a😀b') } });
+    expect(view).toMatchObject({ file: { size: Buffer.byteLength('a😀b') } });
   });
 });
 
@@ -296,8 +299,8 @@ describe('a function of the input', () => {
     await local.jobs.submit(job, { key: 'a', input: { account: 'AB' } });
     await local.runUntilIdle();
 
-    expect(await local.jobs.retry(job, 'a', { input: { account: 'Ab' } })).toEqual({
-      kind: 'changed',
+    expect(await local.jobs.retry(job, 'a', { input: { account: 'Ab' } })).toMatchObject({
+      ended: false,
     });
   });
 });

@@ -8,10 +8,9 @@ import {
   type Write,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
 
 export type Run = (
-  job: Attempt<unknown, Usable, typeof notifications>,
+  job: Attempt<unknown, never, typeof notifications>,
 ) => Promise<JobAnswer<unknown>>;
 
 const notifications = { 'invoice.paid ✓': z.unknown() };

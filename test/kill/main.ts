@@ -158,8 +158,7 @@ function submitAndSignal(backend: Backend, workers: Workers): Promise<void> {
   const pending = [...requests];
   const submit = async (count: number): Promise<void> => {
     for (const { jobKey, groupId, input } of pending.splice(0, count)) {
-      const result = await jobs.submit(exportJob, { key: jobKey, input: { ...input, groupId } });
-      if (result.kind === 'refused') throw result.failure;
+      await jobs.submit(exportJob, { key: jobKey, input: { ...input, groupId } });
     }
   };
 

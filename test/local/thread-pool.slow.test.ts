@@ -15,5 +15,5 @@ it('keeps the local clock still while a job computes in the thread pool', async 
 
   await local.runUntilIdle();
 
-  expect(await local.jobs.get(job, 'a')).toMatchObject({ data: 0, generation: 1 });
+  expect(await local.jobs.get(job, 'a')).toMatchObject({ output: 0, generation: 1 });
 });

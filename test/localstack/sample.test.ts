@@ -5,6 +5,7 @@ import { checkCatalogue } from '../../demo/catalogue-check.ts';
 import { exportJob } from '../../functions/export/job.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createJobs } from '../../lib/index.ts';
+import { getFile } from '../support/job-file.ts';
 import { deploySample, type SampleStack } from './sample-stack.ts';
 
 const datasets = ['cars.json', 'penguins.json', 'barley.json', 'wheat.json'];
@@ -49,7 +50,7 @@ describe('the sample with real event source mappings', { timeout: 180_000 }, () 
         key: jobKey,
         input: { groupId, dataset, format: 'ndjson' },
       });
-      expect(submission.kind).toBe('created');
+      expect(submission.created).toBe(true);
     }
     const received: Envelope[] = [];
     await vi.waitFor(
@@ -90,9 +91,9 @@ describe('the sample with real event source mappings', { timeout: 180_000 }, () 
   });
 
   it.each(exports.slice(0, 4))('exports every row of $dataset', async ({ jobKey, dataset }) => {
-    const result = await createJobs(stack.backend).result(exportJob, jobKey);
+    const result = await getFile(createJobs(stack.backend), exportJob, jobKey);
 
-    const text = result.kind === 'ready' ? await (await fetch(result.url)).text() : '';
+    const text = result ? await (await fetch(await result.url())).text() : '';
     const rows = text
       .trimEnd()
       .split('\n')

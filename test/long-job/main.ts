@@ -77,8 +77,7 @@ async function submitJob() {
     key: 'long',
     input: { n: 1 },
   });
-  if (submission.kind === 'refused') throw submission.failure;
-  const { id } = submission.job;
+  const { id } = submission;
   const url = String(settings.targets?.['commands-count']);
   return { backend, connectVia, url, id };
 }

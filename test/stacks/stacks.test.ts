@@ -110,7 +110,7 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
         return current;
       }, patiently);
 
-      expect(await readText(backend.bucket, view.result?.key ?? '')).toBe(longText.toUpperCase());
+      expect(await readText(backend.bucket, view.file?.key ?? '')).toBe(longText.toUpperCase());
     }
   });
 

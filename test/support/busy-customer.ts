@@ -41,8 +41,8 @@ export async function runBehindBacklog(
   const ids = new Set<string>();
   for (let index = 0; index < 10; index++) {
     const result = await local.jobs.submit(job, { key: `quiet-${index}`, input: 'quiet' });
-    assert(result.kind === 'created');
-    ids.add(result.job.id);
+    assert(result.created);
+    ids.add(result.id);
   }
   for (;;) {
     await local.clock.advance(seconds(1));

@@ -54,7 +54,7 @@ describe('a schedule', () => {
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
     expect(local.events(report)).toMatchObject([{ data: 'hour 1' }, { data: 'hour 2' }]);
     expect(await local.jobs.get(report, 'hourly/2026-01-01T02:00:00.000Z')).toMatchObject({
-      data: 'hour 2',
+      output: 'hour 2',
     });
     expect(local.telemetry('job-submitted')).toMatchObject([
       { at: Date.parse('2026-01-01T01:00Z'), groupId: 'report/hourly' },

@@ -98,9 +98,7 @@ const jobs = createJobs(backend);
 
 export async function api(request: { id: string; body: { dataset: string } }) {
   const submitted = await jobs.submit(exportJob, { key: request.id, input: request.body });
-  if (submitted.kind === 'refused')
-    return { status: 422, code: submitted.failure.code, detail: submitted.failure.message };
-  return { status: submitted.kind === 'created' ? 202 : 200, job: submitted.job.id };
+  return { status: submitted.created ? 202 : 200, job: submitted.id };
 }
 
 export async function status(id: string) {
@@ -117,12 +115,8 @@ export async function status(id: string) {
     case 'failed':
       return { status: 500, code: job.failure.code };
     case 'succeeded': {
-      const result = await jobs.result(exportJob, id, { expiresIn: minutes(5) });
-      return {
-        status: 200,
-        rows: job.data.rows,
-        ...(result.kind === 'ready' ? { url: result.url } : {}),
-      };
+      const url = await job.file?.url({ expiresIn: minutes(5) });
+      return { status: 200, rows: job.output.rows, url };
     }
   }
 }
@@ -350,11 +344,10 @@ export const metric = (event: TelemetryEvent): number =>
 
 describe('the public types', () => {
   it("pass a job's input type to callers, and its data type to consumers", () => {
-    expectTypeOf<
-      Parameters<
-        typeof jobs.submit<{ dataset: string; columns?: string[] | undefined }, { rows: number }>
-      >[1]['input']
-    >().toEqualTypeOf<{ dataset: string; columns?: string[] | undefined }>();
+    expectTypeOf<Parameters<typeof jobs.submit<typeof exportJob>>[1]['input']>().toEqualTypeOf<{
+      dataset: string;
+      columns?: string[] | undefined;
+    }>();
     expectTypeOf<EventOf<typeof exportJob>['type']>().toEqualTypeOf<
       'export.succeeded' | 'export.failed' | 'export.cancelled'
     >();

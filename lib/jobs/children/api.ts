@@ -20,7 +20,7 @@ export interface ChildSteps {
     job: Job<string, In>,
     requests: ChildRequest<NoInfer<In>> | readonly ChildRequest<NoInfer<In>>[],
   ): Promise<void>;
-  /** Starts one child as {@link all} does, and returns the `data` with which it completed. @throws Failure `child-failed` */
+  /** Starts one child as {@link all} does, and returns its output. @throws Failure `child-failed` */
   call<In, Data>(
     name: string,
     job: Job<string, In, Data>,

@@ -104,7 +104,7 @@ async function countChildren(
 
 async function readOutput(attempt: AttemptState, name: string): Promise<unknown> {
   const [child] = await readChildren(attempt, name).toArray();
-  if (child?.status === 'succeeded') return child.data;
+  if (child?.status === 'succeeded') return child.output;
   throw childFailure(name, { succeeded: 0, failed: 1 }, child?.id, child);
 }
 
@@ -136,5 +136,5 @@ function readChildren(attempt: AttemptState, name: string): Cursor<JobView<unkno
 async function readChild(attempt: AttemptState, id: JobId): Promise<JobView<unknown> | undefined> {
   attempt.ensureOpen();
   const row = await attempt.backend.store.read(tables.jobs, jobRowKey(id));
-  return row && createJobView(parseJobRowOrThrow(row));
+  return row && createJobView(attempt.backend, parseJobRowOrThrow(row));
 }

@@ -115,7 +115,7 @@ export type NotificationRequest<Notifications> = {
   };
 }[keyof Notifications & string];
 
-/** The result of `jobs.notify`. */
+/** What became of a notification. */
 export interface NotifyResult {
   /**
    * - `accepted`: the notification is saved. If the job was waiting for it, the job goes on.

@@ -74,7 +74,10 @@ describe('a parent', () => {
       await retry('c0');
       await stage.settle();
 
-      await stage.client().retry(parent, 'p');
+      await stage
+        .client()
+        .retry(parent, 'p')
+        .catch((error) => error);
       await stage.settle();
 
       expect(stage.events).toEqual(['c0 failed', 'p failed', 'c0 succeeded', 'p succeeded']);
@@ -167,12 +170,15 @@ describe('a parent whose retention is over', () => {
       stage.advance(days(31));
       let result: unknown;
       store.before(batch, async () => {
-        result = await stage.client().retry(parent, 'p');
+        result = await stage
+          .client()
+          .retry(parent, 'p')
+          .catch((error) => error);
       });
 
       await stage.sweep();
 
-      expect(result).toEqual({ kind: 'finished' });
+      expect(result).toMatchObject({ code: 'job-ended' });
     }),
   );
 });

@@ -5,6 +5,7 @@ import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import type { ExportInput } from '../../../functions/export/input.ts';
 import { exportJob } from '../../../functions/export/job.ts';
+import { getFile } from '../../support/job-file.ts';
 import { vegaFolder } from './datasets.ts';
 
 async function runJob(
@@ -15,8 +16,8 @@ async function runJob(
   await using local = await startLocal({ runOn, jobs: [exportJob] });
   await local.jobs.submit(exportJob, { key: 'a', input: { dataset, ...input } });
   expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
-  const result = await local.jobs.result(exportJob, 'a');
-  const bytes = result.kind === 'ready' ? await buffer(result.open()) : Buffer.alloc(0);
+  const result = await getFile(local.jobs, exportJob, 'a');
+  const bytes = result ? await buffer(result.open()) : Buffer.alloc(0);
   return { view: await local.jobs.get(exportJob, 'a'), result, bytes };
 }
 
@@ -27,7 +28,7 @@ describe.each(['lambda', 'container'] as const)('the export job with runOn: %s',
     const source = readFileSync(`${vegaFolder}/seattle-weather.csv`, 'utf8');
     expect(bytes.toString()).toBe(source.replaceAll('\n', '\r\n'));
     expect(result).toMatchObject({ contentType: 'text/csv; charset=utf-8' });
-    expect(view).toMatchObject({ data: { rows: 1_461, columns: 6, bytes: bytes.length } });
+    expect(view).toMatchObject({ output: { rows: 1_461, columns: 6, bytes: bytes.length } });
   });
 
   it('compresses the file on request', async () => {
@@ -53,8 +54,8 @@ describe.each(['lambda', 'container'] as const)('the export job with runOn: %s',
     expect(await local.jobs.get(exportJob, 'a')).toMatchObject({
       status: 'succeeded',
       generation: 2,
-      data: { rows: 406 },
-      result: { key: expect.stringContaining('/0000000001/') },
+      output: { rows: 406 },
+      file: { key: expect.stringContaining('/0000000001/') },
     });
     expect(local.telemetry('step-saved')).toMatchObject([{ generation: 1 }]);
     expect(local.telemetry('orphans-collected')).toEqual([]);
@@ -68,6 +69,6 @@ describe.each(['lambda', 'container'] as const)('the export job with runOn: %s',
     const { view, result } = await runJob(runOn, dataset, { compress });
 
     expect(view).toMatchObject({ status: 'failed', failure: { code } });
-    expect(result).toEqual({ kind: 'failed' });
+    expect(result).toBeUndefined();
   });
 });

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Context } from 'aws-lambda';
-import { createJobs, permanent } from 'lanekeeper';
+import { permanent } from 'lanekeeper';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { catalogue } from '../../../functions/export/catalogue.ts';
 import { exportJob } from '../../../functions/export/job.ts';
 import { createLambda } from '../../../functions/export/lambda.ts';
-import { createApi } from '../../../functions/export/routes.ts';
+
 import wrap from '../../../functions/export/wrap.ts';
 
 let output: string[];
@@ -35,14 +35,6 @@ describe('a Lambda function of the sample', () => {
     const { handler: api } = await import('../../../functions/export/api.ts');
 
     expect([api, wrap(exportJob), wrap(catalogue)].map(({ length }) => length)).toEqual([2, 2, 2]);
-  });
-
-  it.each(['LANEKEEPER_TABLES', 'LANEKEEPER_BUCKET'])('fails at startup without %s', (name) => {
-    vi.stubEnv(name, undefined);
-
-    expect(() =>
-      createLambda('test', (backend, log) => createApi(createJobs(backend), log)),
-    ).toThrow(name);
   });
 
   it("logs lanekeeper's telemetry with the request id", async () => {

@@ -50,7 +50,7 @@ describe.each<[string, Code]>([
     await notify('yes');
     slowDown(backend);
 
-    expect(await deliver()).toMatchObject({ data: [1, { data: 'yes' }] });
+    expect(await deliver()).toMatchObject({ output: [1, { data: 'yes' }] });
   });
 });
 
@@ -67,7 +67,7 @@ describe('a stream for job.writeFile', () => {
     await deliver();
     await wakeAfter(timeout);
 
-    expect(await deliver()).toMatchObject({ data: 3 });
+    expect(await deliver()).toMatchObject({ output: 3 });
   });
 });
 
@@ -117,7 +117,7 @@ describe('a step that fails while the job goes on', () => {
     const { deliver } = await submitSteps(code, {}, backend);
     expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });
 
-    expect(await deliver()).toMatchObject({ data: 'declined' });
+    expect(await deliver()).toMatchObject({ output: 'declined' });
     expect(charge).toHaveBeenCalledOnce();
   });
 
@@ -128,7 +128,7 @@ describe('a step that fails while the job goes on', () => {
       ),
     );
 
-    expect(await deliver()).toMatchObject({ data: ['rejected', 'fulfilled'] });
+    expect(await deliver()).toMatchObject({ output: ['rejected', 'fulfilled'] });
   });
 });
 
@@ -147,7 +147,7 @@ describe('a wait beside other work', () => {
       ]).then(([waited]) => waited);
     const { deliver } = await submitSteps(code, {}, backend);
 
-    expect(await deliver()).toMatchObject({ data: 20_000 });
+    expect(await deliver()).toMatchObject({ output: 20_000 });
   });
 
   it('throws no error into a branch that it has cut off', async () => {

@@ -42,7 +42,7 @@ describe.each<[string, (step: StepContext) => Promise<void>, number, string]>([
         return failure.code;
       });
 
-    expect(await runToEnd(await submitSteps(purchase, limits))).toMatchObject({ data: code });
+    expect(await runToEnd(await submitSteps(purchase, limits))).toMatchObject({ output: code });
     expect(ship).toHaveBeenCalledTimes(tries);
     expect(refund).toHaveBeenCalledOnce();
   });
@@ -67,7 +67,7 @@ describe('a job that runs out of time', () => {
     };
 
     expect(await runToEnd(await submitSteps(code, limits))).toMatchObject({
-      data: ['rejected', 'fulfilled', 'rejected'],
+      output: ['rejected', 'fulfilled', 'rejected'],
     });
   });
 
@@ -203,6 +203,6 @@ describe('a promise that the job drops', () => {
   it('is not one whose error the job has caught', async () => {
     const code: Code = (job) => job.writeFile('', 'text', text).catch(() => 'caught');
 
-    expect(await (await submitSteps(code)).deliver()).toMatchObject({ data: 'caught' });
+    expect(await (await submitSteps(code)).deliver()).toMatchObject({ output: 'caught' });
   });
 });

@@ -6,7 +6,11 @@ import {
   defineJob,
   type Write,
 } from '../../../lib/index.ts';
+import { createEngine } from '../../../lib/jobs/early-send.ts';
+import { getDefinition } from '../../../lib/jobs/get-definition.ts';
+import { createJobId } from '../../../lib/jobs/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
+import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';
 import type { CommitResult } from '../../../lib/ports/store.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
@@ -36,6 +40,7 @@ export const stepsJob = (code: Code, settings: Settings = {}) =>
 export async function submitSteps(code: Code, settings?: Settings, backend = createTestBackend()) {
   const job = stepsJob(code, settings);
   const jobs = createJobs(backend);
+  const engine = createEngine(backend);
   await jobs.submit(job, { key: 'a', input: null });
   const row = () => parseJobRowOrThrow(backend.storedJob('steps', 'a'));
   return {
@@ -43,7 +48,11 @@ export async function submitSteps(code: Code, settings?: Settings, backend = cre
     job,
     jobs,
     row,
-    notify: (id: string, data = id) => jobs.notify(job, 'a', { name: 'vote', id, data }),
+    /** Sends a vote. Unlike the client, it says what became of it. */
+    async notify(id: string, data = id) {
+      const vote = await prepareNotification(getDefinition(job), { name: 'vote', id, data });
+      return notifyJob(engine, createJobId('steps', 'a'), vote);
+    },
     /** Lets a retry delay pass, delivers the newest command, and returns the job afterwards. */
     async deliver(deployed = job) {
       if (row().reason === 'retry') await endWait(backend, 'steps', 'a');

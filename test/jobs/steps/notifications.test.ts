@@ -15,7 +15,7 @@ describe('a notification', () => {
     const results = await Promise.all([notify('n', 'yes'), notify('n', 'yes'), notify('n', 'no')]);
 
     expect(results.map(({ kind }) => kind)).toEqual(['accepted', 'duplicate', 'duplicate']);
-    expect(await deliver()).toMatchObject({ data: { id: 'n', data: 'yes' } });
+    expect(await deliver()).toMatchObject({ output: { id: 'n', data: 'yes' } });
   });
 
   it('is accepted from 50 senders at once, with one wake-up', async () => {
@@ -58,17 +58,25 @@ describe('a notification', () => {
     ).toBe('change-unconfirmed');
   });
 
-  it('is not saved for an unknown, ended or erased job', async () => {
-    const { notify, jobs, job, row, backend } = await submit();
+  it('is ignored if it is repeated after the job has ended', async () => {
+    const { jobs, job, deliver } = await submit();
+    const vote = { name: 'vote', id: 'n', data: 'yes' } as const;
+    await jobs.notify(job, 'a', vote);
+    expect(await deliver()).toMatchObject({ status: 'succeeded' });
 
-    expect(await jobs.notify(job, 'b', { name: 'vote', id: 'n', data: '' })).toEqual({
-      kind: 'missing',
-    });
+    await expect(jobs.notify(job, 'a', vote)).resolves.toBeUndefined();
+  });
+
+  it('is not saved for an unknown, ended or erased job', async () => {
+    const { jobs, job, row, backend } = await submit();
+    const notify = (key: string) => jobs.notify(job, key, { name: 'vote', id: 'n', data: '' });
+
+    await expect(notify('b')).rejects.toMatchObject({ code: 'job-missing' });
     await jobs.cancel(job, 'a');
-    expect(await notify('n')).toEqual({ kind: 'ended' });
+    await expect(notify('a')).rejects.toMatchObject({ code: 'job-ended' });
     await runRelay(backend);
     await eraseJob(backend, row().id, { reason: 'requested' });
-    expect(await notify('n')).toEqual({ kind: 'ended' });
+    await expect(notify('a')).rejects.toMatchObject({ code: 'job-ended' });
     expect(row()).not.toHaveProperty('notification#n');
   });
 

@@ -29,7 +29,7 @@ async function runOrder(isApproved: boolean, crash: FaultTarget) {
 
 describe('an order', () => {
   it.each([
-    [true, ['charge', 'ship'], { status: 'succeeded', data: { payment: 'charge-1' } }],
+    [true, ['charge', 'ship'], { status: 'succeeded', output: { payment: 'charge-1' } }],
     [false, ['charge', 'refund'], { status: 'failed', failure: { code: 'not-approved' } }],
   ])(
     'uses one idempotency key per step and repeats no saved step, wherever its worker crashes (approved: %s)',

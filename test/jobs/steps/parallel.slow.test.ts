@@ -40,8 +40,8 @@ it('gives parallel steps and waits the same results under random faults', async 
     async check({ jobs }) {
       const view = await jobs.get(parallelJob, 'a');
       expect(view, JSON.stringify(view)).toMatchObject({
-        data: [5_000, 'refunded', null, 'z', 'y'],
-        result: { size: 4 },
+        output: [5_000, 'refunded', null, 'z', 'y'],
+        file: { size: 4 },
       });
     },
   });

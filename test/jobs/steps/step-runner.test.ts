@@ -26,7 +26,7 @@ describe('a step', () => {
 
     await deliver();
 
-    expect(await deliver()).toMatchObject({ status: 'succeeded', data: 'ok' });
+    expect(await deliver()).toMatchObject({ status: 'succeeded', output: 'ok' });
     expect(first).toHaveBeenCalledOnce();
     expect(seen).toEqual(Array(2).fill([{ total: 0 }, undefined]));
   });
@@ -37,7 +37,7 @@ describe('a step', () => {
     );
     const commit = vi.spyOn(backend.store, 'commit');
 
-    expect(await deliver()).toMatchObject({ data: [...Array(250).keys()] });
+    expect(await deliver()).toMatchObject({ output: [...Array(250).keys()] });
     expect(
       commit.mock.calls
         .flatMap(([writes]) => writes)
@@ -192,7 +192,7 @@ describe('a step that fails', () => {
       await deliver();
       await wakeAfter(hours(1));
 
-      expect(await deliver()).toMatchObject({ status: 'succeeded', data });
+      expect(await deliver()).toMatchObject({ status: 'succeeded', output: data });
       expect(ship).toHaveBeenCalledOnce();
     },
   );
@@ -216,7 +216,7 @@ describe('a step that fails', () => {
         .catch(() => job.step('refund', () => 'step#ship' in backend.job('steps', 'a')));
     const { deliver } = await submitSteps(code, { retry: { maxAttempts: 1 } }, backend);
 
-    expect(await deliver()).toMatchObject({ data: true });
+    expect(await deliver()).toMatchObject({ output: true });
   });
 
   it('runs again after a retry if the job did not catch the error, unlike saved steps', async () => {
@@ -229,7 +229,7 @@ describe('a step that fails', () => {
     expect(await deliver()).toMatchObject({ status: 'failed', failure: { code: 'no-stock' } });
     await jobs.retry(job, 'a');
 
-    expect(await deliver()).toMatchObject({ data: ['ok', 1] });
+    expect(await deliver()).toMatchObject({ output: ['ok', 1] });
     expect(charge).toHaveBeenCalledOnce();
   });
 });
@@ -332,7 +332,7 @@ describe('new code for a job that is under way', () => {
     };
     await deliver();
 
-    expect(await deliver()).toMatchObject({ data: ['ok', 5_000] });
+    expect(await deliver()).toMatchObject({ output: ['ok', 5_000] });
   });
 
   const reportVersion: Code = (job) => job.sleep('pause', hours(1)).then(() => job.codeVersion);
@@ -343,7 +343,7 @@ describe('new code for a job that is under way', () => {
     await wakeAfter(hours(1));
 
     expect(await deliver(stepsJob(reportVersion, { codeVersion: 3 }))).toMatchObject({
-      data: codeVersion,
+      output: codeVersion,
     });
   });
 

@@ -73,7 +73,7 @@ describe('the values of steps', () => {
       async (job) => (await job.step('a', () => half)) === half,
     );
 
-    expect(await deliver()).toMatchObject({ data: true });
+    expect(await deliver()).toMatchObject({ output: true });
   });
 
   it.each<[string, unknown]>([
@@ -143,7 +143,7 @@ describe('the objects of steps', () => {
     await jobs.retry(job, 'a');
     expect(await sweep(backend)).toEqual(['report', 'steps/large']);
 
-    expect(await deliver()).toMatchObject({ result: { ...text, size: 4 } });
+    expect(await deliver()).toMatchObject({ file: { ...text, size: 4 } });
     expect(await sweep(backend)).toEqual(['report']);
   });
 

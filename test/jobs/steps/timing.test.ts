@@ -49,7 +49,7 @@ describe.each<[string, () => Promise<unknown>]>([
       return Promise.all([slow, before.then(() => job.step('flaky', flaky))]);
     });
 
-    expect(view).toMatchObject({ data: [1, 'ok'], generation: 2 });
+    expect(view).toMatchObject({ output: [1, 'ok'], generation: 2 });
     expect(saved).toHaveBeenCalledOnce();
   });
 
@@ -80,7 +80,7 @@ describe('work between steps', () => {
 
     lookup = backend.clock.sleep(seconds(20));
 
-    expect(await deliver()).toMatchObject({ data: [1, 'ok'] });
+    expect(await deliver()).toMatchObject({ output: [1, 'ok'] });
   });
 
   it('that runs out of time beside a wait gets a fresh attempt', async () => {
@@ -143,7 +143,7 @@ describe('work between steps', () => {
     const { deliver } = await submitSteps(code, {}, backend);
     await deliver();
 
-    expect(await deliver()).toMatchObject({ data: [['a', 'b'], 'ok'] });
+    expect(await deliver()).toMatchObject({ output: [['a', 'b'], 'ok'] });
   });
 });
 
@@ -173,7 +173,7 @@ describe('a race', () => {
     for (await deliver(); row().status === 'waiting'; await deliver()) await wakeAfter(hours(2));
 
     expect(row().failure).toBeUndefined();
-    expect(await deliver()).toMatchObject({ data });
+    expect(await deliver()).toMatchObject({ output: data });
   });
 
   type Sleep = (length: number) => Promise<void>;
@@ -265,7 +265,7 @@ describe('a race', () => {
 
     const [view] = await Promise.all([deliver(), sleep(3).then(() => notify('yes'))]);
 
-    expect(view).toMatchObject({ data: 'voted' });
+    expect(view).toMatchObject({ output: 'voted' });
   });
 
   it('is not undone by a loser that fails after the job has returned', async () => {
@@ -277,7 +277,7 @@ describe('a race', () => {
       ]);
     const { deliver } = await submitSteps(code, {}, backend);
 
-    expect(await deliver()).toMatchObject({ data: 1 });
+    expect(await deliver()).toMatchObject({ output: 1 });
   });
 
   it('lets a sleep end a step that keeps failing', async () => {
@@ -292,7 +292,7 @@ describe('a race', () => {
 
     await deliver();
 
-    expect(await deliver()).toMatchObject({ data: 'too late' });
+    expect(await deliver()).toMatchObject({ output: 'too late' });
   });
 
   it('does not wait for a saved step that a deployment has removed', async () => {
@@ -323,6 +323,6 @@ describe('the async context of a call', () => {
       ]),
     );
 
-    expect(await deliver()).toMatchObject({ data: ['t7', 't8', 4] });
+    expect(await deliver()).toMatchObject({ output: ['t7', 't8', 4] });
   });
 });

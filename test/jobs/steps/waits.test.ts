@@ -92,7 +92,7 @@ describe('a wait for a notification', () => {
     await notify('yes');
 
     expect(row()).not.toHaveProperty('wakeAt');
-    expect(await deliver()).toMatchObject({ data: 'yes' });
+    expect(await deliver()).toMatchObject({ output: 'yes' });
   });
 
   it('does not hand it to new code that waits for another one under the same name', async () => {
@@ -115,7 +115,7 @@ describe('a wait for a notification', () => {
     );
     for (const id of ['z', 'y', 'x']) await notify(id);
 
-    expect(await deliver()).toMatchObject({ generation: 1, data: [{ id: 'z' }, { id: 'y' }] });
+    expect(await deliver()).toMatchObject({ generation: 1, output: [{ id: 'z' }, { id: 'y' }] });
   });
 
   it('runs again at once if one arrives while the job begins to wait', async () => {
@@ -124,7 +124,7 @@ describe('a wait for a notification', () => {
 
     expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });
     expect(row()).toMatchObject({ failures: 0, interruptions: 0, wakeAt: testTime(seconds(1)) });
-    expect(await deliver()).toMatchObject({ data: 'yes' });
+    expect(await deliver()).toMatchObject({ output: 'yes' });
   });
 
   it('takes one that arrives just before its timeout is saved', async () => {
@@ -133,7 +133,7 @@ describe('a wait for a notification', () => {
     await wakeAfter(timeout);
     interceptWrite(backend, 'wait#vote', (send) => notify('yes').then(send));
 
-    expect(await deliver()).toMatchObject({ data: 'yes' });
+    expect(await deliver()).toMatchObject({ output: 'yes' });
   });
 
   it('keeps a timeout whose response was lost, although one arrives afterwards', async () => {
@@ -146,7 +146,7 @@ describe('a wait for a notification', () => {
       return { kind: 'unconfirmed' };
     });
 
-    expect(await deliver()).toMatchObject({ data: 'timeout' });
+    expect(await deliver()).toMatchObject({ output: 'timeout' });
   });
 
   it('acknowledges its command if the response was lost and the job is woken already', async () => {
@@ -158,7 +158,7 @@ describe('a wait for a notification', () => {
     });
 
     expect(await deliver()).toMatchObject({ status: 'queued', isAcknowledged: true });
-    expect(await deliver()).toMatchObject({ data: 'yes' });
+    expect(await deliver()).toMatchObject({ output: 'yes' });
   });
 
   it('does not begin after a cancel request', async () => {
@@ -185,7 +185,7 @@ describe('a waiting job', () => {
     const { deliver, jobs, job, row } = await submitSteps(awaitVote);
     await deliver();
 
-    expect(await jobs.cancel(job, 'a')).toEqual({ kind: 'changed' });
+    expect(await jobs.cancel(job, 'a')).toMatchObject({ status: 'cancelled' });
     expect(row().status).toBe('cancelled');
     expect(row()).not.toHaveProperty('wakeAt');
   });
@@ -195,7 +195,7 @@ describe('a waiting job', () => {
     await deliver();
     advanceClock(backend, hours(0.5));
 
-    expect(await jobs.retry(job, 'a', { force: true })).toEqual({ kind: 'already' });
+    expect(await jobs.retry(job, 'a', { force: true })).toMatchObject({ status: 'waiting' });
     expect(await deliver()).toMatchObject({ generation: 1, wakeAt: testTime(timeout) });
   });
 });
@@ -209,28 +209,29 @@ describe('startAt', () => {
     const jobs = createJobs(backend);
 
     expect(await jobs.submit(job, request(1_000))).toMatchObject({
-      job: { status: 'waiting', wakeAt: testTime(1_000) },
+      status: 'waiting',
+      wakeAt: testTime(1_000),
     });
     await runRelay(backend);
     expect(backend.sent).toMatchObject([{ target: 'wake-ups' }]);
 
     await jobs.retry(job, 'a');
     await deliverLastCommand(backend, job);
-    expect(await jobs.get(job, 'a')).toMatchObject({ data: 2 });
+    expect(await jobs.get(job, 'a')).toMatchObject({ output: 2 });
   });
 
   it('queues the job at once if it is in the past', async () => {
     expect(await createJobs(createTestBackend()).submit(job, request(-1))).toMatchObject({
-      job: { status: 'queued' },
+      status: 'queued',
     });
   });
 
   it('is refused if it is no time', async () => {
-    expect(await createJobs(createTestBackend()).submit(job, request(Number.NaN))).toMatchObject({
-      failure: {
-        code: 'start-at-invalid',
-        message: expect.stringMatching(/valid Date, got Invalid Date/),
-      },
+    await expect(
+      createJobs(createTestBackend()).submit(job, request(Number.NaN)),
+    ).rejects.toMatchObject({
+      code: 'start-at-invalid',
+      message: expect.stringMatching(/valid Date, got Invalid Date/),
     });
   });
 });

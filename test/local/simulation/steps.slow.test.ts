@@ -35,7 +35,7 @@ async function simulateOrder(
     async check({ jobs }) {
       expect([...new Map(calls).values()]).toEqual(['charge', isApproved ? 'ship' : 'refund']);
       expect(await jobs.get(order, 'a')).toMatchObject(
-        isApproved ? { data: { payment: 'charge-1' } } : { failure: { code: 'not-approved' } },
+        isApproved ? { output: { payment: 'charge-1' } } : { failure: { code: 'not-approved' } },
       );
       callCounts.add(calls.length);
     },

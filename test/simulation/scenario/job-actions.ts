@@ -3,9 +3,12 @@ import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Job, minutes, type Write } from '../../../lib/index.ts';
 import { claimJob } from '../../../lib/jobs/claim.ts';
+import { createEngine } from '../../../lib/jobs/early-send.ts';
 import { eraseJob } from '../../../lib/jobs/erase.ts';
+import { getDefinition } from '../../../lib/jobs/get-definition.ts';
 import { createJobId, hasEnded, type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { getIncarnationPrefix } from '../../../lib/jobs/row-format.ts';
+import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';
 import { findRecord } from '../../../lib/jobs/steps/records.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { commitWithRetry } from '../../../lib/queue/commit.ts';
@@ -48,7 +51,13 @@ async function notify(
 ): Promise<void> {
   // Eight comments fill a job.
   const data = local.backend.random.ulid().padEnd(name === 'comment' ? 3_900 : 0);
-  const { kind } = await local.jobs.notify(jobs[job], key, { name, id, data });
+  // The client doesn't say whether a notification was new.
+  const notification = await prepareNotification(getDefinition(jobs[job]), { name, id, data });
+  const { kind } = await notifyJob(
+    createEngine(local.backend),
+    createJobId(job, key),
+    notification,
+  );
   const row = readJobRow(local, createJobId(job, key));
   if (row === undefined || row.erasedAt !== undefined) return;
   const isSaved = findRecord(row, 'notification', id)?.json === JSON.stringify(data);
@@ -60,13 +69,12 @@ async function notify(
 
 /** Reads a job and its result. Throws if the result is ready but incomplete. */
 async function readResult(local: SimulatedEnvironment, job: Job, key: string): Promise<void> {
-  await local.jobs.get(job, key);
-  const result = await local.jobs.result(job, key);
-  if (result.kind !== 'ready') return;
+  const view = await local.jobs.get(job, key);
+  if (view?.status !== 'succeeded' || view.file === undefined) return;
   let size = 0;
-  for await (const chunk of result.open()) size += chunk.byteLength;
-  if (size !== result.size)
-    throw new Error(`the result of ${job.name} ${key} has ${size} of ${result.size} bytes`);
+  for await (const chunk of view.file.open()) size += chunk.byteLength;
+  if (size !== view.file.size)
+    throw new Error(`the result of ${job.name} ${key} has ${size} of ${view.file.size} bytes`);
 }
 
 /** Acts as a worker that tries to claim a job and then never runs it. */

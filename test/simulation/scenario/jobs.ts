@@ -15,7 +15,6 @@ import {
 import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import type { Usable } from '../../../lib/tables/uses.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';
 
@@ -116,7 +115,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
 const plainText = { contentType: 'text/plain' };
 
 async function runTask(
-  job: Attempt<TaskInput, Usable, typeof notifications>,
+  job: Attempt<TaskInput, never, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const { generation, input } = job;
   await job.progress({ generation });
@@ -166,7 +165,7 @@ async function runTask(
 
 /** The children share a limit with some of their parents. Their keys are known, so that operators can act on them. */
 async function runChildren(
-  job: Attempt<TaskInput, Usable, typeof notifications>,
+  job: Attempt<TaskInput, never, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const requests = (['no-result', 'retry-later', 'fail'] as const).map((behaviour, index) => ({
     key: `${job.id.split('-')[0]}-${job.key}-${index}`,
@@ -183,7 +182,7 @@ async function runChildren(
 
 /** Starts more children than fit into one batch. */
 async function runManyChildren(
-  job: Attempt<TaskInput, Usable, typeof notifications>,
+  job: Attempt<TaskInput, never, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const requests = Array(21).fill({ input: { behaviour: 'no-result', group: 'A' } });
   const { succeeded } = await job.all('parts', jobs.task, requests);

@@ -1,13 +1,12 @@
 import * as v from 'valibot';
 import { type Attempt, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
-import type { Usable } from '../../../lib/tables/uses.ts';
 
 /** No job waits for a comment. */
 export const notifications = { approval: v.string(), comment: v.string() };
 
 export const approvalTimeout = minutes(10);
 
-type Task = Attempt<unknown, Usable, typeof notifications>;
+type Task = Attempt<unknown, never, typeof notifications>;
 
 const plainText = { contentType: 'text/plain' };
 

@@ -20,7 +20,7 @@ export class Submitter {
 
   async submit(action: SubmitAction): Promise<void> {
     const earlier = [...this.#returned];
-    if ((await this.#send(action)) !== 'created') return;
+    if (!(await this.#send(action))) return;
     const job = this.#read(createJobId(action.job, action.key));
     if (job?.group === undefined) return;
     this.#returned.push(job);
@@ -36,16 +36,17 @@ export class Submitter {
     this.#returned.push(...requests.flatMap(({ key }) => this.#read(createJobId(job, key)) ?? []));
   }
 
-  async #send(action: SubmitAction): Promise<string> {
+  /** Returns whether the job is new. */
+  async #send(action: SubmitAction): Promise<boolean> {
     const { backend, clock } = this.#local;
     const { key, behaviour, group, startIn } = action;
     const job: Job = jobs[action.job];
     const input = { behaviour, group, ...(action.isLarge && { padding: 'x'.repeat(17_000) }) };
     const start = startIn !== undefined && { startAt: toDate(addDuration(clock.now(), startIn)) };
     const request = { key, input, ...start };
-    if (action.sendsEarly) return (await this.#local.jobs.submit(job, request)).kind;
+    if (action.sendsEarly) return (await this.#local.jobs.submit(job, request)).created;
     const draft = await createDraft(backend, await checkRequest(getDefinition(job), request), {});
-    return (await submitJob(createEngine(backend), draft)).kind;
+    return (await submitJob(createEngine(backend), draft)).kind === 'created';
   }
 
   #overtakes(job: JobRow, { id, incarnation, group }: JobRow): boolean {

@@ -1,0 +1,31 @@
+import type { AttemptState } from './attempt.ts';
+import { createClient, type JobClient } from './client.ts';
+import type { Attempt, JobDefinition } from './define-job.ts';
+import type { Engine } from './engine.ts';
+import { getUser } from './get-definition.ts';
+import type { StepRunner } from './steps/step-runner.ts';
+
+/** Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error. */
+export function createAttemptClient(
+  attempt: AttemptState,
+  steps: StepRunner,
+  definition: JobDefinition,
+  engine: Engine,
+): Attempt<unknown>['jobs'] {
+  const client = createClient(attempt.backend, getUser(definition), { ...engine, scope: attempt });
+  const guard =
+    <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
+    (...args: Arguments) =>
+      steps.sendRequest(async () => {
+        await attempt.ensureHeld();
+        return method(...args);
+      });
+  return {
+    get: guard(client.get),
+    list: client.list,
+    readStep: guard(client.readStep),
+    notify: guard(client.notify),
+    cancel: guard(client.cancel),
+    retry: guard(client.retry),
+  } as JobClient;
+}
