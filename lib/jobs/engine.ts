@@ -1,14 +1,14 @@
 import type { JobId } from '../core/ids.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { ownOutage } from '../core/own-errors.ts';
-import { tables, targets } from '../core/resources.ts';
+import { targets } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import type { Backend, DeployedJobs } from '../ports/backend.ts';
 import type { SendResult } from '../ports/sender.ts';
 import { commitWithRetry } from '../queue/commit.ts';
-import { type JobRow, type JobState, jobRowKey } from './job-row.ts';
+import type { JobRow, JobState } from './job-row.ts';
 import type { Transition } from './job-writes.ts';
-import { parseJobRowOrThrow } from './malformed-rows.ts';
+import { parseJobRowOrThrow, readJobOrThrow } from './malformed-rows.ts';
 import { createCommand } from './messages.ts';
 import type { Send } from './send-batches.ts';
 
@@ -58,8 +58,7 @@ export async function updateJob<Result>(
   id: JobId,
   decide: (job: JobRow | undefined, now: Instant) => Decision<Result> | Promise<Decision<Result>>,
 ): Promise<Result> {
-  const row = await engine.store.read(tables.jobs, jobRowKey(id));
-  let job = row && parseJobRowOrThrow(row);
+  let job = await readJobOrThrow(engine.store, id);
   for (let tries = 1; tries <= maxTries; tries++) {
     const decision = await decide(job, engine.clock.now());
     const outcome = await commitDecision(engine, job, decision);

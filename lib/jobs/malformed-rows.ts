@@ -62,6 +62,12 @@ function listDeletionShapes(row: Row): Record<string, Shape> {
   };
 }
 
+/** Returns `undefined` if the job doesn't exist. @throws Failure `newer-schema` or `row-malformed` */
+export async function readJobOrThrow(store: Store, id: JobId): Promise<JobRow | undefined> {
+  const row = await store.read(tables.jobs, jobRowKey(id));
+  return row && parseJobRowOrThrow(row);
+}
+
 /** @throws Failure `newer-schema` if a newer deployment wrote the row, or `row-malformed` */
 export function parseJobRowOrThrow(row: Row): JobRow {
   const job = parseJobRow(row);

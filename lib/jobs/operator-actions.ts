@@ -2,16 +2,16 @@ import { assertNever } from '../core/assert-never.ts';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { countBytes, toWellFormed } from '../core/json.ts';
-import { sizeLimits, tables } from '../core/resources.ts';
+import { sizeLimits } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import { hashInput } from '../queue/submissions.ts';
 import { type Decision, type Engine, updateJob } from './engine.ts';
 import { addPastAttempt } from './history.ts';
-import { hasEnded, type JobRow, jobRowKey, unchangedConditions } from './job-row.ts';
+import { hasEnded, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildPut, buildTransition, extendChange, hasSpaceForEvent } from './job-writes.ts';
 import { takeTickets } from './lines/counter.ts';
-import { parseJobRowOrThrow } from './malformed-rows.ts';
+import { readJobOrThrow } from './malformed-rows.ts';
 import { listNeededKeys } from './result-objects.ts';
 import { isUserRecordField } from './steps/records.ts';
 import type { InputFields } from './stored-input.ts';
@@ -82,8 +82,7 @@ export async function previewChange(
   action: OperatorAction,
 ): Promise<ChangeResult & { readonly job: JobRow | undefined }> {
   checkReason(action.reason);
-  const row = await store.read(tables.jobs, jobRowKey(id));
-  const job = row && parseJobRowOrThrow(row);
+  const job = await readJobOrThrow(store, id);
   return { kind: decideOperatorAction(action, job, clock.now()).result, job };
 }
 

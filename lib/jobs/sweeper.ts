@@ -13,7 +13,7 @@ import { findRetention, readDeployedJobs } from './deployment.ts';
 import { listDueKeys } from './due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from './job-row.ts';
 import { buildMark, buildPostponement } from './job-writes.ts';
-import { parseJobRowOrReport, parseJobRowOrThrow } from './malformed-rows.ts';
+import { parseJobRowOrReport, readJobOrThrow } from './malformed-rows.ts';
 import { isOrphan, listNeededKeys, parseCandidateKey } from './result-objects.ts';
 import { expireJob } from './retention.ts';
 import { getIncarnationPrefix } from './row-format.ts';
@@ -103,8 +103,8 @@ async function* findDueRows(sweep: Sweep, dueKey: string): AsyncGenerator<Row> {
 /** Deletes a large input that was uploaded a day ago, unless its job has it. See stored-input.ts. */
 async function sweepInput(sweep: Sweep, entry: Row, inputKey: string): Promise<void> {
   const { store, bucket, scope, report } = sweep;
-  const row = await store.read(tables.jobs, jobRowKey(parseJobId(entry)));
-  if ((row && parseJobRowOrThrow(row))?.inputKey !== inputKey) {
+  const job = await readJobOrThrow(store, parseJobId(entry));
+  if (job?.inputKey !== inputKey) {
     report.found += 1;
     await bucket.delete(inputKey, scope);
     report.deleted += 1;

@@ -1,13 +1,11 @@
 import { type Cursor, createCursor } from '../../core/cursor.ts';
 import { type Failure, permanent } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
-import { tables } from '../../core/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import type { AttemptState } from '../attempt.ts';
 import { getDefinition, type Job, type JobDefinition } from '../define-job.ts';
-import { jobRowKey } from '../job-row.ts';
 import { createJobView, type JobView } from '../job-view.ts';
-import { parseJobRowOrThrow } from '../malformed-rows.ts';
+import { readJobOrThrow } from '../malformed-rows.ts';
 import { requireNextJob } from '../next-jobs.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import type { ChildRequest, Children, ChildSteps } from './api.ts';
@@ -134,6 +132,6 @@ function readChildren(attempt: AttemptState, name: string): Cursor<JobView<unkno
 
 async function readChild(attempt: AttemptState, id: JobId): Promise<JobView<unknown> | undefined> {
   attempt.ensureOpen();
-  const row = await attempt.backend.store.read(tables.jobs, jobRowKey(id));
-  return row && createJobView(parseJobRowOrThrow(row));
+  const child = await readJobOrThrow(attempt.backend.store, id);
+  return child && createJobView(child);
 }

@@ -16,7 +16,7 @@ import {
   unchangedConditions,
 } from '../job-row.ts';
 import { buildTransition } from '../job-writes.ts';
-import { parseJobRowOrThrow } from '../malformed-rows.ts';
+import { readJobOrThrow } from '../malformed-rows.ts';
 import { emitStuckJob } from '../telemetry.ts';
 import { fillSlots } from './advance-line.ts';
 import {
@@ -40,10 +40,10 @@ export async function repairLine(engine: Engine, job: JobRow, key: string): Prom
   await fillSlots(engine, line);
 }
 
-/** Frees a slot whose holder doesn't have it, and returns whether it did. */
+/** Frees a slot whose holder doesn't have it, and returns whether it did. A malformed job may well have it, so that throws. */
 export async function repairSlot(engine: Engine, line: string, number: number, holder: string) {
   const id = parseHolder(holder);
-  const job = await readJob(engine, id);
+  const job = await readJobOrThrow(engine.store, id);
   const slots = [job?.turn ?? [], job?.slot ?? [], job?.toRelease ?? []].flat();
   if (job && slots.some((slot) => formatHolder(job, slot) === holder)) {
     // No worker will run a job whose kind was removed.
@@ -58,7 +58,7 @@ export async function repairSlot(engine: Engine, line: string, number: number, h
 
 export async function repairEntry(engine: Engine, { key, job: copy }: Entry): Promise<void> {
   const id = String(copy.id) as JobId;
-  const job = await readJob(engine, id);
+  const job = await readJobOrThrow(engine.store, id);
   if (job?.entry?.pk === key.pk && job.entry.sk === key.sk) {
     if (!isSameVersion(copy, job)) await rewriteEntry(engine, job, key.pk);
     return;
@@ -94,12 +94,6 @@ async function deleteRow(
     { table: tables.jobs, key: jobRowKey(id), when: isAsRead, kind: 'check' },
   ];
   return (await tryCommit(engine, writes, engine.scope)).kind === 'committed';
-}
-
-/** @throws Failure `row-malformed` or `newer-schema`, because such a job may well hold its slot */
-async function readJob({ store }: Engine, id: JobId): Promise<JobRow | undefined> {
-  const row = await store.read(tables.jobs, jobRowKey(id));
-  return row && parseJobRowOrThrow(row);
 }
 
 const describe = (id: JobId, job: JobRow | undefined) =>
