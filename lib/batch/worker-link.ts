@@ -13,8 +13,6 @@ export interface WorkerLink {
   readonly leaseDuration: Duration;
   /** From the queue's redrive policy, or `Infinity` if it has none. */
   readonly maxReceiveCount: number;
-  /** The receipt handles of the messages that wait behind this one in the worker. */
-  readonly followerHandles: readonly string[];
   /** Returns the time until which SQS hides the message, counted from when the last confirmed request was sent. */
   hiddenUntil(): Instant;
   /** Whether another worker may have the message by now. It reads the clock, since `signal` is late after a freeze. */

@@ -137,12 +137,11 @@ async function callHandler(poller: Poller, invocation: Invocation, deadline: Ins
 
 function createLink(poller: Poller, invocation: Invocation): WorkerLink {
   const { times, suspects } = poller;
-  const { head, messages, followers, controller, abandonedWork } = invocation;
+  const { head, messages, controller, abandonedWork } = invocation;
   return {
     signal: controller.signal,
     leaseDuration: times.lease,
     maxReceiveCount: poller.receiver.maxReceiveCount,
-    followerHandles: followers.map(({ record }) => record.receiptHandle),
     hiddenUntil: () => Math.min(...messages.map((message) => message.hiddenUntil)) as Instant,
     hasLostMessage: () =>
       !invocation.ignoresMessageLoss && messages.some((message) => !message.isHidden()),

@@ -110,7 +110,6 @@ export class LeasedJob {
       signal: this.shutdown.signal,
       leaseDuration: this.leaseDuration,
       maxReceiveCount: 1_000,
-      followerHandles: [],
       requestWholeGroups() {},
       hiddenUntil: () => testTime(seconds(this.hiddenUntil)),
       hasLostMessage: () => false,
