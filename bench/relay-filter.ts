@@ -2,4 +2,4 @@ import type { DynamoDBRecord } from 'aws-lambda';
 
 /** The filter of the relay's event source mapping. */
 export const needsRelay = ({ dynamodb }: DynamoDBRecord): boolean =>
-  dynamodb?.NewImage?.['pending']?.BOOL === true;
+  dynamodb?.NewImage?.['needsRelay']?.BOOL === true;

@@ -96,8 +96,8 @@ export async function readBacklog(
   const backlog = new Map<JobId, UnpublishedEvent>();
   for await (const id of listDueJobs(store)) {
     const job = await readWellFormedJob(store, id);
-    // While a job is `pending`, nobody has tried to publish its event yet.
-    const event = job && !job.pending && findUnpublished(job);
+    // While a job has `needsRelay`, nobody has tried to publish its event yet.
+    const event = job && !job.needsRelay && findUnpublished(job);
     if (!event) continue;
     if (backlog.size === limit) {
       log(`stopped at ${limit}. Raise --limit to include the others`);

@@ -51,7 +51,7 @@ export const canaryJobName = 'lanekeeper-canary';
 /** The filter of the relay's event source mapping: only writes that have left work for it. The relay checks this again. */
 export const relayStreamFilter = {
   eventName: ['INSERT', 'MODIFY'],
-  dynamodb: { NewImage: { pending: { BOOL: [true] } } },
+  dynamodb: { NewImage: { needsRelay: { BOOL: [true] } } },
 } as const;
 
 /** The logical names of queues, topics and buses. A backend maps them to real ones. */

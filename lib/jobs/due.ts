@@ -46,16 +46,16 @@ export function dueIn(partition: DuePartition, { id }: Pick<JobState, 'id'>, due
 
 /**
  * Returns the fields that make sure that a change of state is followed up. They are part of the change's own write:
- * - `pending` lets the write through the stream's filter, so that the relay follows it up at once.
+ * - `needsRelay` lets the write through the stream's filter, so that the relay follows it up at once.
  * - `dueKey` and `dueAt` make the timer do so later, in case the stream loses the write or the relay fails.
  */
 export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {
   if (!needsCheck(job)) {
     const due = findDueOfOpenJob(job, addDuration(now, durations.commandGrace), now);
-    return { ...due, pending: job.status === 'queued' || wakesSoon(job, now) || undefined };
+    return { ...due, needsRelay: job.status === 'queued' || wakesSoon(job, now) || undefined };
   }
   const dueAt = Math.min(addDuration(now, durations.relayGrace), job.wakeAt ?? Infinity);
-  return { ...dueIn('check', job, dueAt), pending: job.status !== 'running' || undefined };
+  return { ...dueIn('check', job, dueAt), needsRelay: job.status !== 'running' || undefined };
 }
 
 function needsCheck(job: JobState): boolean {

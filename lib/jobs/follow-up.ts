@@ -11,7 +11,7 @@ import { assertNever } from '../core/assert-never.ts';
 import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { tryCommit } from '../queue/commit.ts';
-import { cancelChildren, reportToParent, wakeIfChildrenEnded } from './children/follow-up.ts';
+import { cancelChildren, decideWakeAfterChildren, reportToParent } from './children/follow-up.ts';
 import { findRetention } from './deployment.ts';
 import { hasLeftovers, wakesSoon } from './due.ts';
 import { type Engine, sendCommand, sendIfQueued } from './engine.ts';
@@ -64,7 +64,7 @@ export async function followUp(run: FollowUpRun, job: JobRow): Promise<boolean> 
     default:
       return assertNever(job);
   }
-  return mark(run, job, publication);
+  return markFollowedUp(run, job, publication);
 }
 
 async function followUpQueued(run: FollowUpRun, job: JobRow, publication: Publication) {
@@ -72,7 +72,7 @@ async function followUpQueued(run: FollowUpRun, job: JobRow, publication: Public
   // If the command was all that the relay had to do, it saves the write of the mark. The job stays in the index `due`,
   // so the timer sends the command again if the job is still queued after a few minutes.
   if (run.caller === 'relay' && !hasLeftovers(job)) return true;
-  return mark(run, job, publication, kind === 'outage');
+  return markFollowedUp(run, job, publication, kind === 'outage');
 }
 
 async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publication) {
@@ -85,7 +85,7 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
     // 3. The entry appears. No job holds the slot, so none will pass it on.
     if (!(await run.store.read(tables.jobs, entry))) return false;
     if (!(await run.fills.fill(getLine(run.deployed, job, entry.pk)))) return false;
-    return mark(run, job, publication);
+    return markFollowedUp(run, job, publication);
   }
 
   const change = await decideEndOfWait(run, job);
@@ -93,7 +93,7 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
   const now = run.clock.now();
   if (wakeAt !== undefined && wakesSoon(job, now))
     await run.send(targets.wakeUps, createWakeUp({ id, wakeAt }, now));
-  return mark(run, job, publication);
+  return markFollowedUp(run, job, publication);
 }
 
 /** Returns the change for a job whose wait is over, or which has to book its start time. */
@@ -104,7 +104,7 @@ async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | u
     const startTime = await takeStartTime(run, limit.line, limit.interval);
     return bookStartTime(job, startTime, run.clock.now());
   }
-  const afterChildren = await wakeIfChildrenEnded(run, job);
+  const afterChildren = await decideWakeAfterChildren(run, job);
   const now = run.clock.now();
   const isTimeUp = job.wakeAt !== undefined && job.wakeAt <= now;
   return afterChildren ?? (isTimeUp ? wake(job, now) : undefined);
@@ -134,7 +134,7 @@ async function commitEndOfWait(
  *
  * @param isQueueDown - whether the job's command met an outage. Like an event's outage, that brings the next try closer
  */
-export async function mark(
+export async function markFollowedUp(
   run: Engine,
   job: JobRow,
   { published, failure }: Publication,
@@ -143,7 +143,7 @@ export async function mark(
   const retention = findRetention(run.deployed, job.kind);
   const hadOutage = isQueueDown || failure?.kind === 'outage';
   const facts = { now: run.clock.now(), retention, hadOutage };
-  const write = buildMark(job, { published, toRelease: undefined, pending: undefined }, facts);
+  const write = buildMark(job, { published, toRelease: undefined, needsRelay: undefined }, facts);
   if (write !== undefined) await tryCommit(run, [write], run.scope);
   return true;
 }

@@ -2,7 +2,7 @@ import type { MessageContext } from '../batch/handler-context.ts';
 import { addDuration, seconds } from '../core/time.ts';
 import { tryCommit } from '../queue/commit.ts';
 import type { Engine } from './engine.ts';
-import { mark, reportFailedFollowUp } from './follow-up.ts';
+import { markFollowedUp, reportFailedFollowUp } from './follow-up.ts';
 import { hasEnded, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildUpdate } from './job-writes.ts';
 import { releaseSlots } from './lines/advance-line.ts';
@@ -40,7 +40,7 @@ async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
 
   // A job that has no parent to tell and no children to cancel has nothing else to follow up.
   if (publication && hasEnded(job) && job.status !== 'cancelled' && job.parent === undefined) {
-    await mark(engine, job, publication);
+    await markFollowedUp(engine, job, publication);
     return;
   }
   const done = { ...(publication && { published: publication.published }), toRelease: undefined };

@@ -185,7 +185,7 @@ export interface JobFields extends JobState {
   readonly sweptAt?: Instant;
 
   /** Set while a change has left work for the relay, whose stream filter passes only such rows. */
-  readonly pending?: true;
+  readonly needsRelay?: true;
   /** The keys of the indexes `due` and `list`. See due.ts and list.ts. */
   readonly dueKey?: string;
   readonly dueAt?: Instant;

@@ -14,7 +14,7 @@ import { type Backend, overrideBackend } from '../ports/backend.ts';
 import type { Row, Store, Write } from '../ports/store.ts';
 import { tryCommit } from '../queue/commit.ts';
 import { batchKey, outcomeField } from './children/batches.ts';
-import { wakeIfChildrenEnded } from './children/follow-up.ts';
+import { decideWakeAfterChildren } from './children/follow-up.ts';
 import { findRetention, readDeployedJobs } from './deployment.ts';
 import { dueIn, findDueAfterFollowUp, hasLeftovers } from './due.ts';
 import { createEngine } from './early-send.ts';
@@ -155,7 +155,7 @@ async function buildJobWrites(run: Reindex, job: JobRow): Promise<readonly Write
   if (hasLeftovers(job) || (await isFamilyBehind(run, job))) return buildNewFollowUp(run, job);
   if (!hasEnded(job))
     return isIn(findDueAfterFollowUp(job, facts).dueKey) ? [] : buildNewFollowUp(run, job);
-  if (job.pending) return buildNewFollowUp(run, job);
+  if (job.needsRelay) return buildNewFollowUp(run, job);
   // The retention of a kind that was removed is unknown, so its jobs keep their expiry.
   if (!Object.hasOwn(run.deployed, job.kind)) return [];
   const mark = buildMark(job, { listKey }, facts);
@@ -164,7 +164,7 @@ async function buildJobWrites(run: Reindex, job: JobRow): Promise<readonly Write
 
 /** Whether a parent still waits although its children have ended, or doesn't know that this child has. */
 async function isFamilyBehind(run: Reindex, job: JobRow): Promise<boolean> {
-  if (job.status === 'waiting') return (await wakeIfChildrenEnded(run, job)) !== undefined;
+  if (job.status === 'waiting') return (await decideWakeAfterChildren(run, job)) !== undefined;
   const { parent } = job;
   if (parent === undefined || !hasEnded(job)) return false;
   const batch = await run.store.read(tables.jobs, batchKey(parent, parent.step, parent.batch));

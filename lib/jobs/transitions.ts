@@ -89,7 +89,13 @@ export function claim(
   attempt: Pick<ChangedFields, 'attemptId' | 'leaseUntil' | 'startedAt' | 'worker'>,
 ): Change {
   return {
-    set: { status: 'running', ...attempt, progress: undefined, noteNumber: 0, pending: undefined },
+    set: {
+      status: 'running',
+      ...attempt,
+      progress: undefined,
+      noteNumber: 0,
+      needsRelay: undefined,
+    },
     add: { generation: 1 },
   };
 }

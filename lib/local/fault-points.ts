@@ -80,7 +80,7 @@ function findJobPoints(fields: Row, removed: readonly string[] = []): readonly F
   if (['succeeded', 'failed', 'cancelled'].includes(status)) return ['complete'];
   if (Object.keys(fields).some((field) => /^(step|wait)#/.test(field))) return ['save'];
   const isMark =
-    'published' in fields || ['pending', 'toRelease'].some((name) => removed.includes(name));
+    'published' in fields || ['needsRelay', 'toRelease'].some((name) => removed.includes(name));
   return isMark ? ['mark'] : [];
 }
 

@@ -44,7 +44,7 @@ export function relayHandler(backend: Backend): Handler<DynamoDBStreamEvent, voi
     const run: FollowUpRun = { ...engine, send, caller: 'relay', fills, hasTimeLeft };
 
     // All follow-ups begin at the same moment, so that their messages share requests.
-    const jobs = await readPendingJobs(engine, records);
+    const jobs = await readChangedJobs(engine, records);
     await Promise.all(
       jobs.map((job) =>
         followUp(run, job).catch((error) => reportFailedFollowUp(run, job.id, error)),
@@ -56,7 +56,7 @@ export function relayHandler(backend: Backend): Handler<DynamoDBStreamEvent, voi
 
 /** Applies the rule of `relayStreamFilter`, for local environments, where Lambda doesn't filter the stream. */
 export function needsRelay({ eventName, dynamodb }: DynamoDBRecord): boolean {
-  return eventName !== 'REMOVE' && dynamodb?.NewImage?.['pending']?.BOOL === true;
+  return eventName !== 'REMOVE' && dynamodb?.NewImage?.['needsRelay']?.BOOL === true;
 }
 
 /** @throws Failure `event-invalid` for a batch from another source, whose messages a successful response would delete */
@@ -78,7 +78,7 @@ function wrongSourceFailure(received: string): Failure {
  * Reads the rows that the records name, and returns the jobs that still need a follow-up. It skips a job that has
  * changed since its record was written, because the newer change has a record of its own.
  */
-async function readPendingJobs(
+async function readChangedJobs(
   engine: Engine,
   records: readonly DynamoDBRecord[],
 ): Promise<readonly JobRow[]> {
@@ -91,7 +91,7 @@ async function readPendingJobs(
   );
   const jobs = await Promise.all([...versions.keys()].map((id) => readJob(engine, id)));
   return jobs.filter(
-    (job): job is JobRow => !!job?.pending && job.version === versions.get(job.id),
+    (job): job is JobRow => !!job?.needsRelay && job.version === versions.get(job.id),
   );
 }
 

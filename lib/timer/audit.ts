@@ -27,16 +27,16 @@ export async function auditLines(run: FollowUpRun): Promise<void> {
     // If there are too many for one run, each run checks others.
     const shuffled = [...lines].map((line) => ({ line, order: run.random.fraction() }));
     shuffled.sort((a, b) => a.order - b.order);
-    await forEachConcurrently(shuffled, concurrency, async ({ line: [key, entry] }) => {
+    await forEachConcurrently(shuffled, concurrency, async ({ line: [key, indexRow] }) => {
       if (run.hasTimeLeft())
-        await auditLine(run, key, entry).catch((error) => reportFailure(run, key, error));
+        await auditLine(run, key, indexRow).catch((error) => reportFailure(run, key, error));
     });
   } catch (error) {
     reportFailure(run, 'the audit of lines', error);
   }
 }
 
-/** Returns the index entry of the first blocked job in each line. */
+/** Returns the index row of the first blocked job in each line. */
 async function findBlockedLines(run: FollowUpRun): Promise<ReadonlyMap<string, Row>> {
   const endAt = subtractDuration(run.clock.now(), durations.auditInterval);
   const dueKeys = Object.keys(run.deployed).flatMap((kind) => listDueKeys(`blocked#${kind}`));
@@ -52,8 +52,8 @@ async function findBlockedLines(run: FollowUpRun): Promise<ReadonlyMap<string, R
   return lines;
 }
 
-async function auditLine(run: FollowUpRun, line: string, entry: Row): Promise<void> {
-  const job = await readWellFormedJob(run.store, parseJobId(entry));
+async function auditLine(run: FollowUpRun, line: string, indexRow: Row): Promise<void> {
+  const job = await readWellFormedJob(run.store, parseJobId(indexRow));
   if (job?.entry?.pk === line) await repairLine(run, job, line);
 }
 
@@ -62,8 +62,12 @@ export async function reportHeldGroups(run: FollowUpRun): Promise<void> {
   const { store, clock, observe } = run;
   try {
     for (const pk of listDueKeys('held'))
-      for await (const entry of store.query(tables.jobs, { index: dueIndex.index, pk, limit: 1 }))
-        return observe({ kind: 'group-held', at: clock.now(), job: parseJobId(entry) });
+      for await (const indexRow of store.query(tables.jobs, {
+        index: dueIndex.index,
+        pk,
+        limit: 1,
+      }))
+        return observe({ kind: 'group-held', at: clock.now(), job: parseJobId(indexRow) });
   } catch (error) {
     reportFailure(run, `index ${dueIndex.index}, held`, error);
   }

@@ -83,29 +83,29 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
 async function readShard(shard: Shard): Promise<void> {
   const { store, dueKey, until, findings } = shard;
   let isStopped = false;
-  async function* readEntries(): AsyncGenerator<Row> {
+  async function* readIndex(): AsyncGenerator<Row> {
     const query = { index: dueIndex.index, pk: dueKey, endAt: until, pageSize: 100 };
-    for await (const entry of store.query(tables.jobs, query)) {
+    for await (const indexRow of store.query(tables.jobs, query)) {
       if (isStopped || !shard.hasTimeLeft()) return;
       // Only `check` and `wake` count for the alarm `jobs-overdue`. The jobs of `run` and `send` are late on purpose
       // while their queue is long or their target is down.
-      const lateness = elapsed(entry['dueAt'] as Instant, shard.clock.now());
+      const lateness = elapsed(indexRow['dueAt'] as Instant, shard.clock.now());
       if (/^(check|wake)#/.test(dueKey) && lateness > findings.oldest) findings.oldest = lateness;
-      yield entry;
+      yield indexRow;
     }
   }
-  await forEachConcurrently(readEntries(), concurrencyPerShard, async (entry) => {
-    const goesOn = await visitJob(shard, entry).catch((error) => {
-      reportFailedFollowUp(shard, parseJobId(entry), error);
+  await forEachConcurrently(readIndex(), concurrencyPerShard, async (indexRow) => {
+    const goesOn = await visitJob(shard, indexRow).catch((error) => {
+      reportFailedFollowUp(shard, parseJobId(indexRow), error);
     });
     isStopped ||= goesOn === false;
   }).catch((error) => reportFailure(shard, `index ${dueIndex.index}, ${dueKey}`, error));
 }
 
 /** Returns false if the rest of the shard is left to a later run. */
-async function visitJob(shard: Shard, entry: Row): Promise<boolean> {
+async function visitJob(shard: Shard, indexRow: Row): Promise<boolean> {
   // The index can be out of date, so the row itself decides.
-  const row = await shard.store.read(tables.jobs, jobRowKey(parseJobId(entry)));
+  const row = await shard.store.read(tables.jobs, jobRowKey(parseJobId(indexRow)));
   if (row?.['dueKey'] !== shard.dueKey || Number(row['dueAt']) > shard.until) return true;
   const job = parseJobRowOrReport(shard, row);
   if (job && (await shard.shouldStopAt(job))) return false;
@@ -123,7 +123,7 @@ async function visitJob(shard: Shard, entry: Row): Promise<boolean> {
 async function tryFollowUp(shard: Shard, job: JobRow): Promise<boolean> {
   const { findings } = shard;
   findings.jobs += 1;
-  if (job.pending && hasEnded(job)) findings.missedByRelay += 1;
+  if (job.needsRelay && hasEnded(job)) findings.missedByRelay += 1;
   if (job.status === 'queued') findings.resentCommands += 1;
   return followUp(shard, job).catch((error) => {
     reportFailedFollowUp(shard, job.id, error);

@@ -39,7 +39,7 @@ describe('the first write of a claim', () => {
       kind: 'update',
       set: { status: 'running', attemptId: 'B' },
       add: { generation: 1 },
-      remove: expect.arrayContaining(['progress', 'pending']),
+      remove: expect.arrayContaining(['progress', 'needsRelay']),
     });
     expect(write).not.toHaveProperty('set.mayHaveOrphans');
   });
@@ -193,7 +193,7 @@ describe('a claim whose write was refused', () => {
     expect(nextClaimWrite(claimRequest(anHourLater), crashedOften)).toMatchObject({
       set: {
         status: 'failed',
-        pending: true,
+        needsRelay: true,
         failure: {
           code: 'crashed-too-often',
           message: '5 workers crashed or timed out while running this job (limit: 5)',

@@ -246,7 +246,7 @@ describe('the relay', () => {
 
       await store.commit([write()]);
 
-      if (store.peek('jobs', key)?.['pending']) invoking.push(name);
+      if (store.peek('jobs', key)?.['needsRelay']) invoking.push(name);
     }
 
     expect(writes.map(([name]) => name).filter((name) => !invoking.includes(name))).toEqual([

@@ -389,7 +389,7 @@ describe('generation and version', () => {
 
     expect(rows.map(({ generation }) => generation)).toEqual([0, 1, 1, 1, 1, 2, 2]);
     expect(rows.map(({ version }) => version)).toEqual([1, 2, 2, 3, 4, 5, 6]);
-    expect(rows.map(({ pending }) => pending === true)).toEqual([
+    expect(rows.map(({ needsRelay }) => needsRelay === true)).toEqual([
       true,
       false,
       false,

@@ -30,7 +30,7 @@ describe('a submission', () => {
       version: 1,
       queuedVersion: 1,
       events: [],
-      pending: true,
+      needsRelay: true,
       dueKey: expect.stringMatching(/^run#count#\d$/),
     });
   });

@@ -89,7 +89,7 @@ describe('the fault points of a call', () => {
       ['submit', 'commit'],
     ],
     ['another table', putRow, ['commit']],
-    ['a mark', { ...inJobs, kind: 'update', remove: ['pending'] }, ['mark', 'commit']],
+    ['a mark', { ...inJobs, kind: 'update', remove: ['needsRelay'] }, ['mark', 'commit']],
   ])('depend on the first write to a job: %s', (_, write, points) => {
     expect(findCommitPoints([write, putRow])).toEqual(points);
   });

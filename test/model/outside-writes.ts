@@ -47,8 +47,8 @@ export function decideAsTimer(job: JobRow): OutsideDecision {
 
 /** The relay has published the job's events. For a queued job without any, the claim takes the place of the mark. */
 export function decideAsRelay(job: JobRow): OutsideDecision {
-  const done = { published: job.lastEvent, pending: undefined };
-  const needsMark = job.pending && (job.status !== 'queued' || hasLeftovers(job));
+  const done = { published: job.lastEvent, needsRelay: undefined };
+  const needsMark = job.needsRelay && (job.status !== 'queued' || hasLeftovers(job));
   const write = needsMark ? buildMark(job, done, { now, retention }) : undefined;
   return { kind: write ? 'marks' : 'idle', write, writer: 'relay', name: 'the relay’s mark' };
 }

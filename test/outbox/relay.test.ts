@@ -176,9 +176,9 @@ describe('the relay', () => {
   it('ignores records that are not about jobs', async () => {
     const backend = createTestBackend();
     const Keys = { pk: { S: 'x' }, sk: { S: 'other' } };
-    const pending = { dynamodb: { Keys, NewImage: { ...Keys, pending: { BOOL: true } } } };
+    const flagged = { dynamodb: { Keys, NewImage: { ...Keys, needsRelay: { BOOL: true } } } };
 
-    await relay(backend, [{ dynamodb: { Keys, NewImage: Keys } }, pending, { dynamodb: {} }, {}]);
+    await relay(backend, [{ dynamodb: { Keys, NewImage: Keys } }, flagged, { dynamodb: {} }, {}]);
 
     expect(backend.sent).toEqual([]);
     expect(backend.telemetry).toEqual([]);
@@ -194,7 +194,7 @@ describe('the filter of the stream', () => {
 
   it('lets the same records through on AWS and in memory', () => {
     const values = [{ BOOL: true }, { BOOL: false }, { S: 'true' }, { NULL: true }];
-    const images = [undefined, {}, ...values.map((pending) => ({ pending }))];
+    const images = [undefined, {}, ...values.map((value) => ({ needsRelay: value }))];
     const records = ['INSERT', 'MODIFY', 'REMOVE'].flatMap((eventName) =>
       images.map((NewImage) => ({ eventName, dynamodb: { NewImage } }) as DynamoDBRecord),
     );

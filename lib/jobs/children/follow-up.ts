@@ -67,7 +67,7 @@ function wakeParent(engine: Engine, { id, incarnation, step, batch }: Parent): P
 }
 
 /** Returns the change that wakes a parent, if the children of one of the steps that it waits for have all ended. */
-export async function wakeIfChildrenEnded(
+export async function decideWakeAfterChildren(
   { store, clock }: Engine,
   parent: JobRow,
 ): Promise<Change | undefined> {

@@ -239,7 +239,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a parent looks at its batches after it has begun to wait',
     test: 'goes on if its last child ends before it waits',
-    edits: [[followUp, 'await wakeIfChildrenEnded(run, job)', 'undefined']],
+    edits: [[followUp, 'await decideWakeAfterChildren(run, job)', 'undefined']],
   },
   {
     rule: 'a report requires that its batch exists',

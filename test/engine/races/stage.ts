@@ -95,7 +95,7 @@ export class Stage {
     const job = this.job(key);
     if (job === undefined) throw new Error(`job "${key}" has no visible row`);
     this.#reported.add(formatChange(job));
-    const NewImage = { pending: { BOOL: true }, version: { N: String(job.version) } };
+    const NewImage = { needsRelay: { BOOL: true }, version: { N: String(job.version) } };
     const batch: DynamoDBStreamEvent = {
       Records: [{ dynamodb: { Keys: { pk: { S: `job#${job.id}` } }, NewImage } }],
     };
@@ -120,7 +120,7 @@ export class Stage {
   async settle(): Promise<void> {
     for (let round = 0; round < 100; round++) {
       const job = this.#listJobs().findLast(
-        (each) => each.pending && !this.#reported.has(formatChange(each)),
+        (each) => each.needsRelay && !this.#reported.has(formatChange(each)),
       );
       if (job !== undefined) await this.relay(job.jobKey);
       else if (this.#commands.length > 0) await this.work();

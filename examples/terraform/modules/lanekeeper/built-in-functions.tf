@@ -56,7 +56,7 @@ resource "aws_lambda_event_source_mapping" "relay" {
     filter {
       pattern = jsonencode({
         eventName = ["INSERT", "MODIFY"]
-        dynamodb  = { NewImage = { pending = { BOOL = [true] } } }
+        dynamodb  = { NewImage = { needsRelay = { BOOL = [true] } } }
       })
     }
   }
