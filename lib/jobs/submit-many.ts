@@ -4,7 +4,8 @@ import { splitIntoChunks } from '../core/cursor.ts';
 import type { Backend } from '../ports/backend.ts';
 import { type Engine, sendIfQueued } from './engine.ts';
 import type { CheckedRequest } from './job-request.ts';
-import { createDraft, findFirstLine, type SubmittedJob, submitJob, submitJobs } from './submit.ts';
+import { findFirstLine } from './lines/advance-line.ts';
+import { createDraft, type SubmittedJob, submitJob, submitJobs } from './submit.ts';
 
 /** A job with an entry takes two of a transaction's 100 items, and its grant checks the entries before it. */
 const jobsPerTransaction = 20;

@@ -3,20 +3,18 @@ import type { InvocationScope } from '../core/invocation-scope.ts';
 import { ownOutage } from '../core/own-errors.ts';
 import { schemaVersion, tables } from '../core/resources.ts';
 import type { Backend } from '../ports/backend.ts';
-import { isContentionFailure, type Row, type Write } from '../ports/store.ts';
+import type { Row, Write } from '../ports/store.ts';
 import { commitWithRetry } from '../queue/commit.ts';
 import { commitWithSubmissions, requireSameJob } from '../queue/submissions.ts';
 import { getDefinition, type Job, type JobRequest } from './define-job.ts';
 import type { Engine } from './engine.ts';
 import { type CheckedRequest, checkRequest } from './job-request.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
-import { buildTransition, type Transition } from './job-writes.ts';
-import { takeTickets } from './lines/counter.ts';
-import { buildSlotWrite, chooseAtRandom, getLine, readLine } from './lines/line.ts';
+import { buildSubmissions, takeFreeSlot } from './lines/advance-line.ts';
+import type { Counting } from './lines/counter.ts';
 import { parseJobRowOrThrow } from './malformed-rows.ts';
 import { storeInput } from './stored-input.ts';
 import { emitSubmission } from './telemetry.ts';
-import { create, grant } from './transitions.ts';
 
 export interface SubmittedJob {
   readonly kind: 'created' | 'existing';
@@ -64,33 +62,6 @@ export async function submitJob(engine: Engine, draft: JobRow): Promise<Submitte
   return submitted as SubmittedJob;
 }
 
-/** Returns the line that a new job has to pass first, if it needs one now. */
-export function findFirstLine(job: CheckedRequest | JobRow, now: number): string | undefined {
-  return job.group ?? ((job.startAt ?? now) > now ? undefined : job.limit?.line);
-}
-
-/**
- * The shortcut for an idle line: if a slot is free and no job waits, the job is created as the slot's holder.
- *
- * Returns `undefined` if that didn't work for any reason. The job then joins the line, which is always right.
- */
-async function takeFreeSlot(engine: Engine, draft: JobRow): Promise<JobRow | undefined> {
-  const line = findFirstLine(draft, engine.clock.now());
-  if (line === undefined) return undefined;
-  const { entries, freeSlots } = await readLine(engine, getLine(engine.deployed, draft, line));
-  const number = chooseAtRandom(engine, freeSlots);
-  if (entries.length > 0 || number === undefined) return undefined;
-
-  const now = engine.clock.now();
-  const slot = { line, number, version: draft.version };
-  const { job, writes } = buildTransition(draft, grant(draft, slot, now), now);
-  const transaction = [...writes, buildSlotWrite(draft, slot)];
-  const commit = await commitWithRetry(engine, transaction, engine.scope).catch((error) => {
-    if (!isContentionFailure(error)) throw error;
-  });
-  return commit?.kind === 'committed' ? job : undefined;
-}
-
 /** Creates the jobs that don't exist yet, in one transaction. Those of a group join its line in the order of the list. */
 export async function submitJobs(
   engine: Engine,
@@ -123,28 +94,10 @@ function reportCreated(engine: Engine, job: JobRow): SubmittedJob {
 
 /** Builds the writes that create jobs inside another transaction. Commit them with `commitWithSubmissions`. */
 export async function buildSubmitWrites(
-  engine: Parameters<typeof takeTickets>[0],
+  engine: Counting,
   drafts: readonly JobRow[],
 ): Promise<readonly Write[]> {
   return (await buildSubmissions(engine, drafts)).flatMap(({ writes }) => writes);
-}
-
-/** Takes a ticket for each job with a group, and builds its writes: its row, and its entry if it has to wait in a line. */
-export async function buildSubmissions(
-  engine: Parameters<typeof takeTickets>[0],
-  drafts: readonly JobRow[],
-): Promise<readonly Transition[]> {
-  const tickets = new Map<JobRow, number>();
-  const groups = new Set(drafts.flatMap(({ group }) => group ?? []));
-  await Promise.all(
-    [...groups].map(async (line) => {
-      const members = drafts.filter(({ group }) => group === line);
-      const first = await takeTickets(engine, line, members.length);
-      for (const [index, draft] of members.entries()) tickets.set(draft, first + index);
-    }),
-  );
-  const now = engine.clock.now();
-  return drafts.map((draft) => buildTransition(draft, create(draft, now, tickets.get(draft)), now));
 }
 
 /** Returns what a submission would do, and throws what it would throw. It writes nothing. */

@@ -9,8 +9,9 @@ import { formatIsoTime, type Instant, subtractDuration, toDate } from '../core/t
 import { sendIfQueued } from '../jobs/engine.ts';
 import { type CheckedRequest, checkRequest } from '../jobs/job-request.ts';
 import { createJobId, hasEnded, jobRowKey } from '../jobs/job-row.ts';
+import { buildSubmissions } from '../jobs/lines/advance-line.ts';
 import { parseJobRowOrThrow } from '../jobs/malformed-rows.ts';
-import { buildSubmissions, createDraft } from '../jobs/submit.ts';
+import { createDraft } from '../jobs/submit.ts';
 import { emitSubmission } from '../jobs/telemetry.ts';
 import type { Condition, Key, Row, Write } from '../ports/store.ts';
 import { tryCommit } from '../queue/commit.ts';

@@ -16,7 +16,7 @@ export const lineMutants: Mutants = {
 
   // A new job takes a free turn although others are waiting for it.
   'shortcut-ignores-entries': [
-    { file: 'lib/jobs/submit.ts', find: 'entries.length > 0 || ', replace: '' },
+    { file: 'lib/jobs/lines/advance-line.ts', find: 'entries.length > 0 || ', replace: '' },
   ],
 
   // Of the jobs of one transaction, the one that is visible first gets the turn.

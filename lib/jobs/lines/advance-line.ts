@@ -1,19 +1,22 @@
 /*
- * This file gives the slots of a line to the jobs that wait for them. No other code does. A group's turn is the only
- * slot of its line (line.ts). A new job that finds its line idle doesn't wait, and takes a slot in submit.ts.
+ * This file gives the slots of a line to jobs. No other code does. A group's turn is the only slot of its line (line.ts).
  *
- * Two things make a line move: a job gives up its slot ({@link releaseSlots}), or a job joins the line
+ * A new job that finds its line idle takes a slot at once ({@link takeFreeSlot}). Any other joins the line
+ * ({@link buildSubmissions}), and waits.
+ *
+ * Two things then make a line move: a job gives up its slot ({@link releaseSlots}), or a job has joined the line
  * ({@link fillSlots}). Both are part of that job's follow-up, so the job stays due until they have succeeded.
  * Both are safe at any time, and from any number of processes at once.
  */
 import { tables } from '../../core/resources.ts';
 import { isGroupLine, parseTicket, ticketKey } from '../../core/table-keys.ts';
-import type { Condition, Write } from '../../ports/store.ts';
-import { tryCommit } from '../../queue/commit.ts';
+import { type Condition, isContentionFailure, type Write } from '../../ports/store.ts';
+import { commitWithRetry, tryCommit } from '../../queue/commit.ts';
 import { type Engine, sendIfQueued } from '../engine.ts';
-import type { JobState, Slot } from '../job-row.ts';
-import { buildConfirmation, buildTransition } from '../job-writes.ts';
-import { grant } from '../transitions.ts';
+import type { JobRow, JobState, Slot } from '../job-row.ts';
+import { buildConfirmation, buildTransition, type Transition } from '../job-writes.ts';
+import { create, grant } from '../transitions.ts';
+import { type Counting, takeTickets } from './counter.ts';
 import {
   buildSlotWrite,
   chooseAtRandom,
@@ -33,6 +36,54 @@ const maxRefusals = 10;
 /** A slot that a job has given up, and the name under which the job held it. */
 interface Release extends Slot {
   readonly holder: string;
+}
+
+/** Returns the line that a new job has to pass first, if it needs one now. */
+export function findFirstLine(
+  job: Pick<JobState, 'group' | 'limit' | 'startAt'>,
+  now: number,
+): string | undefined {
+  return job.group ?? ((job.startAt ?? now) > now ? undefined : job.limit?.line);
+}
+
+/**
+ * The shortcut for an idle line: if a slot is free and no job waits, the job is created as the slot's holder.
+ *
+ * Returns `undefined` if that didn't work for any reason. The job then joins the line, which is always right.
+ */
+export async function takeFreeSlot(engine: Engine, draft: JobRow): Promise<JobRow | undefined> {
+  const line = findFirstLine(draft, engine.clock.now());
+  if (line === undefined) return undefined;
+  const { entries, freeSlots } = await readLine(engine, getLine(engine.deployed, draft, line));
+  const number = chooseAtRandom(engine, freeSlots);
+  if (entries.length > 0 || number === undefined) return undefined;
+
+  const now = engine.clock.now();
+  const slot = { line, number, version: draft.version };
+  const { job, writes } = buildTransition(draft, grant(draft, slot, now), now);
+  const transaction = [...writes, buildSlotWrite(draft, slot)];
+  const commit = await commitWithRetry(engine, transaction, engine.scope).catch((error) => {
+    if (!isContentionFailure(error)) throw error;
+  });
+  return commit?.kind === 'committed' ? job : undefined;
+}
+
+/** Takes a ticket for each job with a group, and builds its writes: its row, and its entry if it has to wait in a line. */
+export async function buildSubmissions(
+  engine: Counting,
+  drafts: readonly JobRow[],
+): Promise<readonly Transition[]> {
+  const tickets = new Map<JobRow, number>();
+  const groups = new Set(drafts.flatMap(({ group }) => group ?? []));
+  await Promise.all(
+    [...groups].map(async (line) => {
+      const members = drafts.filter(({ group }) => group === line);
+      const first = await takeTickets(engine, line, members.length);
+      for (const [index, draft] of members.entries()) tickets.set(draft, first + index);
+    }),
+  );
+  const now = engine.clock.now();
+  return drafts.map((draft) => buildTransition(draft, create(draft, now, tickets.get(draft)), now));
 }
 
 /** Passes on the slots that a job has given up. Returns false if that has to be tried again. */

@@ -14,7 +14,8 @@ export const groupCounterKey = 'counter';
 
 const retention = days(7);
 
-type Counting = Pick<Engine, 'store' | 'clock' | 'random' | 'observe' | 'scope'>;
+/** The parts of the engine that a counter needs. */
+export type Counting = Pick<Engine, 'store' | 'clock' | 'random' | 'observe' | 'scope'>;
 
 /**
  * Takes tickets for the end of a group, and returns the first. The others follow without gaps.

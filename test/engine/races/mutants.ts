@@ -47,7 +47,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a submission takes a free slot only if no job waits',
     test: 'holds if a new job finds the turn free while others wait',
-    edits: [['jobs/submit.ts', 'entries.length > 0 || ', '']],
+    edits: [['jobs/lines/advance-line.ts', 'entries.length > 0 || ', '']],
   },
   {
     rule: 'a grant requires that a free slot is still free',
