@@ -12,7 +12,7 @@ import { parseJobRowOrThrow, readJobOrThrow } from './malformed-rows.ts';
 import { createCommand } from './messages.ts';
 import type { Send } from './send-batches.ts';
 
-/** What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from publisher.ts. */
+/** What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from prepare-engine.ts. */
 export interface Engine extends Pick<Backend, 'store' | 'clock' | 'random' | 'observe'> {
   readonly send: Send;
   /** The jobs whose settings this function knows. For any other job, the numbers in its row apply. */

@@ -1,12 +1,6 @@
-import type { Context } from 'aws-lambda';
-import { LambdaInvocationScope } from '../batch/handler-context.ts';
 import { ignoreObserverErrors } from '../batch/telemetry.ts';
-import { permanent } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
-import { targets } from '../core/resources.ts';
 import { addDuration, type Instant, seconds } from '../core/time.ts';
-import { readDeployedJobs } from '../jobs/deployment.ts';
-import type { Engine } from '../jobs/engine.ts';
 import { batchSends, failAll, type Send } from '../jobs/send-batches.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../ports/sender.ts';
@@ -52,28 +46,3 @@ export class Publisher {
 }
 
 const isOutage = (result: SendResult | undefined) => (result?.kind ?? 'outage') === 'outage';
-
-/**
- * Returns a function that creates the engine for one invocation of the relay or the timer.
- *
- * @throws Failure `target-missing` if the backend has no target for events or wake-ups
- */
-export function prepareEngine(backend: Backend): (lambdaContext: Context) => Promise<Engine> {
-  // Reading the parts of the backend here makes a missing setting fail at start.
-  const { store, sender, clock, random } = backend;
-  for (const target of [targets.events, targets.wakeUps])
-    if (!sender.knows(target))
-      throw permanent(
-        'target-missing',
-        `the relay and the timer need a target "${target}". Deploy with lanekeeper/infra, or pass the target to onAws`,
-        { facts: { target } },
-      );
-  const observe = ignoreObserverErrors(backend.observe);
-  const publisher = new Publisher(backend);
-  const getDeployedJobs = readDeployedJobs(backend);
-  return async (lambdaContext) => {
-    const scope = new LambdaInvocationScope(lambdaContext, clock);
-    const deployed = await getDeployedJobs();
-    return { store, clock, random, observe, scope, deployed, send: publisher.open(scope) };
-  };
-}

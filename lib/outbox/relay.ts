@@ -12,7 +12,7 @@ import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import type { Send } from '../jobs/send-batches.ts';
 import type { Backend } from '../ports/backend.ts';
-import { prepareEngine } from './publisher.ts';
+import { prepareEngine } from './prepare-engine.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children is left to the timer. */
 const timeForLongWork = seconds(5);

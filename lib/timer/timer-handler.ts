@@ -9,7 +9,7 @@ import { jobRowKey } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import { parseWakeUp, type WakeUp } from '../jobs/messages.ts';
-import { prepareEngine } from '../outbox/publisher.ts';
+import { prepareEngine } from '../outbox/prepare-engine.ts';
 import type { Backend } from '../ports/backend.ts';
 import { auditLines, isTimeForAudit, reportHeldGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';

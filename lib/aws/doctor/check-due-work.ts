@@ -2,8 +2,9 @@
 // function that reads it keeps up, and these checks cost the same for a table of any size.
 
 import { systemClock } from '../../batch/system-clock.ts';
-import { dueIndex, shards, tables } from '../../core/resources.ts';
+import { dueIndex, tables } from '../../core/resources.ts';
 import { days, minutes } from '../../core/time.ts';
+import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
 import { DynamoStore } from '../dynamo-store.ts';
 import { systemRandom } from '../on-aws.ts';
 import { resolveTables } from '../settings.ts';
@@ -24,7 +25,10 @@ const rowsPerShard = 10;
 /** Looks for jobs that the timer is late for, events that their target has not accepted, and held groups. */
 export async function checkJobs(context: DoctorContext): Promise<DoctorReport> {
   const now = systemClock.now();
-  const timerPartitions = ['check', ...listJobNames(context).map((name) => `wake#${name}`)];
+  const timerPartitions = [
+    'check',
+    ...listJobNames(context).map((name) => `wake#${name}` as const),
+  ] as const;
   try {
     const overdue = await findDueJobs(context, timerPartitions, now - minutes(5));
     const unpublished = await findDueJobs(context, ['send']);
@@ -68,7 +72,7 @@ export function checkSweeper(context: DoctorContext): Promise<DoctorReport> {
 /** Reads the first rows of each shard that are due by `endAt`, or at any time. Returns `undefined` if there are none. */
 async function findDueJobs(
   context: DoctorContext,
-  partitions: readonly string[],
+  partitions: readonly DuePartition[],
   endAt?: number,
 ): Promise<DueJobs | undefined> {
   const store = new DynamoStore(resolveTables(context.settings), context.dynamo, systemRandom);
@@ -79,7 +83,7 @@ async function findDueJobs(
       jobs.push({ id: String(row['pk']).replace(/^job#/, ''), dueAt: Number(row['dueAt']) });
     return jobs;
   };
-  const keys = partitions.flatMap((partition) => shards.map((shard) => `${partition}#${shard}`));
+  const keys = partitions.flatMap(listDueKeys);
   const pages = await context.access(getTable(context, tables.jobs), 'dynamodb:Query', () =>
     Promise.all(keys.map(readShard)),
   );
