@@ -18,9 +18,9 @@ import { type Engine, sendCommand, sendIfQueued } from './engine.ts';
 import { getTakeoverThreshold, type JobRow, type WaitingJob } from './job-row.ts';
 import { buildMark, buildTransition, extendChange } from './job-writes.ts';
 import { releaseSlots } from './lines/advance-line.ts';
-import { takeStartTime } from './lines/counter.ts';
 import { findCurrentLimit, getLine } from './lines/line.ts';
 import type { SharedFills } from './lines/shared-fills.ts';
+import { takeStartTime } from './lines/start-times.ts';
 import { createWakeUp } from './messages.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
 import { bookStartTime, type Change, wake } from './transitions.ts';
@@ -102,7 +102,7 @@ async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | u
     const limit = findCurrentLimit(run.deployed, job);
     if (limit?.interval === undefined) return wake(job, run.clock.now());
     const startTime = await takeStartTime(run, limit.line, limit.interval);
-    return bookStartTime(job, startTime, run.clock.now());
+    return bookStartTime({ ...job, limit }, startTime, run.clock.now());
   }
   const afterChildren = await decideWakeAfterChildren(run, job);
   const now = run.clock.now();

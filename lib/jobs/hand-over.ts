@@ -3,7 +3,7 @@ import { addDuration, seconds } from '../core/time.ts';
 import { tryCommit } from '../queue/commit.ts';
 import type { Engine } from './engine.ts';
 import { markFollowedUp, reportFailedFollowUp } from './follow-up.ts';
-import { hasEnded, type JobRow, unchangedConditions } from './job-row.ts';
+import { hasEnded, isCancelled, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildUpdate } from './job-writes.ts';
 import { releaseSlots } from './lines/advance-line.ts';
 import { publishEvents } from './publish-events.ts';
@@ -39,7 +39,7 @@ async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
   if (publication?.failure || !(await releaseSlots(engine, job))) return;
 
   // A job that has no parent to tell and no children to cancel has nothing else to follow up.
-  if (publication && hasEnded(job) && job.status !== 'cancelled' && job.parent === undefined) {
+  if (publication && hasEnded(job) && !isCancelled(job) && job.parent === undefined) {
     await markFollowedUp(engine, job, publication);
     return;
   }

@@ -257,6 +257,11 @@ export function hasEnded({ status }: JobState): boolean {
   return status !== 'queued' && status !== 'running' && status !== 'waiting';
 }
 
+/** Whether the job has ended, and somebody has cancelled it. A job that has failed keeps that status. */
+export function isCancelled({ status, cancelRequestedAt }: JobRow): boolean {
+  return status === 'cancelled' || (status === 'failed' && cancelRequestedAt !== undefined);
+}
+
 /** Returns the job's shard in the indexes. It comes from the id's own hash, which spreads jobs evenly. */
 export function getShard(id: string): number {
   return Number.parseInt(id.slice(-4), 16) % shards.length;

@@ -8,18 +8,19 @@ import type { Backend } from '../ports/backend.ts';
 import { hashInput } from '../queue/submissions.ts';
 import { type Decision, type Engine, updateJob } from './engine.ts';
 import { addPastAttempt } from './history.ts';
-import { hasEnded, type JobRow, unchangedConditions } from './job-row.ts';
+import { hasEnded, isCancelled, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildPut, buildTransition, extendChange, hasSpaceForEvent } from './job-writes.ts';
 import { takeTickets } from './lines/counter.ts';
+import { buildTimeReturn } from './lines/start-times.ts';
 import { readJobOrThrow } from './malformed-rows.ts';
 import { listNeededKeys } from './result-objects.ts';
-import { isUserRecordField } from './steps/records.ts';
+import { isUserRecordField, listAwaitedChildren } from './steps/records.ts';
 import type { InputFields } from './stored-input.ts';
 import {
+  abandon,
   type Change,
   end,
   newOrphans,
-  releaseTurn,
   requestCancel,
   retry,
   retryLater,
@@ -41,7 +42,7 @@ export type OperatorAction =
 /** The result of cancelling or retrying a job. */
 export interface ChangeResult {
   /**
-   * - `changed`: the job has its new state. A failed job that held its group has let it go on.
+   * - `changed`: the job has its new state. A failed job has let its group go on, and cancels its children.
    * - `requested`: the job is running, and a cancel request now waits for its worker.
    * - `woken`: the job waited for its next attempt or its `startAt`, and now goes on at once.
    * - `already`: the job needed no change.
@@ -129,13 +130,25 @@ function decideCancel(
 ): OperatorDecision {
   if (job.status === 'cancelled') return { result: 'already' };
   if (hasEnded(job))
-    return job.turn ? decide('changed', job, releaseTurn(job), now) : { result: 'finished' };
+    return hasDependents(job)
+      ? decide('changed', job, abandon(job, now), now)
+      : { result: 'finished' };
   const isRunning = job.status === 'running';
   if (isRunning && !force) return decideCancelRequest(job, reason, now);
   const cancellation = end(job, { name: 'cancelled', data: { reason } });
   const orphans = listNeededKeys(job).length > 0 ? { set: newOrphans } : {};
   const change = extendChange(cancellation, isRunning ? takeFromWorker(job, now) : orphans);
-  return decide('changed', job, change, now);
+  const { job: cancelled, writes } = buildTransition(job, change, now);
+  return {
+    result: 'changed',
+    transition: { job: cancelled, writes: [...writes, ...buildTimeReturn(job)] },
+  };
+}
+
+/** Whether a job that has ended still holds up its group, or may have children that nobody has cancelled. */
+function hasDependents(job: JobRow): boolean {
+  if (job.turn !== undefined) return true;
+  return job.status === 'failed' && !isCancelled(job) && listAwaitedChildren(job).length > 0;
 }
 
 function decideCancelRequest(
@@ -217,8 +230,8 @@ function decideErase(job: JobRow, eraseReason: string, now: Instant): OperatorDe
   );
   const limit = job.limit && { ...job.limit, key: '' };
   const set = { erasedAt: now, eraseReason, events: [], limit, ...newOrphans };
-  // An erased job can't be retried, so it must not go on holding its group.
-  const change = extendChange(releaseTurn(job), { set });
+  // An erased job can't be retried, so it must not go on holding its group, and needs its children no more.
+  const change = extendChange(job.status === 'failed' ? abandon(job, now) : { set: {} }, { set });
   const { job: erased } = buildTransition(Object.fromEntries(kept) as JobRow, change, now);
   // The row is replaced, because a job can have more steps than one update can remove.
   const write = buildPut(erased, unchangedConditions(job));

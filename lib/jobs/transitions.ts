@@ -17,7 +17,7 @@
  * | `end`           | queued, running, waiting       | succeeded/failed/cancelled | slot, turn   |
  * | `requestCancel` | running                        | running                    |              |
  * | `retry`         | failed                         | next                       |              |
- * | `releaseTurn`   | failed, and holding its group  | failed                     | turn         |
+ * | `abandon`       | failed                         | failed                     | turn         |
  *
  * "Next" is the first thing that the job still lacks, in this order: its group's turn, its start time, a slot of its
  * limit, a start time under its rate. If it lacks nothing, it is `queued`. So a claim needs to know nothing of these.
@@ -72,9 +72,10 @@ export function grant(job: JobState, slot: Slot, now: Instant): Change {
   return { set: { ...next, slot, limit: job.limit, waitedForSlot: waited } };
 }
 
+/** `job` has the limit's numbers under which it got the time. */
 export function bookStartTime(job: JobState, startTime: Instant, now: Instant): Change {
   const next = startTime > now ? waitFor('rate', { wakeAt: startTime }) : queue(job);
-  return { set: { ...next, waitedForRate: [job.changedAt, startTime] } };
+  return { set: { ...next, limit: job.limit, waitedForRate: [job.changedAt, startTime] } };
 }
 
 /** Ends a wait for a time, a notification, children, a retry or a booked start time. */
@@ -136,8 +137,9 @@ export function retry(job: JobState, now: Instant, ticket: number | undefined): 
   return { set: { ...next, ...noFailures, ...noCancel, retriedAt: now }, add: { generation: 1 } };
 }
 
-export function releaseTurn(job: JobState): Change {
-  return { set: giveUp(job, ['turn']) };
+/** Cancels a job that has failed. It stays `failed`, but its group goes on, and its children are cancelled. */
+export function abandon(job: JobState, now: Instant): Change {
+  return { set: { ...giveUp(job, ['turn']), cancelRequestedAt: now } };
 }
 
 /** After progress or an operator's retry, the limits of a job count from zero again. */

@@ -181,6 +181,74 @@ describe('a parent', () => {
     expect(await local.getParent()).toMatchObject({ data: 2 });
   });
 
+  describe('whose child fails, and takes ten minutes after its retry', () => {
+    const grouped = defineJob({
+      name: 'grouped',
+      input: task,
+      async run(job) {
+        if (job.input.n === 1 && job.generation === 1) return fail('no-luck', 'oh no');
+        await job.sleep('pause', minutes(job.input.n === 1 ? 10 : 5));
+        return complete({ data: null as Json });
+      },
+    });
+
+    it('waits for it, although the other children end first', async () => {
+      const requests = [request('ada', 1), request('ada', 2)];
+      const parent = defineParent(async (job) => (await job.all('all', grouped, requests)).failed);
+      await using local = await runParent(parent, grouped);
+
+      await local.jobs.retry(grouped, 'ada-1');
+      await local.clock.advance(minutes(20));
+
+      expect(await local.getParent()).toMatchObject({ status: 'succeeded', data: 0 });
+    });
+
+    it('waits for it if both are retried at once', async () => {
+      const parent = defineParent((job) => job.call('one', grouped, request('ada', 1)));
+      await using local = await runParent(parent, grouped);
+
+      await local.jobs.retry(grouped, 'ada-1');
+      await local.jobs.retry(parent, 'ada-0');
+      await local.clock.advance(minutes(20));
+
+      expect(await describeJob(local, parent, 'ada-0')).toBe('succeeded');
+    });
+
+    it('does not take it for failed in code that catches errors', async () => {
+      const requests = [request('ada', 1), request('ada', 2)];
+      const parent = defineParent((job) =>
+        job.all('all', grouped, requests).then(
+          () => 'done',
+          () => 'compensated',
+        ),
+      );
+      await using local = await runParent(parent, grouped);
+
+      await local.jobs.retry(grouped, 'ada-1');
+      await local.clock.advance(minutes(20));
+
+      expect(await local.getParent()).toMatchObject({ data: 'done' });
+    });
+  });
+
+  it('leaves its children running when it fails, until it is cancelled', async () => {
+    const parent = defineParent((job) =>
+      Promise.all([
+        job.call('slow', double, request('slow', 1)),
+        job.call('broken', double, request('broken', 2)),
+      ]),
+    );
+    await using local = await runParent(parent);
+    expect(await describeJob(local, parent, 'ada-0')).toBe('failed');
+    expect(await describeJob(local, double, 'slow-1')).toBe('waiting for time');
+
+    await local.jobs.cancel(parent, 'ada-0');
+    await local.runUntilIdle();
+
+    expect(await describeJob(local, parent, 'ada-0')).toBe('failed');
+    expect(await describeJob(local, double, 'slow-1')).toBe('cancelled');
+  });
+
   it('counts failures if it allows them', async () => {
     const requests = [...inputs('ada', 2), ...inputs('broken', 3)];
     const parent = defineParent(async (job) => {

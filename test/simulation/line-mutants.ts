@@ -60,7 +60,7 @@ export const lineMutants: Mutants = {
   'cancel-skips-children': [
     {
       file: 'lib/jobs/children/follow-up.ts',
-      find: "parent.status !== 'cancelled'",
+      find: '!isCancelled(parent)',
       replace: 'true',
     },
   ],

@@ -30,7 +30,7 @@ export interface ChildSteps {
    * Starts children, and returns when all of them have ended. Meanwhile this job is `waiting`: it keeps its group's
    * turn, and frees its worker and the slot of its limit. Cancelling it cancels the children.
    *
-   * To recover from `child-failed`, retry the failed children. When they have succeeded, retry this job.
+   * To recover from `child-failed`, retry the failed children, and then this job.
    *
    * @throws Failure `child-failed` once all have ended, if one failed or was cancelled and `allowFailures` is not set.
    * `child-in-parent-group` for a child that would wait for the turn of this job or of one of its ancestors.

@@ -1,5 +1,5 @@
 import { type Cursor, createCursor } from '../../core/cursor.ts';
-import { type Failure, permanent } from '../../core/failure.ts';
+import { type Failure, permanent, unavailable } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import type { AttemptState } from '../attempt.ts';
@@ -86,9 +86,8 @@ async function countChildren(
     attempt.job,
     toStepKey(name),
   )) {
-    // An operator may have retried a failed child, whose success has not reached its batch yet.
     const check = async ({ id, hasSucceeded }: Batch['children'][number]) =>
-      hasSucceeded || (await readChild(attempt, id))?.status === 'succeeded' ? [] : [id];
+      hasSucceeded || (await readEndedChild(attempt, id))?.status === 'succeeded' ? [] : [id];
     const failed = (await Promise.all(children.map(check))).flat();
     succeeded += children.length - failed.length;
     failedIds.push(...failed);
@@ -101,8 +100,24 @@ async function countChildren(
 
 async function readOutput(attempt: AttemptState, name: string): Promise<unknown> {
   const [child] = await readChildren(attempt, name).toArray();
+  requireEnded(child);
   if (child?.status === 'succeeded') return child.data;
   throw childFailure(name, { succeeded: 0, failed: 1 }, child?.id, child);
+}
+
+async function readEndedChild(attempt: AttemptState, id: JobId) {
+  const child = await readChild(attempt, id);
+  requireEnded(child);
+  return child;
+}
+
+/**
+ * A batch keeps a child's failure after an operator has retried the child. So the parent can get here while that child
+ * runs again. It then looks again after a delay, which counts as no failure.
+ */
+function requireEnded(child: JobView<unknown> | undefined): void {
+  if (child?.status === 'queued' || child?.status === 'running' || child?.status === 'waiting')
+    throw unavailable('child-retried', `child ${child.id} was retried, and has not ended yet`);
 }
 
 function childFailure(
@@ -113,9 +128,13 @@ function childFailure(
 ): Failure {
   const code = child?.status === 'failed' ? child.failure.code : undefined;
   const state = code ? `failed with ${code}` : `is ${child?.status ?? 'deleted'}`;
+  const advice =
+    child?.status === 'failed'
+      ? 'Retry those that failed, and then this job'
+      : "It can't run again, so submit this job with a new key";
   return permanent(
     'child-failed',
-    `${failed} of ${succeeded + failed} children of step "${name}" did not succeed. The first, ${id}, ${state}. Retry those that failed, and this job once they have succeeded. To go on without some, use allowFailures`,
+    `${failed} of ${succeeded + failed} children of step "${name}" did not succeed. The first, ${id}, ${state}. ${advice}. To go on without some, use allowFailures`,
     { facts: { succeeded, failed, child: id, code } },
   );
 }

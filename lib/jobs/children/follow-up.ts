@@ -7,7 +7,7 @@ import type { Condition, Write } from '../../ports/store.ts';
 import { tryCommit } from '../../queue/commit.ts';
 import { type Engine, updateJob } from '../engine.ts';
 import type { FollowUpRun } from '../follow-up.ts';
-import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../job-row.ts';
+import { hasEnded, isCancelled, type JobRow, type Parent, rowIsAbsent } from '../job-row.ts';
 import { buildConfirmation, buildTransition, extendChange } from '../job-writes.ts';
 import { decideOperatorAction } from '../operator-actions.ts';
 import { findRecord, listAwaitedChildren, recordField } from '../steps/records.ts';
@@ -86,9 +86,9 @@ function wakeAfterChildren(parent: JobRow, steps: readonly string[], now: Instan
   return extendChange(wake(parent, now), { set: Object.fromEntries(records) });
 }
 
-/** Cancels the children of a cancelled job. A failed job leaves them running, so that a retry of it can go on. */
+/** Cancels the children of a cancelled job. One that has only failed leaves them running, so that a retry of it can go on. */
 export async function cancelChildren(run: FollowUpRun, parent: JobRow): Promise<boolean> {
-  if (parent.status !== 'cancelled') return true;
+  if (!isCancelled(parent)) return true;
   let isFinished = true;
   for (const step of listAwaitedChildren(parent)) {
     let batches = 0;
@@ -111,8 +111,7 @@ function cancelChild(engine: Engine, id: JobId, parent: JobRow): Promise<boolean
   const reason = `its parent ${parent.id} was cancelled`;
   return updateJob(engine, id, (child, now) => {
     if (child === undefined) return { result: false };
-    if (child.parent?.incarnation !== parent.incarnation || hasEnded(child))
-      return { result: true };
+    if (child.parent?.incarnation !== parent.incarnation) return { result: true };
     const decision = decideOperatorAction({ kind: 'cancel', force: false, reason }, child, now);
     return { ...decision, result: true };
   });

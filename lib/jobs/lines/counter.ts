@@ -38,15 +38,8 @@ export function buildCounterRaise(line: string, ticket: number, now: Instant): W
   };
 }
 
-/** Returns the next free start time of a rate. A changed rate has a counter of its own, so it starts afresh. */
-export async function takeStartTime(engine: Counting, line: string, interval: number) {
-  const step = Math.ceil(interval * 1_000);
-  const time = await takeFromCounter(engine, { pk: line, sk: `counter#${step}` }, step, 1);
-  return Math.ceil(time / 1_000) as Instant;
-}
-
 /** Returns the first of `count` values that are `step` apart, not before now, and at least `step` above all earlier ones. */
-async function takeFromCounter(
+export async function takeFromCounter(
   engine: Counting,
   key: Write['key'],
   step: number,
