@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { ulid } from 'ulid';
+import { monotonicFactory } from 'ulid';
 import { systemClock } from '../batch/system-clock.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
@@ -27,10 +27,13 @@ import { createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
 import { loadNames } from './stored-names.ts';
 import { createAwsSender } from './targets/targets.ts';
 
-export const systemRandom: Random = {
-  fraction: () => randomBytes(4).readUInt32BE() / 2 ** 32,
-  ulid: () => ulid(systemClock.now()),
-};
+export function createSystemRandom(): Random {
+  const createUlid = monotonicFactory();
+  return {
+    fraction: () => randomBytes(4).readUInt32BE() / 2 ** 32,
+    ulid: () => createUlid(systemClock.now()),
+  };
+}
 
 /**
  * Creates the backend that uses DynamoDB, S3, SQS, SNS and EventBridge. The SDK finds region and credentials as usual.
@@ -65,7 +68,7 @@ const logToStdout = jsonLinesObserver((line) => void process.stdout.write(`${lin
 
 class AwsBackend implements Backend {
   readonly clock: Clock = systemClock;
-  readonly random: Random = systemRandom;
+  readonly random: Random = createSystemRandom();
   readonly observe: Observer;
   readonly withMetrics = withMetrics;
   readonly readDeployedJobs = async (): Promise<DeployedJobs> => {

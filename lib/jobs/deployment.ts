@@ -32,6 +32,8 @@ function requireAgreement(a: JobDefinition, b: JobDefinition): void {
       `'${b.group.onFailure}'`,
     );
   if (!a.limit || a.limit.name !== b.limit?.name) return;
+  const [keyOfA, keyOfB] = [a.limit.key ? 'a key' : 'no key', b.limit.key ? 'a key' : 'no key'];
+  if (keyOfA !== keyOfB) throw disagree(`the limit "${a.limit.name}"`, keyOfA, keyOfB);
   if (a.limit.concurrency === b.limit.concurrency && a.limit.interval === b.limit.interval) return;
   const format = ({ concurrency, rate }: NonNullable<JobDefinition['limit']>) =>
     canonicalJson({ concurrency, rate: rate && { ...rate } });

@@ -175,11 +175,12 @@ function proceed(job: JobState, now: Instant): ChangedFields {
 
 /**
  * A job that returns from a wait goes before the jobs that were submitted after it. One that returns from a retry delay
- * goes to the end, so that jobs that keep failing can't starve the others.
+ * goes to the end, so that jobs that keep failing can't starve the others. The incarnation orders the jobs of one
+ * millisecond, such as those of one list.
  */
 function findPlaceInLimit(job: JobState, line: string): EntryKey {
   const time = String(job.retriedAt ?? job.submittedAt).padStart(14, '0');
-  return { pk: line, sk: `${entryPrefix}${time}#${job.id}#${job.version}` };
+  return { pk: line, sk: `${entryPrefix}${time}#${job.incarnation}#${job.version}` };
 }
 
 function queue({ version }: JobState): ChangedFields {

@@ -1,11 +1,12 @@
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
-import { ulid } from 'ulid';
+import { incrementBase32, ulid } from 'ulid';
 import type { Clock, Random } from '../ports/clock.ts';
 
 /** Returns the same values for the same seed and the same sequence of calls. */
 export class SeededRandom implements Random {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #generator: ReturnType<typeof xoroshiro128plus>;
+  #lastUlid = '';
 
   constructor(seed: number, clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
@@ -17,7 +18,9 @@ export class SeededRandom implements Random {
   }
 
   ulid(): string {
-    return ulid(this.#clock.now(), () => this.fraction());
+    const next = ulid(this.#clock.now(), () => this.fraction());
+    this.#lastUlid = next > this.#lastUlid ? next : incrementBase32(this.#lastUlid);
+    return this.#lastUlid;
   }
 
   /** Picks one item. Like indexing, it gives `undefined` for an empty list. */

@@ -14,6 +14,6 @@ export interface Clock {
 export interface Random {
   /** Returns a number that is at least 0 and less than 1. */
   fraction(): number;
-  /** Returns a new ULID: 26 characters that sort by the time of their creation. */
+  /** Returns a new ULID: 26 characters that sort in the order of their creation, also within one millisecond. */
   ulid(): string;
 }

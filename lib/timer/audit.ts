@@ -42,12 +42,15 @@ async function findBlockedLines(run: FollowUpRun): Promise<ReadonlyMap<string, R
   const dueKeys = Object.keys(run.deployed).flatMap((kind) => listDueKeys(`blocked#${kind}`));
   const lines = new Map<string, Row>();
   const getPlace = (row: Row | undefined) => row?.['entry'] as EntryKey | undefined;
+  function keepIfFirst(row: Row): void {
+    const place = getPlace(row);
+    const first = place && getPlace(lines.get(place.pk));
+    if (place && (first === undefined || place.sk < first.sk)) lines.set(place.pk, row);
+  }
   await forEachConcurrently(dueKeys, concurrency, async (pk) => {
     for await (const row of run.store.query(tables.jobs, { index: dueIndex.index, pk, endAt })) {
       if (!run.hasTimeLeft()) return;
-      const place = getPlace(row);
-      const first = place && getPlace(lines.get(place.pk));
-      if (place && (first === undefined || place.sk < first.sk)) lines.set(place.pk, row);
+      keepIfFirst(row);
     }
   });
   return lines;

@@ -60,6 +60,26 @@ describe('a limit', () => {
     expect(local.listLineRows()).toEqual([]);
   });
 
+  it('with one slot runs a list in its order', async () => {
+    const order: number[] = [];
+    async function run(job: Attempt<Task>) {
+      order.push(job.input.n);
+      return complete();
+    }
+    const call = defineLimited({ concurrency: 1 }, { run });
+    await using local = await startLocal({ jobs: [call] });
+
+    await local.jobs.submitMany(
+      call,
+      range(25).map((n) => request('ada', n)),
+    );
+    await local.runUntilIdle();
+
+    expect(order).toEqual(range(25));
+    const listed = await local.jobs.list(call).toArray();
+    expect(listed.map(({ key }) => key)).toEqual(order.toReversed().map((n) => `ada-${n}`));
+  });
+
   it('applies to each key by itself', async () => {
     const { seen, run } = createWork();
     const call = defineLimited({ key: byCustomer, concurrency: 2 }, { run });
@@ -237,6 +257,18 @@ describe('a limit', () => {
 
     await expect(startLocal({ jobs: [pay, refund] })).rejects.toThrow(
       'the limit "bank" has {"concurrency":3} in job "pay", but {"concurrency":5} in job "refund". Give both the same settings, or different names',
+    );
+  });
+
+  it('refuses one name with a key in only one job, whose jobs would never share a slot', async () => {
+    const limit = { name: 'bank', concurrency: 3 };
+    const jobs = [
+      defineLimited(limit),
+      defineLimited({ ...limit, key: byCustomer }, { name: 'refund' }),
+    ];
+
+    await expect(startLocal({ jobs })).rejects.toThrow(
+      'the limit "bank" has no key in job "call", but a key in job "refund"',
     );
   });
 

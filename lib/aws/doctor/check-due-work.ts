@@ -6,7 +6,7 @@ import { dueIndex, tables } from '../../core/resources.ts';
 import { days, minutes } from '../../core/time.ts';
 import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
 import { DynamoStore } from '../dynamo-store.ts';
-import { systemRandom } from '../on-aws.ts';
+import { createSystemRandom } from '../on-aws.ts';
 import { resolveTables } from '../settings.ts';
 import { type DoctorContext, getTable, listJobNames } from './context.ts';
 import { type DoctorReport, type Finding, formatAge, reportTableError } from './finding.ts';
@@ -75,7 +75,11 @@ async function findDueJobs(
   partitions: readonly DuePartition[],
   endAt?: number,
 ): Promise<DueJobs | undefined> {
-  const store = new DynamoStore(resolveTables(context.settings), context.dynamo, systemRandom);
+  const store = new DynamoStore(
+    resolveTables(context.settings),
+    context.dynamo,
+    createSystemRandom(),
+  );
   const readShard = async (pk: string) => {
     const query = { index: dueIndex.index, pk, limit: rowsPerShard };
     const jobs: Omit<DueJobs, 'count'>[] = [];
