@@ -28,37 +28,43 @@ export async function commitWithSubmissions<Result extends CommitResult>(
   onExisting: (row: Row) => void = () => {},
 ): Promise<Result> {
   let remaining = removeRepeatedJobs(writes);
-  /** By partition key. */
+  /** The rows of the jobs that exist, by partition key. */
   const existing = new Map<unknown, Row | undefined>();
-  for (let failedChecks = 0; failedChecks < maxChecks; ) {
-    const transaction = [...orderEntries(remaining), ...[...existing.values()].flatMap(checkEntry)];
-    const commit = await sendUnlessEmpty(transaction, send);
+  for (;;) {
+    const commit = await sendWithChecks(orderEntries(remaining), existing, send);
     if (commit.kind !== 'refused') return commit;
 
-    const { pk, sk } = (transaction[commit.index] as Write).key;
-    if (sk === 'job') existing.set(pk, commit.row);
-    const refused = remaining[commit.index];
-    // The checks come after `remaining`. If one of them was refused, the existing job has changed, so we check again.
-    if (refused === undefined) {
-      failedChecks += 1;
-      continue;
-    }
+    const refused = remaining[commit.index] as Write;
     if (!isJobPut(refused) || commit.row === undefined)
       return { ...commit, index: writes.indexOf(refused) };
     onExisting(commit.row);
     requireSameJob(commit.row, refused.fields as Row);
+    existing.set(refused.key['pk'], commit.row);
     remaining = remaining.filter((write) => getJobId(write) !== getJobId(refused));
+  }
+}
+
+/**
+ * Sends writes together with the checks for the jobs that exist. If a check is refused, its job has changed, so we
+ * update `existing` and check again. Only the refusal of one of `writes` is returned.
+ */
+async function sendWithChecks<Result extends CommitResult>(
+  writes: readonly Write[],
+  existing: Map<unknown, Row | undefined>,
+  send: (transaction: readonly Write[]) => Promise<Result>,
+): Promise<Result> {
+  for (let checks = 0; checks < maxChecks; checks++) {
+    const transaction = [...writes, ...[...existing.values()].flatMap(checkEntry)];
+    if (transaction.length === 0) return { kind: 'committed' } as Result;
+    const commit = await send(transaction);
+    if (commit.kind !== 'refused' || commit.index < writes.length) return commit;
+
+    const { pk, sk } = (transaction[commit.index] as Write).key;
+    if (sk === 'job') existing.set(pk, commit.row);
   }
   throw outageError(
     'a job with this key exists, but its place in its group could not be confirmed. Try again. If that keeps failing, run "lanekeeper reindex"',
   );
-}
-
-async function sendUnlessEmpty<Result extends CommitResult>(
-  transaction: readonly Write[],
-  send: (transaction: readonly Write[]) => Promise<Result>,
-): Promise<Result> {
-  return transaction.length === 0 ? ({ kind: 'committed' } as Result) : send(transaction);
 }
 
 /** Keeps only the first submission of each job. */
