@@ -234,7 +234,7 @@ function createQueueWorker(services: Services, definition: QueueDefinition): Que
     return { queue, deadLetters, lambda: service, mapping: service };
   }
   const createHandler = detectRecursiveLoops(queue, definition.createHandler);
-  const lambda = createFunction({ ...services, backend }, name, createHandler, timeout);
+  const lambda = createFunction({ ...services, backend }, name, createHandler, { timeout });
   const mapping = new QueueMapping({ queue, lambda, clock, faults, batchSize: settings.batchSize });
   return { queue, deadLetters, lambda, mapping };
 }
@@ -254,7 +254,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
     const withWorkers = { ...services, settings: { ...settings, workers: count } };
     const withJobs = (backend: Backend) =>
       createHandler(overrideBackend(backend, { readDeployedJobs }));
-    return createFunction(withWorkers, name, withJobs, timeout);
+    return createFunction(withWorkers, name, withJobs, { timeout, isBuiltIn: true });
   }
   function createScheduleHandler(backend: Backend): Handler<ScheduleEvent, void> {
     const handler = scheduleHandler(backend, { jobs: settings.jobs ?? [] });
@@ -278,9 +278,9 @@ function createFunction<Event>(
   services: Services,
   name: string,
   createHandler: CreateHandler<Event>,
-  timeout = services.settings.timeout ?? defaultTimeout,
+  { timeout = services.settings.timeout ?? defaultTimeout, isBuiltIn = false }: { readonly timeout?: Duration | undefined; readonly isBuiltIn?: boolean } = {},
 ): LambdaFunction<Event> {
-  return new LambdaFunction({ ...getSandboxSettings(services), name, createHandler, timeout });
+  return new LambdaFunction({ ...getSandboxSettings(services), name, createHandler, timeout, isBuiltIn });
 }
 
 function getSandboxSettings(services: Services) {

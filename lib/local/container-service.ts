@@ -126,6 +126,7 @@ function trackEvents(handler: QueueHandler, { gate, runningEvents }: Container):
   return async (event, context) => {
     runningEvents.add(event);
     try {
+      gate.beginInvocation();
       return await runInSandbox(gate, () => handler(event, context));
     } finally {
       runningEvents.delete(event);

@@ -67,8 +67,6 @@ export class FaultGate {
 
   /** Makes the time driver wait for handlers again, even if it has given up on one that hangs. */
   beginInvocation(): void {
-    // The timer looks at a hanging job every few minutes, and runs no code that could be slow.
-    if (this.name.split(' ')[0] === 'timer') return;
     this.#activity.timedOutWaits = 0;
   }
 

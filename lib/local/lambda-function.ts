@@ -21,6 +21,8 @@ export interface LambdaFunctionSettings<Event, Response> {
   readonly createHandler: CreateHandler<Event, Response>;
   readonly workers: number;
   readonly timeout: Duration;
+  /** Such a function runs no code that could be slow, so it doesn't make the time driver wait for a hanging handler again. */
+  readonly isBuiltIn?: boolean;
   readonly backend: MemoryBackend;
   readonly faults: FaultInjector;
   readonly activity: ActivityCounter;
@@ -164,6 +166,7 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     const { clock, random } = this.#settings.backend;
     const names = { functionName: this.name, requestId: random.ulid(), logStreamName: 'local' };
     const context = createLambdaContext(names, () => elapsed(clock.now(), deadline));
+    if (!this.#settings.isBuiltIn) gate.beginInvocation();
     return runInSandbox(gate, () => handler(event, context));
   }
 }

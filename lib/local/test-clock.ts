@@ -6,7 +6,6 @@ const callingSandbox = new AsyncLocalStorage<FaultGate>();
 
 /** Runs a handler, so that the test's clock knows which sandbox calls it. */
 export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
-  gate.beginInvocation();
   return callingSandbox.run(gate, callHandler);
 }
 
