@@ -114,7 +114,7 @@ export interface TelemetryEvents {
   'jobs-overdue': { oldest: Duration };
   /** The timer can't finish the follow-up of a job that has not changed for 10 minutes. Run `lanekeeper jobs show`. */
   'job-stuck': JobFields;
-  /** A slot or entry of a group or limit named a job that doesn't hold it, and was deleted. Look for manual edits. */
+  /** A group, a limit or a parent waited for a job that was deleted or edited, and now goes on. Look for manual edits. */
   'line-repaired': { line: string; reason: string };
   /** Failed jobs hold up their groups, because of `onFailure: 'hold'`. `job` is one of them. Retry or cancel it. */
   'group-held': { job: JobId };

@@ -58,6 +58,7 @@ export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {
   return { ...dueIn('check', job, dueAt), needsRelay: job.status !== 'running' || undefined };
 }
 
+/** Whether the change has left work that the timer must check on: more than a command or a wait for a time. */
 function needsCheck(job: JobState): boolean {
   if (hasEnded(job) || hasLeftovers(job)) return true;
   if (job.reason === 'rate') return job.wakeAt === undefined;
@@ -106,8 +107,10 @@ export function findNextTry(job: JobRow, now: Instant, longest: Duration = hours
 
 function findDueOfOpenJob(job: JobState, nextLook: number, waitingSince: Instant): ChangedFields {
   if (job.status !== 'waiting') return dueIn(`run#${job.kind}`, job, nextLook);
-  if (job.wakeAt !== undefined) return dueIn(`wake#${job.kind}`, job, job.wakeAt);
-  return dueIn(`blocked#${job.kind}`, job, waitingSince);
+  if (job.wakeAt === undefined) return dueIn(`blocked#${job.kind}`, job, waitingSince);
+  // A start time may be months ahead. The timer looks earlier, in case a deployment has changed the rate.
+  const dueAt = job.reason === 'rate' ? Math.min(job.wakeAt, nextLook) : job.wakeAt;
+  return dueIn(`wake#${job.kind}`, job, dueAt);
 }
 
 function findDueOfEndedJob(job: JobRow, retention: Duration | undefined): ChangedFields {

@@ -1,17 +1,24 @@
 /*
  * A write to a job's row often leaves work: an event to publish, a turn to pass on, a command to send. The writer may
- * crash before it can do any of that, so the row itself records what is left. That work is the job's *follow-up*.
+ * crash before it can do any of that, so the same write records what is left:
  *
- * The relay follows up each write that the table's stream reports, usually within a second. If the stream loses the
- * write, the job is still in the index `due` (due.ts), and the timer follows it up a few minutes later. Both call
- * {@link followUp}, whose last write, the *mark*, records that the work is done.
+ * - An event is stored in the row. It is unpublished while `published` is below `lastEvent`.
+ * - A turn or slot that the job has given up is in `toRelease`.
+ * - `needsRelay` and `dueAt` say that somebody must look at the row (due.ts).
+ *
+ * That work is the job's *follow-up*. Up to three functions try it, and it does no harm if several succeed:
+ *
+ * 1. A worker passes on its own job's turn and slot at once, only to save time.
+ * 2. The relay follows up each write that the table's stream reports, usually within a second.
+ * 3. If the stream loses the write, the timer finds the job in the index `due`, two to three minutes later.
+ *
+ * The relay and the timer call {@link followUp}, whose last write, the *mark*, records that the work is done.
  */
-import { classifyOwnError } from '../batch/classify-own-error.ts';
 import { assertNever } from '../core/assert-never.ts';
-import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { tryCommit } from '../queue/commit.ts';
-import { cancelChildren, decideWakeAfterChildren, reportToParent } from './children/follow-up.ts';
+import { cancelChildren } from './children/cancel-children.ts';
+import { decideWakeAfterChildren, reportToParent } from './children/follow-up.ts';
 import { findRetention } from './deployment.ts';
 import { hasLeftovers, wakesSoon } from './due.ts';
 import { type Engine, sendCommand, sendIfQueued } from './engine.ts';
@@ -36,7 +43,8 @@ export interface FollowUpRun extends Engine {
 /**
  * Does all that a job's row asks for, and marks the row. It is safe at any time, and twice at once.
  *
- * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws.
+ * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws. An event or
+ * command that its target didn't accept is no such case: the mark sets the time of its next try.
  *
  * @param job - from a consistent read
  */
@@ -96,10 +104,11 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
   return markFollowedUp(run, job, publication);
 }
 
-/** Returns the change for a job whose wait is over, or which has to book its start time. */
+/** Returns the change for a job whose wait is over, or which has no start time under the rate that is deployed. */
 async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | undefined> {
-  if (job.reason === 'rate' && job.wakeAt === undefined) {
-    const limit = findCurrentLimit(run.deployed, job);
+  const limit = findCurrentLimit(run.deployed, job);
+  const hasStartTime = job.wakeAt !== undefined && limit?.interval === job.limit?.interval;
+  if (job.reason === 'rate' && !hasStartTime) {
     if (limit?.interval === undefined) return wake(job, run.clock.now());
     const startTime = await takeStartTime(run, limit.line, limit.interval);
     return bookStartTime({ ...job, limit }, startTime, run.clock.now());
@@ -146,12 +155,4 @@ export async function markFollowedUp(
   const write = buildMark(job, { published, toRelease: undefined, needsRelay: undefined }, facts);
   if (write !== undefined) await tryCommit(run, [write], run.scope);
   return true;
-}
-
-/** Reports the error of a follow-up. Nothing is lost, because the job stays due. */
-export function reportFailedFollowUp({ observe, clock }: Engine, job: JobId, error: unknown): void {
-  const { failure } = classifyOwnError(error);
-  // The invocation has run out of time, which is no fault of the job.
-  if (failure.code !== 'invocation-over')
-    observe({ kind: 'follow-up-failed', at: clock.now(), job, failure });
 }

@@ -2,11 +2,12 @@ import type { MessageContext } from '../batch/handler-context.ts';
 import { addDuration, seconds } from '../core/time.ts';
 import { tryCommit } from '../queue/commit.ts';
 import type { Engine } from './engine.ts';
-import { markFollowedUp, reportFailedFollowUp } from './follow-up.ts';
+import { markFollowedUp } from './follow-up.ts';
 import { hasEnded, isCancelled, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildUpdate } from './job-writes.ts';
 import { releaseSlots } from './lines/advance-line.ts';
 import { publishEvents } from './publish-events.ts';
+import { reportFailedFollowUp } from './telemetry.ts';
 
 /** In a busy limit there is always another slot to fill. After this time the worker leaves that to others. */
 const maxDuration = seconds(2);
@@ -32,8 +33,8 @@ export async function handOver(
 }
 
 async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
-  // If the job gave up its group's turn, its event must go out before the next job can have one. If we can't send the
-  // event, we don't pass the turn on either, and leave both to the relay.
+  // We publish before we pass the turn on, to keep the group's events in order. If that fails, we leave both to the
+  // relay, which tries the event again and passes the turn on either way.
   const gaveUpTurn = job.toRelease?.some(({ line }) => line === job.group);
   const publication = gaveUpTurn ? await publishEvents(engine, job) : undefined;
   if (publication?.failure || !(await releaseSlots(engine, job))) return;

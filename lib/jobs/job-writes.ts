@@ -2,7 +2,7 @@ import { countJsonBytes, type Json } from '../core/json.ts';
 import { sizeLimits, tables } from '../core/resources.ts';
 import type { EntryKey } from '../core/table-keys.ts';
 import type { Instant } from '../core/time.ts';
-import type { Condition, Row, Write } from '../ports/store.ts';
+import type { Condition, Key, Row, Write } from '../ports/store.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 import {
   getShard,
@@ -123,7 +123,7 @@ export function buildPut(job: JobRow, when: readonly Condition[]): Write {
  * written with it, and so may a refused write. Another transaction can't commit in that moment. Only its success proves
  * that the row is really as it seems (Idziorek et al., USENIX ATC 2023, sections 3.3 and 4).
  */
-export function buildConfirmation(job: JobState, key: EntryKey, condition: Condition): Write[] {
+export function buildConfirmation(job: JobState, key: Key, condition: Condition): Write[] {
   return [
     { table: tables.jobs, key: jobRowKey(job.id), when: unchangedConditions(job), kind: 'check' },
     { table: tables.jobs, key, when: [condition], kind: 'check' },

@@ -19,6 +19,7 @@ import type { InputFields } from './stored-input.ts';
 import {
   abandon,
   type Change,
+  dropStartAt,
   end,
   newOrphans,
   requestCancel,
@@ -44,7 +45,7 @@ export interface ChangeResult {
   /**
    * - `changed`: the job has its new state. A failed job has let its group go on, and cancels its children.
    * - `requested`: the job is running, and a cancel request now waits for its worker.
-   * - `woken`: the job waited for its next attempt or its `startAt`, and now goes on at once.
+   * - `woken`: the job waited for its next attempt or its `startAt`, and no longer does.
    * - `already`: the job needed no change.
    * - `finished`: the job has ended in a way that this action can't change.
    * - `missing`: no job has this key.
@@ -128,11 +129,10 @@ function decideCancel(
   { force, reason }: { readonly force: boolean; readonly reason: string | undefined },
   now: Instant,
 ): OperatorDecision {
-  if (job.status === 'cancelled') return { result: 'already' };
-  if (hasEnded(job))
-    return hasDependents(job)
-      ? decide('changed', job, abandon(job, now), now)
-      : { result: 'finished' };
+  if (hasEnded(job)) {
+    if (hasDependents(job)) return decide('changed', job, abandon(job, now), now);
+    return { result: job.status === 'cancelled' ? 'already' : 'finished' };
+  }
   const isRunning = job.status === 'running';
   if (isRunning && !force) return decideCancelRequest(job, reason, now);
   const cancellation = end(job, { name: 'cancelled', data: { reason } });
@@ -145,9 +145,9 @@ function decideCancel(
   };
 }
 
-/** Whether a job that has ended still holds up its group, or may have children that nobody has cancelled. */
+/** Whether a job that has ended still holds up a line, or may have children that nobody has cancelled. */
 function hasDependents(job: JobRow): boolean {
-  if (job.turn !== undefined) return true;
+  if (job.turn ?? job.slot) return true;
   return job.status === 'failed' && !isCancelled(job) && listAwaitedChildren(job).length > 0;
 }
 
@@ -171,6 +171,8 @@ function decideHurry(job: JobRow, { force, reason }: Retry, now: Instant): Opera
   const waitsForStart = job.reason === 'time' && job.generation === 0;
   if (job.reason === 'retry' || waitsForStart)
     return decide('woken', job, addReason(wake(job, now), reason), now);
+  if (job.reason === 'turn' && (job.startAt ?? now) > now)
+    return decide('woken', job, addReason(dropStartAt(), reason), now);
   if (job.status !== 'running' || !force) return { result: 'already' };
   if (job.cancelRequestedAt !== undefined)
     return decideCancel(job, { force, reason: job.cancelReason }, now);

@@ -1,6 +1,8 @@
+import { classifyOwnError } from '../batch/classify-own-error.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { describeMessage } from '../batch/telemetry.ts';
 import { type Failure, permanent } from '../core/failure.ts';
+import type { JobId } from '../core/ids.ts';
 import type { JobFields, TelemetryEvents } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -129,4 +131,26 @@ export function emitIgnoredCommand({ clock, observe }: Backend, message: Message
 function getJobFields(row: JobRow): Readonly<JobFields> {
   const { id: job, groupId, generation, version, attemptId } = row;
   return { job, groupId, generation, version, attemptId };
+}
+
+/** Reports the error of a follow-up. Nothing is lost, because the job stays due. */
+export function reportFailedFollowUp(
+  { observe, clock }: Pick<Backend, 'clock' | 'observe'>,
+  job: JobId,
+  error: unknown,
+): void {
+  const { failure } = classifyOwnError(error);
+  // The invocation has run out of time, which is no fault of the job.
+  if (failure.code !== 'invocation-over')
+    observe({ kind: 'follow-up-failed', at: clock.now(), job, failure });
+}
+
+/** @param line - the partition in which a row was mended */
+export function emitRepair(
+  { observe, clock }: Pick<Backend, 'clock' | 'observe'>,
+  line: string,
+  what: string,
+): void {
+  const reason = `${what}. To remove a job, cancel it instead of editing the table`;
+  observe({ kind: 'line-repaired', at: clock.now(), line, reason });
 }

@@ -5,11 +5,14 @@
  * The jobs of a *group* run one after the other, and the one that may run has the group's *turn*. A *limit* lets
  * several jobs run at once, and each of them has a *slot*. Jobs wait for either in a *line* (lines/line.ts).
  *
+ * In this table, "next" means `queued` or the job's next wait, as explained below.
+ *
  * | Transition      | From                           | To                         | Gives up     |
  * |-----------------|--------------------------------|----------------------------|--------------|
  * | `create`        | no row                         | next                       |              |
  * | `grant`         | waiting for a turn or a slot   | next                       |              |
  * | `bookStartTime` | waiting for the rate           | the same, or queued        |              |
+ * | `dropStartAt`   | waiting for a turn             | the same                   |              |
  * | `wake`          | waiting for anything else      | next                       |              |
  * | `claim`         | queued, running                | running                    |              |
  * | `beginWait`     | running                        | waiting                    | slot         |
@@ -78,6 +81,11 @@ export function bookStartTime(job: JobState, startTime: Instant, now: Instant): 
   return { set: { ...next, limit: job.limit, waitedForRate: [job.changedAt, startTime] } };
 }
 
+/** Lets a job that still waits for its turn start as soon as it has that. */
+export function dropStartAt(): Change {
+  return { set: { startAt: undefined } };
+}
+
 /** Ends a wait for a time, a notification, children, a retry or a booked start time. */
 export function wake(job: JobState, now: Instant): Change {
   if (job.reason === 'rate') return { set: queue(job) };
@@ -139,7 +147,7 @@ export function retry(job: JobState, now: Instant, ticket: number | undefined): 
 
 /** Cancels a job that has failed. It stays `failed`, but its group goes on, and its children are cancelled. */
 export function abandon(job: JobState, now: Instant): Change {
-  return { set: { ...giveUp(job, ['turn']), cancelRequestedAt: now } };
+  return { set: { ...giveUp(job, ['slot', 'turn']), cancelRequestedAt: now } };
 }
 
 /** After progress or an operator's retry, the limits of a job count from zero again. */

@@ -278,9 +278,18 @@ function createFunction<Event>(
   services: Services,
   name: string,
   createHandler: CreateHandler<Event>,
-  { timeout = services.settings.timeout ?? defaultTimeout, isBuiltIn = false }: { readonly timeout?: Duration | undefined; readonly isBuiltIn?: boolean } = {},
+  {
+    timeout = services.settings.timeout ?? defaultTimeout,
+    isBuiltIn = false,
+  }: { readonly timeout?: Duration | undefined; readonly isBuiltIn?: boolean } = {},
 ): LambdaFunction<Event> {
-  return new LambdaFunction({ ...getSandboxSettings(services), name, createHandler, timeout, isBuiltIn });
+  return new LambdaFunction({
+    ...getSandboxSettings(services),
+    name,
+    createHandler,
+    timeout,
+    isBuiltIn,
+  });
 }
 
 function getSandboxSettings(services: Services) {

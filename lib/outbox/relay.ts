@@ -6,11 +6,12 @@ import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { addDuration, elapsed, type Instant, seconds } from '../core/time.ts';
 import type { Engine } from '../jobs/engine.ts';
-import { type FollowUpRun, followUp, reportFailedFollowUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import type { Send } from '../jobs/send-batches.ts';
+import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import type { Backend } from '../ports/backend.ts';
 import { prepareEngine } from './prepare-engine.ts';
 

@@ -53,18 +53,26 @@ async function sendWithChecks<Result extends CommitResult>(
   existing: Map<unknown, Row | undefined>,
   send: (transaction: readonly Write[]) => Promise<Result>,
 ): Promise<Result> {
-  for (let checks = 0; checks < maxChecks; checks++) {
+  for (let failedChecks = 0; failedChecks < maxChecks; ) {
     const transaction = [...writes, ...[...existing.values()].flatMap(checkEntry)];
-    if (transaction.length === 0) return { kind: 'committed' } as Result;
-    const commit = await send(transaction);
+    const commit = await sendUnlessEmpty(transaction, send);
     if (commit.kind !== 'refused' || commit.index < writes.length) return commit;
 
     const { pk, sk } = (transaction[commit.index] as Write).key;
     if (sk === 'job') existing.set(pk, commit.row);
+    // A job that has got its turn needs no more checks. In a busy group, that can happen to one job after the other.
+    if (sk !== 'job' || checkEntry(commit.row).length > 0) failedChecks += 1;
   }
   throw outageError(
     'a job with this key exists, but its place in its group could not be confirmed. Try again. If that keeps failing, run "lanekeeper reindex"',
   );
+}
+
+async function sendUnlessEmpty<Result extends CommitResult>(
+  transaction: readonly Write[],
+  send: (transaction: readonly Write[]) => Promise<Result>,
+): Promise<Result> {
+  return transaction.length === 0 ? ({ kind: 'committed' } as Result) : send(transaction);
 }
 
 /** Keeps only the first submission of each job. */

@@ -1,11 +1,13 @@
-// Finds the lines that have stopped, so that none does so in silence.
+// Finds the lines and parents that have stopped, so that none does so in silence.
 
 import { forEachConcurrently } from '../core/concurrency.ts';
+import type { JobId } from '../core/ids.ts';
 import { dueIndex, durations, tables } from '../core/resources.ts';
 import type { EntryKey } from '../core/table-keys.ts';
 import { type Instant, subtractDuration } from '../core/time.ts';
+import { repairChildren } from '../jobs/children/repair-children.ts';
 import { listDueKeys } from '../jobs/due.ts';
-import type { FollowUpRun } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
 import { parseJobId } from '../jobs/job-row.ts';
 import { repairLine } from '../jobs/lines/repair-line.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
@@ -20,32 +22,31 @@ export function isTimeForAudit(now: Instant): boolean {
   return now % durations.auditInterval < durations.timerInterval;
 }
 
-/** Checks each line in which a job has waited for over an hour, and mends what a manual edit has broken. */
-export async function auditLines(run: FollowUpRun): Promise<void> {
+/** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken. */
+export async function auditBlockedJobs(run: FollowUpRun): Promise<void> {
   try {
-    const lines = await findBlockedLines(run);
+    const ids = await findBlockedJobs(run);
     // If there are too many for one run, each run checks others.
-    const shuffled = [...lines].map((line) => ({ line, order: run.random.fraction() }));
+    const shuffled = ids.map((id) => ({ id, order: run.random.fraction() }));
     shuffled.sort((a, b) => a.order - b.order);
-    await forEachConcurrently(shuffled, concurrency, async ({ line: [key, indexRow] }) => {
+    await forEachConcurrently(shuffled, concurrency, async ({ id }) => {
       if (run.hasTimeLeft())
-        await auditLine(run, key, indexRow).catch((error) => reportFailure(run, key, error));
+        await auditJob(run, id).catch((error) => reportFailure(run, id, error));
     });
   } catch (error) {
     reportFailure(run, 'the audit of lines', error);
   }
 }
 
-/** Returns the index row of the first blocked job in each line. */
-async function findBlockedLines(run: FollowUpRun): Promise<ReadonlyMap<string, Row>> {
+/** Returns the first blocked job of each line, and the blocked jobs that are in no line, which are parents. */
+async function findBlockedJobs(run: FollowUpRun): Promise<readonly JobId[]> {
   const endAt = subtractDuration(run.clock.now(), durations.auditInterval);
   const dueKeys = Object.keys(run.deployed).flatMap((kind) => listDueKeys(`blocked#${kind}`));
-  const lines = new Map<string, Row>();
-  const getPlace = (row: Row | undefined) => row?.['entry'] as EntryKey | undefined;
-  function keepIfFirst(row: Row): void {
-    const place = getPlace(row);
-    const first = place && getPlace(lines.get(place.pk));
-    if (place && (first === undefined || place.sk < first.sk)) lines.set(place.pk, row);
+  const firstJobs = new Map<string, { readonly id: JobId; readonly position: string }>();
+  function keepIfFirst(indexRow: Row): void {
+    const id = parseJobId(indexRow);
+    const { pk, sk: position } = (indexRow['entry'] ?? { pk: id, sk: '' }) as EntryKey;
+    if (position <= (firstJobs.get(pk)?.position ?? position)) firstJobs.set(pk, { id, position });
   }
   await forEachConcurrently(dueKeys, concurrency, async (pk) => {
     for await (const row of run.store.query(tables.jobs, { index: dueIndex.index, pk, endAt })) {
@@ -53,12 +54,15 @@ async function findBlockedLines(run: FollowUpRun): Promise<ReadonlyMap<string, R
       keepIfFirst(row);
     }
   });
-  return lines;
+  return [...firstJobs.values()].map(({ id }) => id);
 }
 
-async function auditLine(run: FollowUpRun, line: string, indexRow: Row): Promise<void> {
-  const job = await readWellFormedJob(run.store, parseJobId(indexRow));
-  if (job?.entry?.pk === line) await repairLine(run, job, line);
+async function auditJob(run: FollowUpRun, id: JobId): Promise<void> {
+  const job = await readWellFormedJob(run.store, id);
+  if (job?.entry) return repairLine(run, job, job.entry.pk);
+  if (job?.waitsForChildren === undefined) return;
+  for (const step of job.waitsForChildren) await repairChildren(run, job, step);
+  await followUp(run, job);
 }
 
 /** Reports one failed job that holds up its group, if there is any. */

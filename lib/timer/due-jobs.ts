@@ -12,13 +12,13 @@ import {
   zero,
 } from '../core/time.ts';
 import { type DuePartition, findNextTry, listDueKeys } from '../jobs/due.ts';
-import { type FollowUpRun, followUp, reportFailedFollowUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
 import { buildPostponement } from '../jobs/job-writes.ts';
 import { repairLine } from '../jobs/lines/repair-line.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import type { Send } from '../jobs/send-batches.ts';
-import { emitStuckJob } from '../jobs/telemetry.ts';
+import { emitStuckJob, reportFailedFollowUp } from '../jobs/telemetry.ts';
 import type { Sender } from '../ports/sender.ts';
 import type { Row } from '../ports/store.ts';
 import { tryCommit } from '../queue/commit.ts';

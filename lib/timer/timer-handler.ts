@@ -4,14 +4,15 @@ import type { Handler } from '../batch/sqs-handler.ts';
 import { ignoreObserverErrors, traceInvocation } from '../batch/telemetry.ts';
 import { durations, tables } from '../core/resources.ts';
 import { add, elapsed, seconds } from '../core/time.ts';
-import { type FollowUpRun, followUp, reportFailedFollowUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
 import { jobRowKey } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import { parseWakeUp, type WakeUp } from '../jobs/messages.ts';
+import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import { prepareEngine } from '../outbox/prepare-engine.ts';
 import type { Backend } from '../ports/backend.ts';
-import { auditLines, isTimeForAudit, reportHeldGroups } from './audit.ts';
+import { auditBlockedJobs, isTimeForAudit, reportHeldGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';
 
 /** The timer starts no new work this close to its deadline. Its next run goes on. */
@@ -48,7 +49,7 @@ export function timerHandler(backend: Backend): Handler<Partial<SQSEvent>, void>
     const [count] = await Promise.all([
       followUpDueJobs(run, sender),
       reportHeldGroups(run),
-      isAudit && auditLines(run),
+      isAudit && auditBlockedJobs(run),
     ]);
     run.observe({ kind: 'timer-ran', at: run.clock.now(), count });
   });

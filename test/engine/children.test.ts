@@ -249,6 +249,29 @@ describe('a parent', () => {
     expect(await describeJob(local, double, 'slow-1')).toBe('cancelled');
   });
 
+  it('gives each child the input that its request had at the call', async () => {
+    const parent = defineParent((job) => {
+      const input = { customer: 'ada', n: 0 };
+      const calls = range(3).map((n) =>
+        job.call(`part ${n}`, double, { input: Object.assign(input, { n }) }),
+      );
+      return Promise.all(calls);
+    });
+    await using local = await runParent(parent);
+
+    expect(await local.getParent()).toMatchObject({ data: [0, 2, 4] });
+  });
+
+  it('refuses settings for job.call, which has none', async () => {
+    const parent = defineParent((job) =>
+      // @ts-expect-error Only job.all takes settings.
+      job.call('one', double, request('ada', 1), { allowFailures: true }),
+    );
+    await using local = await runParent(parent);
+
+    expect(await local.getParent()).toMatchObject({ failure: { code: 'setting-unknown' } });
+  });
+
   it('counts failures if it allows them', async () => {
     const requests = [...inputs('ada', 2), ...inputs('broken', 3)];
     const parent = defineParent(async (job) => {

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Attempt,
   complete,
+  createJobs,
   days,
   defineJob,
   hours,
@@ -13,7 +15,7 @@ import { createJobId, type JobRow, readJobRow } from '../../lib/jobs/job-row.ts'
 import { groupCounterKey, takeTickets } from '../../lib/jobs/lines/counter.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
 import type { Store } from '../../lib/ports/store.ts';
-import { request, type Task, task } from './helpers.ts';
+import { byCustomer, range, request, startMetered, type Task, task } from './helpers.ts';
 
 async function sleepBriefly(job: Attempt<Task>) {
   await job.sleep('work', seconds(5));
@@ -116,5 +118,54 @@ describe('work that is due', () => {
     await local.runUntilIdle();
 
     expect(local.events(work)).toHaveLength(1);
+  });
+});
+
+describe('the jobs of a group', () => {
+  const ordered = defineJob({
+    name: 'ordered',
+    input: task,
+    group: byCustomer,
+    run: async () => complete(),
+  });
+
+  it('start early if they are retried, also those that still wait for their turn', async () => {
+    await using local = await startLocal({ jobs: [ordered] });
+    const startAt = new Date('2026-02-01');
+    await local.jobs.submitMany(
+      ordered,
+      range(2).map((n) => ({ ...request('ada', n), startAt })),
+    );
+    await local.runUntilIdle();
+
+    await local.jobs.retry(ordered, 'ada-1');
+    await local.jobs.retry(ordered, 'ada-0');
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(ordered, 'ada-1')).toMatchObject({ status: 'succeeded' });
+  });
+
+  it('can be submitted again while one after the other gets its turn', async () => {
+    await using local = startMetered({ jobs: [ordered] }, { latency: () => milliseconds(10) });
+    const requests = range(20).map((n) => request('ada', n));
+    await local.jobs.submitMany(ordered, requests);
+    const { store } = local.backend;
+    const commit: Store['commit'] = async (writes) => {
+      await local.clock.advance(milliseconds(30));
+      return store.commit(writes);
+    };
+    const slowCaller = createJobs({ ...local.backend, store: { ...store, commit } });
+
+    expect(await slowCaller.submitMany(ordered, requests)).toEqual({ created: 0 });
+  });
+
+  it('are refused with a reason if the function for their group throws', async () => {
+    const group = (): string => JSON.parse('');
+    const broken = defineJob({ name: 'broken', input: task, group, run: async () => complete() });
+    await using local = await startLocal({ jobs: [broken] });
+
+    await expect(local.jobs.submitMany(broken, [request('ada', 0)])).rejects.toThrow(
+      'requests[0]: the function for the group of a job threw SyntaxError',
+    );
   });
 });

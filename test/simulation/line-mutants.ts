@@ -59,7 +59,7 @@ export const lineMutants: Mutants = {
   // The children of a cancelled job keep running.
   'cancel-skips-children': [
     {
-      file: 'lib/jobs/children/follow-up.ts',
+      file: 'lib/jobs/children/cancel-children.ts',
       find: '!isCancelled(parent)',
       replace: 'true',
     },

@@ -13,6 +13,8 @@ export const batchSize = 20;
 
 export interface Batch {
   readonly number: number;
+  /** The parent's generation when all these children were last cancelled. */
+  readonly cancelledIn: number | undefined;
   /** `hasSucceeded` is `undefined` until the child has ended. */
   readonly children: readonly { readonly id: JobId; readonly hasSucceeded: boolean | undefined }[];
 }
@@ -51,7 +53,8 @@ export function parseBatch(row: Row): Batch {
     id: `${row['kind']}-${hash}` as JobId,
     hasSucceeded: row[outcomeField(index)] as boolean | undefined,
   }));
-  return { number: Number(String(row['sk']).split('#')[1]), children };
+  const number = Number(String(row['sk']).split('#')[1]);
+  return { number, cancelledIn: row['cancelledIn'] as number | undefined, children };
 }
 
 export const isComplete = ({ children }: Batch): boolean =>

@@ -1,7 +1,8 @@
 import { type Cursor, createCursor } from '../../core/cursor.ts';
 import { type Failure, permanent, unavailable } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
-import { checkRequestFields } from '../../core/setting-names.ts';
+import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
+import { isPlainData } from '../../core/values.ts';
 import type { AttemptState } from '../attempt.ts';
 import { getDefinition, type Job, type JobDefinition } from '../define-job.ts';
 import { createJobView, type JobView } from '../job-view.ts';
@@ -13,6 +14,9 @@ import { type Batch, countBatches, readBatches, toStepKey } from './batches.ts';
 import { startChildren } from './start-children.ts';
 
 type Requests = readonly ChildRequest<unknown>[];
+
+/** Reading more would take longer than an attempt may. For the others, the outcome in their batch counts. */
+const maxRereadChildren = 1_000;
 
 /**
  * Creates `job.submit`, `job.call` and `job.all`. They are made of ordinary steps and waits, so they combine with all
@@ -45,18 +49,26 @@ export function createChildSteps(
   }
 
   const childSteps = {
-    submit: (name: string, job: Job, requests: ChildRequest<unknown> | Requests) =>
-      steps.step(name, () => start(name, job, [requests].flat(), false)),
-    call: (name: string, job: Job, request: ChildRequest<unknown>) =>
-      waitForChildren(
-        name,
-        () => start(name, job, [request], true),
-        () => readOutput(attempt, name),
-      ),
+    submit(name: string, job: Job, requests: ChildRequest<unknown> | Requests, ...rest: unknown[]) {
+      const copies = copyRequests([requests].flat());
+      return steps.step(name, () => {
+        checkNoMoreArguments('job.submit', rest);
+        return start(name, job, copies, false);
+      });
+    },
+    call(name: string, job: Job, request: ChildRequest<unknown>, ...rest: unknown[]) {
+      const copies = copyRequests([request]);
+      const begin = () => {
+        checkNoMoreArguments('job.call', rest);
+        return start(name, job, copies, true);
+      };
+      return waitForChildren(name, begin, () => readOutput(attempt, name));
+    },
     all(name: string, job: Job, requests: Requests, settings: { allowFailures?: boolean } = {}) {
+      const copies = copyRequests(requests);
       const begin = () => {
         checkRequestFields('job.all', settings, { allowFailures: true });
-        return start(name, job, requests, true);
+        return start(name, job, copies, true);
       };
       const counting = waitForChildren(name, begin, () => countChildren(attempt, name, settings));
       return steps.chain(counting, async (counts) => ({
@@ -66,6 +78,21 @@ export function createChildSteps(
     },
   };
   return childSteps as ChildSteps;
+}
+
+/** A step begins after its call has returned, and the code may have reused its objects by then. */
+function copyRequests(requests: Requests): Requests {
+  function copy(value: unknown): unknown {
+    if (Array.isArray(value)) return value.map(copy);
+    if (typeof value !== 'object' || value === null || !isPlainData(value)) return value;
+    return Object.fromEntries(Object.entries(value).map(([field, each]) => [field, copy(each)]));
+  }
+  try {
+    return copy(requests) as Requests;
+  } catch {
+    // For example, an input contains itself. The check of the requests names the mistake.
+    return requests;
+  }
 }
 
 /**
@@ -80,6 +107,7 @@ async function countChildren(
   { allowFailures = false },
 ): Promise<Omit<Children<unknown>, 'results'>> {
   let succeeded = 0;
+  let reread = 0;
   const failedIds: JobId[] = [];
   for await (const { children } of readBatches(
     attempt.backend.store,
@@ -87,7 +115,9 @@ async function countChildren(
     toStepKey(name),
   )) {
     const check = async ({ id, hasSucceeded }: Batch['children'][number]) =>
-      hasSucceeded || (await readEndedChild(attempt, id))?.status === 'succeeded' ? [] : [id];
+      hasSucceeded || (++reread <= maxRereadChildren && (await hasSucceededSince(attempt, id)))
+        ? []
+        : [id];
     const failed = (await Promise.all(children.map(check))).flat();
     succeeded += children.length - failed.length;
     failedIds.push(...failed);
@@ -105,10 +135,10 @@ async function readOutput(attempt: AttemptState, name: string): Promise<unknown>
   throw childFailure(name, { succeeded: 0, failed: 1 }, child?.id, child);
 }
 
-async function readEndedChild(attempt: AttemptState, id: JobId) {
+async function hasSucceededSince(attempt: AttemptState, id: JobId): Promise<boolean> {
   const child = await readChild(attempt, id);
   requireEnded(child);
-  return child;
+  return child?.status === 'succeeded';
 }
 
 /**
@@ -130,11 +160,11 @@ function childFailure(
   const state = code ? `failed with ${code}` : `is ${child?.status ?? 'deleted'}`;
   const advice =
     child?.status === 'failed'
-      ? 'Retry those that failed, and then this job'
+      ? 'Retry those that failed, and then this job. If this job has run a step since, even in a finally block, it keeps this error: submit it with a new key'
       : "It can't run again, so submit this job with a new key";
   return permanent(
     'child-failed',
-    `${failed} of ${succeeded + failed} children of step "${name}" did not succeed. The first, ${id}, ${state}. ${advice}. To go on without some, use allowFailures`,
+    `${failed} of ${succeeded + failed} children of step "${name}" have no result. The first, ${id}, ${state}. ${advice}. To go on without a child, catch this error, or use job.all with allowFailures`,
     { facts: { succeeded, failed, child: id, code } },
   );
 }

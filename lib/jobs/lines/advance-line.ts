@@ -1,11 +1,11 @@
 /*
  * This file gives the slots of a line to jobs. No other code does. A group's turn is the only slot of its line (line.ts).
  *
- * A new job that finds its line idle takes a slot at once ({@link takeFreeSlot}). Any other joins the line
- * ({@link buildSubmissions}), and waits.
+ * A submission first tries {@link takeFreeSlot}, which succeeds if the line is idle. Otherwise it commits the writes of
+ * {@link buildSubmissions}: the job's row and its entry in the line. The job then waits.
  *
  * Two things then make a line move: a job gives up its slot ({@link releaseSlots}), or a job has joined the line
- * ({@link fillSlots}). Both are part of that job's follow-up, so the job stays due until they have succeeded.
+ * ({@link fillSlots}). Both are part of that job's follow-up (follow-up.ts), which is repeated until they have succeeded.
  * Both are safe at any time, and from any number of processes at once.
  */
 import { tables } from '../../core/resources.ts';
@@ -98,6 +98,7 @@ async function releaseSlot(engine: Engine, job: JobState, slot: Release): Promis
   const line = getLine(engine.deployed, job, slot.line);
   for (let refusals = 0; refusals < maxRefusals; refusals++) {
     const state = await readLine(engine, line);
+    // If the slot seems to be released already, we confirm that, and then fill any free slots.
     if (state.holders.get(slot.number) !== slot.holder)
       return (await confirmRelease(engine, job, slot)) && fillSlots(engine, line);
     const outcome = await passOnOrFree(engine, line, state, slot);
@@ -120,7 +121,8 @@ async function passOnOrFree(
   // A deployment may have lowered the limit, say from 10 to 5. Slots 5 to 9 are then freed instead of passed on.
   const next = slot.number < concurrency ? chooseAtRandom(engine, candidates) : undefined;
   if (next === undefined) return (await freeSlot(engine, slot)) ? 'line-has-room' : 'refused';
-  if (!(await grantSlot(engine, next, slot, slot))) return 'refused';
+  const { line, number } = slot;
+  if (!(await grantSlot(engine, next, { line, number }, slot))) return 'refused';
   return freeSlots.length === 0 ? 'line-is-full' : 'line-has-room';
 }
 
@@ -144,6 +146,8 @@ export async function fillSlots(engine: Engine, line: Line): Promise<boolean> {
  * Gives a slot to a waiting job. One transaction takes the slot, moves the job on and deletes its entry.
  *
  * Returns false if it was refused, because the slot or the job has changed since the line was read.
+ *
+ * @param from - who holds the slot now, unless it is free
  */
 async function grantSlot(
   engine: Engine,
@@ -172,7 +176,7 @@ async function grantSlot(
  * 2. We read the line, and take B for its first job.
  * 3. B's grant also checks that A's entry is absent. It can't commit while A's transaction is under way, or after it.
  *
- * If the job directly before this one passes the turn on, its own grant has made these checks.
+ * `commitWithSubmissions` has noted A's ticket in B's field `follows`. If the job directly before this one passes the turn on, its own grant has made these checks.
  */
 function checkEarlierJobs({ follows = [] }: JobState, line: string, from?: Release): Write[] {
   if (from !== undefined && from.ticket === follows.at(-1)) return [];

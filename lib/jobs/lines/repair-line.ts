@@ -9,6 +9,7 @@ import type { Condition, Write } from '../../ports/store.ts';
 import { tryCommit } from '../../queue/commit.ts';
 import type { Engine } from '../engine.ts';
 import {
+  hasEnded,
   type JobRow,
   type JobState,
   jobRowKey,
@@ -17,7 +18,8 @@ import {
 } from '../job-row.ts';
 import { buildTransition } from '../job-writes.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
-import { emitStuckJob } from '../telemetry.ts';
+import { emitRepair, emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
+import { abandon } from '../transitions.ts';
 import { fillSlots } from './advance-line.ts';
 import {
   type Entry,
@@ -35,8 +37,11 @@ export async function repairLine(engine: Engine, job: JobRow, key: string): Prom
   if (job.entry?.pk === key && !(await engine.store.read(tables.jobs, job.entry)))
     await rewriteEntry(engine, job, key);
   const { holders, entries } = await readLine(engine, line);
-  for (const [number, holder] of holders) await repairSlot(engine, key, number, holder);
-  for (const entry of entries) await repairEntry(engine, entry);
+  // One malformed job must not keep the others from being mended.
+  const reportFor = (id: JobId) => (error: unknown) => reportFailedFollowUp(engine, id, error);
+  for (const [number, holder] of holders)
+    await repairSlot(engine, key, number, holder).catch(reportFor(parseHolder(holder)));
+  for (const entry of entries) await repairEntry(engine, entry).catch(reportFor(entry.job.id));
   await fillSlots(engine, line);
 }
 
@@ -46,14 +51,29 @@ export async function repairSlot(engine: Engine, line: string, number: number, h
   const job = await readJobOrThrow(engine.store, id);
   const slots = [job?.turn ?? [], job?.slot ?? [], job?.toRelease ?? []].flat();
   if (job && slots.some((slot) => formatHolder(job, slot) === holder)) {
+    if (hasEndedByEdit(job)) await takeSlotsAway(engine, job, line);
     // No worker will run a job whose kind was removed.
     if (!Object.hasOwn(engine.deployed, job.kind)) emitStuckJob(engine, job);
     return false;
   }
   if (!(await deleteRow(engine, slotKey({ line, number }), [holderIs(holder)], { id, job })))
     return false;
-  report(engine, line, `${describe(id, job)}, but slot ${number} named it. The slot was freed`);
+  emitRepair(engine, line, `${describe(id, job)}, but slot ${number} named it. The slot was freed`);
   return true;
+}
+
+/** A job gives up its slots when it ends. Only a failed one may keep its turn. */
+function hasEndedByEdit(job: JobRow): boolean {
+  const mayKeepTurn = job.status === 'failed' && job.onFailure === 'hold';
+  return hasEnded(job) && (job.slot !== undefined || (job.turn !== undefined && !mayKeepTurn));
+}
+
+/** The job's follow-up then passes them on. */
+async function takeSlotsAway(engine: Engine, job: JobRow, line: string): Promise<void> {
+  const now = engine.clock.now();
+  const { writes } = buildTransition(job, abandon(job, now), now);
+  if ((await tryCommit(engine, writes, engine.scope)).kind === 'committed')
+    emitRepair(engine, line, `${describe(job.id, job)}, but still had a slot. The slot was freed`);
 }
 
 export async function repairEntry(engine: Engine, { key, job: copy }: Entry): Promise<void> {
@@ -65,7 +85,11 @@ export async function repairEntry(engine: Engine, { key, job: copy }: Entry): Pr
   }
   const exists: Condition = { kind: 'present', guard: 'entry-exists' };
   if (await deleteRow(engine, key, [exists], { id, job }))
-    report(engine, key.pk, `${describe(id, job)}, but an entry named it. The entry was deleted`);
+    emitRepair(
+      engine,
+      key.pk,
+      `${describe(id, job)}, but an entry named it. The entry was deleted`,
+    );
 }
 
 const isSameVersion = (a: JobState, b: JobState) =>
@@ -75,7 +99,11 @@ const isSameVersion = (a: JobState, b: JobState) =>
 export async function rewriteEntry(engine: Engine, job: JobRow, line: string): Promise<void> {
   const { writes } = buildTransition(job, { set: {} }, engine.clock.now());
   if ((await tryCommit(engine, writes, engine.scope)).kind === 'committed')
-    report(engine, line, `the entry of job ${job.id} was missing or wrong. It was written again`);
+    emitRepair(
+      engine,
+      line,
+      `the entry of job ${job.id} was missing or wrong. It was written again`,
+    );
 }
 
 /**
@@ -98,8 +126,3 @@ async function deleteRow(
 
 const describe = (id: JobId, job: JobRow | undefined) =>
   job ? `job ${id} is ${job.status}` : `job ${id} no longer exists`;
-
-function report({ observe, clock }: Engine, line: string, what: string): void {
-  const reason = `${what}. To remove a job, cancel it instead of editing the table`;
-  observe({ kind: 'line-repaired', at: clock.now(), line, reason });
-}

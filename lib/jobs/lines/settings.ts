@@ -135,9 +135,8 @@ export function chooseLines(
   id: JobId,
   input: unknown,
 ): Pick<JobState, 'groupId' | 'group' | 'onFailure' | 'limit'> {
-  const groupId = group && checkKeyText(group.key(input), 'group-id-invalid', 'the group of a job');
-  const key =
-    limit?.key && checkKeyText(limit.key(input), 'limit-key-invalid', 'the key of a limit');
+  const groupId = group && findKey(group.key, input, 'group-id-invalid', 'the group of a job');
+  const key = limit?.key && findKey(limit.key, input, 'limit-key-invalid', 'the key of a limit');
   return {
     groupId: (groupId ?? id) as GroupId,
     group: group && formatLine('group', group.name, groupId),
@@ -149,6 +148,18 @@ export function chooseLines(
       interval: limit.interval,
     },
   };
+}
+
+/** The same input would throw again, so the error of a key's function is permanent. */
+function findKey(getKey: Group['key'], input: unknown, code: string, subject: string): string {
+  let key: unknown;
+  try {
+    key = getKey(input);
+  } catch (cause) {
+    const message = `the function for ${subject} threw ${String(cause)}. It must return text for every input that the schema accepts`;
+    throw permanent(code, message, { cause });
+  }
+  return checkKeyText(key, code, subject);
 }
 
 /** Returns the partition key of a line. Never change this formula, or a group would split in two. */

@@ -10,6 +10,7 @@ const advanceLine = 'jobs/lines/advance-line.ts';
 const line = 'jobs/lines/line.ts';
 const followUp = 'jobs/follow-up.ts';
 const childFollowUp = 'jobs/children/follow-up.ts';
+const cancelChildren = 'jobs/children/cancel-children.ts';
 const jobWrites = 'jobs/job-writes.ts';
 const transitions = 'jobs/transitions.ts';
 const publishEvents = 'jobs/publish-events.ts';
@@ -234,7 +235,9 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'children are cancelled only if every counted batch was seen',
     test: 'cancels a child although its batch is not visible yet',
-    edits: [[childFollowUp, 'batches === countBatches(parent, step)', 'true']],
+    edits: [
+      [cancelChildren, 'await confirmDeleted(run, parent, batchKey(parent, step, number))', 'true'],
+    ],
   },
   {
     rule: 'a parent looks at its batches after it has begun to wait',
@@ -270,7 +273,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a cancelled parent stays due while a child is not visible',
     test: 'cancels a child although its row is not visible yet',
-    edits: [[childFollowUp, 'wereFound.every(Boolean)', 'true']],
+    edits: [[cancelChildren, 'wasFound || confirmDeleted(engine, parent, jobRowKey(id))', 'true']],
   },
   {
     rule: 'the sweeper marks a job as expired before it deletes anything',
@@ -297,6 +300,6 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'the timer audits the lines of blocked jobs',
     test: 'starts after the audit if somebody has deleted the holder',
-    edits: [['timer/timer-handler.ts', 'auditLines(run)', 'false']],
+    edits: [['timer/timer-handler.ts', 'auditBlockedJobs(run)', 'false']],
   },
 ];

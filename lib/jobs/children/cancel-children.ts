@@ -1,0 +1,69 @@
+import type { JobId } from '../../core/ids.ts';
+import { tables } from '../../core/resources.ts';
+import type { Write } from '../../ports/store.ts';
+import { tryCommit } from '../../queue/commit.ts';
+import { type Engine, updateJob } from '../engine.ts';
+import type { FollowUpRun } from '../follow-up.ts';
+import { isCancelled, type JobRow, jobRowKey } from '../job-row.ts';
+import { decideOperatorAction } from '../operator-actions.ts';
+import { listAwaitedChildren } from '../steps/records.ts';
+import { reportFailedFollowUp } from '../telemetry.ts';
+import { type Batch, batchKey, countBatches, readBatches } from './batches.ts';
+import { confirmDeleted } from './follow-up.ts';
+
+/**
+ * Cancels the children of a cancelled job. One that has only failed leaves them running, so that its retry can go on.
+ *
+ * Returns false if it has to be tried again. Each finished batch is noted, so the next try goes on with the others.
+ */
+export async function cancelChildren(run: FollowUpRun, parent: JobRow): Promise<boolean> {
+  if (!isCancelled(parent)) return true;
+  const steps = listAwaitedChildren(parent);
+  return (await Promise.all(steps.map((step) => cancelStep(run, parent, step)))).every(Boolean);
+}
+
+async function cancelStep(run: FollowUpRun, parent: JobRow, step: string): Promise<boolean> {
+  const unseen = new Set(Array(countBatches(parent, step)).keys());
+  let isFinished = true;
+  for await (const batch of readBatches(run.store, parent, step)) {
+    if (!run.hasTimeLeft()) return false;
+    unseen.delete(batch.number);
+    if (!(await cancelBatch(run, parent, step, batch))) isFinished = false;
+  }
+  for (const number of unseen)
+    isFinished &&= await confirmDeleted(run, parent, batchKey(parent, step, number));
+  return isFinished;
+}
+
+async function cancelBatch(engine: Engine, parent: JobRow, step: string, batch: Batch) {
+  // A retry raises the parent's generation, so a second cancel looks at every batch again.
+  if (batch.cancelledIn === parent.generation) return true;
+  // A child whose failure is in the batch may have been retried since.
+  const children = batch.children.filter(({ hasSucceeded }) => !hasSucceeded);
+  if (children.length === 0) return true;
+  const cancel = ({ id }: Batch['children'][number]) =>
+    cancelChild(engine, id, parent).catch((error) => reportFailedFollowUp(engine, id, error));
+  if (!(await Promise.all(children.map(cancel))).every(Boolean)) return false;
+
+  const note: Write = {
+    table: tables.jobs,
+    key: batchKey(parent, step, batch.number),
+    when: [{ kind: 'present', guard: 'batch-exists' }],
+    kind: 'update',
+    set: { cancelledIn: parent.generation },
+  };
+  await tryCommit(engine, [note], engine.scope);
+  return true;
+}
+
+/** Returns false if the child is not visible yet. */
+async function cancelChild(engine: Engine, id: JobId, parent: JobRow): Promise<boolean> {
+  const reason = `its parent ${parent.id} was cancelled`;
+  const wasFound = await updateJob(engine, id, (child, now) => {
+    if (child === undefined) return { result: false };
+    if (child.parent?.incarnation !== parent.incarnation) return { result: true };
+    const decision = decideOperatorAction({ kind: 'cancel', force: false, reason }, child, now);
+    return { ...decision, result: true };
+  });
+  return wasFound || confirmDeleted(engine, parent, jobRowKey(id));
+}

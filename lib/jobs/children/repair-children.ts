@@ -1,0 +1,55 @@
+// A parent waits until each of its children has reported. After a manual edit or a deployment, one may never do so.
+
+import type { JobId } from '../../core/ids.ts';
+import { tryCommit } from '../../queue/commit.ts';
+import type { Engine } from '../engine.ts';
+import { type JobRow, jobRowKey, type Parent } from '../job-row.ts';
+import { readJobOrThrow } from '../malformed-rows.ts';
+import { emitRepair, emitStuckJob } from '../telemetry.ts';
+import { type Batch, batchPartition, countBatches, isComplete, readBatches } from './batches.ts';
+import { buildReport, confirmDeleted } from './follow-up.ts';
+
+/**
+ * Counts the deleted children of a step as failed, and reports a parent that can't go on. Follow the parent up afterwards.
+ *
+ * It stops at the first batch with a child that can still report, so a healthy parent costs few reads.
+ */
+export async function repairChildren(engine: Engine, parent: JobRow, step: string): Promise<void> {
+  let seen = 0;
+  for await (const batch of readBatches(engine.store, parent, step)) {
+    if (!isComplete(batch) && !(await repairBatch(engine, parent, step, batch))) return;
+    seen += 1;
+  }
+  // The row of a batch was deleted, and with it the list of its children.
+  if (seen < countBatches(parent, step)) emitStuckJob(engine, parent);
+}
+
+/** Returns whether the batch is complete now. */
+async function repairBatch(engine: Engine, parent: JobRow, step: string, batch: Batch) {
+  for (const [index, { id, hasSucceeded }] of batch.children.entries()) {
+    const place = { step, batch: batch.number, index };
+    if (hasSucceeded === undefined && !(await repairChild(engine, parent, id, place))) return false;
+  }
+  return true;
+}
+
+/** Returns whether the child was deleted, and now counts as failed. */
+async function repairChild(
+  engine: Engine,
+  parent: JobRow,
+  id: JobId,
+  place: Pick<Parent, 'step' | 'batch' | 'index'>,
+): Promise<boolean> {
+  const child = await readJobOrThrow(engine.store, id);
+  if (child?.parent?.incarnation === parent.incarnation) {
+    // No worker will run a job whose kind was removed.
+    if (!Object.hasOwn(engine.deployed, child.kind)) emitStuckJob(engine, child);
+    return false;
+  }
+  // If we found a job, it is a new one that has got the child's key since.
+  if (child === undefined && !(await confirmDeleted(engine, parent, jobRowKey(id)))) return false;
+  await tryCommit(engine, [buildReport({ ...parent, ...place }, false)], engine.scope);
+  const what = `job ${id} no longer exists, but job ${parent.id} waited for it. It counts as failed`;
+  emitRepair(engine, batchPartition(parent), what);
+  return true;
+}

@@ -1,0 +1,151 @@
+import { describe, expect, it } from 'vitest';
+import { tables } from '../../lib/core/resources.ts';
+import { complete, days, defineJob, hours, type Job, minutes } from '../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import type { LocalEnvironment } from '../../lib/local/start-local.ts';
+import type { Fields } from '../../lib/ports/store.ts';
+import { byCustomer, describeJob, range, request, startMetered, task } from './helpers.ts';
+
+const slow = defineJob({
+  name: 'slow',
+  input: task,
+  group: byCustomer,
+  async run(job) {
+    if (job.input.n === 0) await job.sleep('pause', days(30));
+    return complete();
+  },
+});
+
+/** Has `n` children, each of which sleeps for a month. */
+const parent = defineJob({
+  name: 'parent',
+  input: task,
+  nextJobs: ['slow'],
+  async run(job) {
+    const requests = range(job.input.n).map((n) => request(`child${n}`, 0));
+    const { failed } = await job.all('all', slow, requests, { allowFailures: true });
+    return complete({ data: failed });
+  },
+});
+
+/** Changes the row of a job as somebody would in the AWS console, or deletes it. */
+async function edit({ backend }: LocalEnvironment, job: Job, jobKey: string, set?: Fields) {
+  const row = { table: tables.jobs, key: jobRowKey(createJobId(job.name, jobKey)), when: [] };
+  await backend.store.commit([set ? { ...row, kind: 'update', set } : { ...row, kind: 'delete' }]);
+}
+
+async function startParent(children: number) {
+  const local = startMetered({ jobs: [parent, slow] });
+  await local.jobs.submit(parent, request('ada', children));
+  await local.runUntilIdle();
+  return local;
+}
+
+const countCancelled = async ({ jobs }: LocalEnvironment) =>
+  (await jobs.list(slow, { status: 'cancelled' }).toArray()).length;
+
+describe('a parent whose child was deleted', () => {
+  it('counts it as failed, and the child is named', async () => {
+    await using local = await startParent(1);
+    await edit(local, slow, 'child0-0');
+
+    await local.clock.advance(hours(2.1));
+
+    expect(await local.jobs.get(parent, 'ada-1')).toMatchObject({ data: 1 });
+    expect(local.telemetry('line-repaired')).toMatchObject([
+      { reason: expect.stringContaining(`${createJobId('slow', 'child0-0')} no longer exists`) },
+    ]);
+  });
+
+  it('can be cancelled', async () => {
+    await using local = await startParent(2);
+    await edit(local, slow, 'child0-0');
+
+    await local.jobs.cancel(parent, 'ada-2');
+    await local.clock.advance(minutes(30));
+
+    expect(await countCancelled(local)).toBe(1);
+    expect(local.telemetry('job-stuck')).toEqual([]);
+  });
+});
+
+describe('a cancelled parent with a malformed child', () => {
+  it('cancels all others, and reads only that batch again', async () => {
+    await using local = await startParent(100);
+    await edit(local, slow, 'child0-0', { version: 'one' });
+
+    await local.jobs.cancel(parent, 'ada-100');
+    await local.clock.advance(minutes(1));
+    expect(await countCancelled(local)).toBe(99);
+
+    const { store } = local.parts;
+    const read = store.read;
+    const children = new Set<unknown>();
+    store.read = (table, key) => {
+      if (String(key['pk']).startsWith('job#slow')) children.add(key['pk']);
+      return read(table, key);
+    };
+    await local.clock.advance(minutes(10));
+    expect(children.size).toBe(20);
+  });
+});
+
+describe('a job that has the turn, and whose status was set to cancelled by hand', () => {
+  async function start() {
+    const local = startMetered({ jobs: [slow] });
+    await local.jobs.submitMany(slow, [request('ada', 0), request('ada', 1)]);
+    await local.runUntilIdle();
+    await edit(local, slow, 'ada-0', { status: 'cancelled' });
+    return local;
+  }
+
+  it('loses the turn within two hours', async () => {
+    await using local = await start();
+
+    await local.clock.advance(hours(2.1));
+
+    expect(await describeJob(local, slow, 'ada-1')).toBe('succeeded');
+    expect(local.telemetry('line-repaired')).toMatchObject([
+      { reason: expect.stringContaining('is cancelled, but still had a slot') },
+    ]);
+  });
+
+  it('loses it at once if it is cancelled properly', async () => {
+    await using local = await start();
+
+    await local.jobs.cancel(slow, 'ada-0');
+    await local.runUntilIdle();
+
+    expect(await describeJob(local, slow, 'ada-1')).toBe('succeeded');
+  });
+});
+
+describe('a deployment', () => {
+  it('of a faster rate reaches the jobs that have their start times already', async () => {
+    const limit = { rate: { count: 1, per: days(1) } };
+    const call = defineJob({ name: 'call', input: task, limit, run: async () => complete() });
+    await using local = startMetered({ jobs: [call] });
+    await local.jobs.submitMany(
+      call,
+      range(5).map((n) => request('ada', n)),
+    );
+    await local.clock.advance(hours(3));
+    expect(await local.jobs.list(call, { status: 'waiting' }).toArray()).toHaveLength(4);
+
+    Object.assign(Object(local.parts.deployed['call']?.limit), { interval: minutes(1) });
+    await local.clock.advance(hours(1.1));
+
+    expect(await local.jobs.list(call, { status: 'succeeded' }).toArray()).toHaveLength(5);
+  });
+
+  it('that removes the kind of a child raises an alarm for its parent’s sake', async () => {
+    await using local = await startParent(1);
+
+    Reflect.deleteProperty(local.parts.deployed, 'slow');
+    await local.clock.advance(hours(2.1));
+
+    expect(local.telemetry('job-stuck')).toContainEqual(
+      expect.objectContaining({ job: createJobId('slow', 'child0-0') }),
+    );
+  });
+});
