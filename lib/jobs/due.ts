@@ -65,6 +65,8 @@ function needsCheck(job: JobState): boolean {
   return job.entry !== undefined || job.reason === 'children';
 }
 
+export const isDueForCheck = ({ dueKey }: JobRow): boolean => dueKey?.startsWith('check#') === true;
+
 /** Whether the job has an event to publish or a slot to pass on. */
 export function hasLeftovers(job: JobState): boolean {
   return job.published < job.lastEvent || job.toRelease !== undefined;

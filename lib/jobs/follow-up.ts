@@ -20,7 +20,7 @@ import { tryCommit } from '../queue/commit.ts';
 import { cancelChildren } from './children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from './children/follow-up.ts';
 import { findRetention } from './deployment.ts';
-import { hasLeftovers, wakesSoon } from './due.ts';
+import { isDueForCheck, wakesSoon } from './due.ts';
 import { type Engine, sendCommand, sendIfQueued } from './engine.ts';
 import { getTakeoverThreshold, type JobRow, type WaitingJob } from './job-row.ts';
 import { buildMark, buildTransition, extendChange } from './job-writes.ts';
@@ -60,8 +60,10 @@ export async function followUp(run: FollowUpRun, job: JobRow): Promise<boolean> 
   switch (job.status) {
     case 'waiting':
       return followUpWait(run, job, publication);
-    case 'queued':
-      return followUpQueued(run, job, publication);
+    case 'queued': {
+      const { kind } = await sendCommand(run, job);
+      return markIfNeeded(run, job, publication, kind === 'outage');
+    }
     case 'running':
       if (job.leaseUntil < getTakeoverThreshold(run.clock.now())) await sendCommand(run, job);
       break;
@@ -73,14 +75,6 @@ export async function followUp(run: FollowUpRun, job: JobRow): Promise<boolean> 
       return assertNever(job);
   }
   return markFollowedUp(run, job, publication);
-}
-
-async function followUpQueued(run: FollowUpRun, job: JobRow, publication: Publication) {
-  const { kind } = await sendCommand(run, job);
-  // If the command was all that the relay had to do, it saves the write of the mark. The job stays in the index `due`,
-  // so the timer sends the command again if the job is still queued after a few minutes.
-  if (run.caller === 'relay' && !hasLeftovers(job)) return true;
-  return markFollowedUp(run, job, publication, kind === 'outage');
 }
 
 async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publication) {
@@ -101,7 +95,7 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
   const now = run.clock.now();
   if (wakeAt !== undefined && wakesSoon(job, now))
     await run.send(targets.wakeUps, createWakeUp({ id, wakeAt }, now));
-  return markFollowedUp(run, job, publication);
+  return markIfNeeded(run, job, publication);
 }
 
 /** Returns the change for a job whose wait is over, or which has no start time under the rate that is deployed. */
@@ -135,6 +129,20 @@ async function commitEndOfWait(
   if ((await tryCommit(run, writes, run.scope)).kind === 'refused') return true;
   await sendIfQueued(run, next);
   return next.status !== 'waiting' || followUp(run, next);
+}
+
+/**
+ * Marks the job, unless all that the relay had to do was to send a command or a wake-up. The row then already says when
+ * the timer should look whether that message got lost.
+ */
+async function markIfNeeded(
+  run: FollowUpRun,
+  job: JobRow,
+  publication: Publication,
+  isQueueDown = false,
+) {
+  if (run.caller === 'relay' && !isDueForCheck(job)) return true;
+  return markFollowedUp(run, job, publication, isQueueDown);
 }
 
 /**

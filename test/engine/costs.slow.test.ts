@@ -79,7 +79,8 @@ describe('a job', () => {
     },
   );
 
-  it('with one wait takes at most 12 requests and 18 write units', async () => {
+  // One of the units saves the outcome of the wait, as a step saves its value.
+  it('with one wait takes at most 11 requests and 17 write units', async () => {
     const job = defineWork({
       async run(attempt) {
         await attempt.sleep('pause', seconds(20));
@@ -90,8 +91,32 @@ describe('a job', () => {
     await local.jobs.submit(job, request('ada', 0));
     await local.clock.advance(seconds(30));
     print(`with one wait: ${JSON.stringify(local.meter)}`);
-    expect(local.meter.requests).toBeLessThanOrEqual(12);
-    expect(local.meter.writeUnits).toBeLessThanOrEqual(18);
+    expect(local.meter.requests).toBeLessThanOrEqual(11);
+    expect(local.meter.writeUnits).toBeLessThanOrEqual(17);
+  });
+
+  it('takes about 6 requests and 11 write units as a child, with its share of its parent’s', async () => {
+    const child = defineWork({});
+    const parent = defineWork({
+      name: 'parent',
+      nextJobs: [child.name],
+      async run(job) {
+        await job.all(
+          'all',
+          child,
+          range(job.input.n).map((n) => request('ada', n)),
+        );
+        return complete();
+      },
+    });
+    await using local = startMetered({ jobs: [parent, child], workers: 20 }, hooks);
+    await local.jobs.submit(parent, request('ada', count));
+    await local.runUntilIdle();
+
+    const { requests, writeUnits } = local.meter;
+    print(`with ${count} children: ${JSON.stringify(local.meter)}`);
+    expect(Math.round(requests / count)).toBeLessThanOrEqual(6);
+    expect(Math.round(writeUnits / count)).toBeLessThanOrEqual(11);
   });
 });
 
