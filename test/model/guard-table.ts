@@ -39,6 +39,7 @@ export const guardsOutsideModel = [
   'entry-exists',
   'counter-behind',
   'counter-exists',
+  'time-spare',
   'batch-count',
   'batch-exists',
   'first-outcome',

@@ -151,7 +151,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
   'guard batch-exists': [edgeCaseFile, 'is not created again by a child that reports to its batch'],
   'guard entry-exists': repairTest,
-  'result jobs/lines/repair-line line-repaired': repairTest,
+  'result jobs/telemetry line-repaired': repairTest,
   'result jobs/reindex committed': ['test/jobs/reindex.test.ts', 'only counts in a dry run'],
 
   // The events of a job are published in order, so only a replay or a redrive makes one stale or leaves a gap.

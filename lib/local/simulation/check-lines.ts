@@ -114,8 +114,22 @@ export function createRateChecker(parts: LocalParts): Checker {
     return isEarly ? `job ${id} started before its time under its rate` : undefined;
   }
 
+  /** A job that is cancelled before its start never uses its time, so another job may have that. */
+  function dropCancelledBooking({ before, after }: Pick<JobChange, 'before' | 'after'>): void {
+    const { id, limit, reason } = before;
+    if (limit === undefined || reason !== 'rate' || after.status !== 'cancelled') return;
+    const { line } = limit;
+    const times = timesByLine.get(line) ?? [];
+    timesByLine.set(
+      line,
+      times.filter((time) => time !== bookings.get(id)),
+    );
+    bookings.delete(id);
+  }
+
   return {
     checkJobChange({ before, after }) {
+      dropCancelledBooking({ before, after });
       const interval = after.limit && findDefinition(parts, after)?.limit?.interval;
       if (after.limit === undefined || interval === undefined) return undefined;
       const time = after.waitedForRate?.[1];

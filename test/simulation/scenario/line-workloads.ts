@@ -1,4 +1,11 @@
-import { hours, milliseconds, minutes, seconds, zero } from '../../../lib/core/time.ts';
+import {
+  type Duration,
+  hours,
+  milliseconds,
+  minutes,
+  seconds,
+  zero,
+} from '../../../lib/core/time.ts';
 import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
 import type { JobName } from './jobs.ts';
@@ -19,6 +26,22 @@ export function generateLimitedJobs(pick: Picker): Workload {
   const others = Array.from({ length: 4 }, () => pick.jobAction(pick.oneOf(submissions)));
   const actions: Action[] = [{ kind: 'fix-bug', wait: zero }, ...submissions, ...others];
   return { actions, faults: pickFaults(pick, 'limited') };
+}
+
+/** A job that waits for its start time is cancelled, and two new jobs get the slots and compete for that time. */
+export function generateCancelledBooking(pick: Picker): Workload {
+  const job = 'limited';
+  const submit = (key: string, wait: Duration) =>
+    ({ ...pick.submitAction(key, wait), job, behaviour: 'no-result', group: key }) as const;
+  const actions: Action[] = [
+    submit('a', milliseconds(600)),
+    submit('b', milliseconds(600)),
+    { kind: 'cancel', job, key: 'a', force: true, wait: zero },
+    { kind: 'cancel', job, key: 'b', force: false, wait: milliseconds(pick.oneOf([0, 500])) },
+    submit('c', zero),
+    submit('d', zero),
+  ];
+  return { actions, faults: pickFaults(pick, job) };
 }
 
 /** Three kinds of jobs share one group. Some are submitted in a list, and operators act on them. */

@@ -142,12 +142,13 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'container-deletes-failed-message',
   ],
   [
-    3,
+    2,
     lines.generateLimitedJobs,
     'limit-has-extra-slot',
     'rate-ignores-booking',
     'retry-keeps-slot',
   ],
+  [1, lines.generateCancelledBooking, 'spare-time-taken-twice'],
   [
     2,
     queues.generatePoisonInBatch,
