@@ -166,6 +166,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'guard crashes': singleGuardTest,
 
   // The simulated faults cause these too rarely, or never.
+  'guard time-spare': [edgeCaseFile, 'goes to one of two jobs that both find it'],
   'response visibility lost': [
     'test/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',

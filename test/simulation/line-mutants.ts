@@ -43,15 +43,6 @@ export const lineMutants: Mutants = {
     { file: line, find: 'limit?.concurrency ?? 1', replace: '(limit?.concurrency ?? 0) + 1' },
   ],
 
-  // Two jobs get the start time that a cancelled job has left.
-  'spare-time-taken-twice': [
-    {
-      file: 'lib/jobs/lines/start-times.ts',
-      find: "[{ kind: 'present', guard: 'time-spare' }]",
-      replace: '[]',
-    },
-  ],
-
   // A job starts as soon as it has booked its time.
   'rate-ignores-booking': [{ file: transitions, find: 'startTime > now', replace: 'false' }],
 

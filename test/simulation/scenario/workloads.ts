@@ -148,7 +148,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'rate-ignores-booking',
     'retry-keeps-slot',
   ],
-  [1, lines.generateCancelledBooking, 'spare-time-taken-twice'],
+  [1, lines.generateCancelledBooking],
   [
     2,
     queues.generatePoisonInBatch,
