@@ -46,23 +46,26 @@ export function dueIn(partition: DuePartition, { id }: Pick<JobState, 'id'>, due
 
 /**
  * Returns the fields that make sure that a change of state is followed up. They are part of the change's own write:
- * - `pending` lets the write through the stream's filter, so that the relay follows it up at once.
+ * - `needsRelay` lets the write through the stream's filter, so that the relay follows it up at once.
  * - `dueKey` and `dueAt` make the timer do so later, in case the stream loses the write or the relay fails.
  */
 export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {
   if (!needsCheck(job)) {
     const due = findDueOfOpenJob(job, addDuration(now, durations.commandGrace), now);
-    return { ...due, pending: job.status === 'queued' || wakesSoon(job, now) || undefined };
+    return { ...due, needsRelay: job.status === 'queued' || wakesSoon(job, now) || undefined };
   }
   const dueAt = Math.min(addDuration(now, durations.relayGrace), job.wakeAt ?? Infinity);
-  return { ...dueIn('check', job, dueAt), pending: job.status !== 'running' || undefined };
+  return { ...dueIn('check', job, dueAt), needsRelay: job.status !== 'running' || undefined };
 }
 
+/** Whether the change has left work that the timer must check on: more than a command or a wait for a time. */
 function needsCheck(job: JobState): boolean {
   if (hasEnded(job) || hasLeftovers(job)) return true;
   if (job.reason === 'rate') return job.wakeAt === undefined;
   return job.entry !== undefined || job.reason === 'children';
 }
+
+export const isDueForCheck = ({ dueKey }: JobRow): boolean => dueKey?.startsWith('check#') === true;
 
 /** Whether the job has an event to publish or a slot to pass on. */
 export function hasLeftovers(job: JobState): boolean {
@@ -106,8 +109,10 @@ export function findNextTry(job: JobRow, now: Instant, longest: Duration = hours
 
 function findDueOfOpenJob(job: JobState, nextLook: number, waitingSince: Instant): ChangedFields {
   if (job.status !== 'waiting') return dueIn(`run#${job.kind}`, job, nextLook);
-  if (job.wakeAt !== undefined) return dueIn(`wake#${job.kind}`, job, job.wakeAt);
-  return dueIn(`blocked#${job.kind}`, job, waitingSince);
+  if (job.wakeAt === undefined) return dueIn(`blocked#${job.kind}`, job, waitingSince);
+  // A start time may be months ahead. The timer looks earlier, in case a deployment has changed the rate.
+  const dueAt = job.reason === 'rate' ? Math.min(job.wakeAt, nextLook) : job.wakeAt;
+  return dueIn(`wake#${job.kind}`, job, dueAt);
 }
 
 function findDueOfEndedJob(job: JobRow, retention: Duration | undefined): ChangedFields {

@@ -1,26 +1,33 @@
 /*
  * A write to a job's row often leaves work: an event to publish, a turn to pass on, a command to send. The writer may
- * crash before it can do any of that, so the row itself records what is left. That work is the job's *follow-up*.
+ * crash before it can do any of that, so the same write records what is left:
  *
- * The relay follows up each write that the table's stream reports, usually within a second. If the stream loses the
- * write, the job is still in the index `due` (due.ts), and the timer follows it up a few minutes later. Both call
- * {@link followUp}, whose last write, the *mark*, records that the work is done.
+ * - An event is stored in the row. It is unpublished while `published` is below `lastEvent`.
+ * - A turn or slot that the job has given up is in `toRelease`.
+ * - `needsRelay` and `dueAt` say that somebody must look at the row (due.ts).
+ *
+ * That work is the job's *follow-up*. Up to three functions try it, and it does no harm if several succeed:
+ *
+ * 1. A worker passes on its own job's turn and slot at once, only to save time.
+ * 2. The relay follows up each write that the table's stream reports, usually within a second.
+ * 3. If the stream loses the write, the timer finds the job in the index `due`, two to three minutes later.
+ *
+ * The relay and the timer call {@link followUp}, whose last write, the *mark*, records that the work is done.
  */
-import { classifyOwnError } from '../batch/classify-own-error.ts';
 import { assertNever } from '../core/assert-never.ts';
-import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { tryCommit } from '../queue/commit.ts';
-import { cancelChildren, reportToParent, wakeIfChildrenEnded } from './children/follow-up.ts';
+import { cancelChildren } from './children/cancel-children.ts';
+import { decideWakeAfterChildren, reportToParent } from './children/follow-up.ts';
 import { findRetention } from './deployment.ts';
-import { hasLeftovers, wakesSoon } from './due.ts';
+import { isDueForCheck, wakesSoon } from './due.ts';
 import { type Engine, sendCommand, sendIfQueued } from './engine.ts';
 import { getTakeoverThreshold, type JobRow, type WaitingJob } from './job-row.ts';
 import { buildMark, buildTransition, extendChange } from './job-writes.ts';
 import { releaseSlots } from './lines/advance-line.ts';
-import { takeStartTime } from './lines/counter.ts';
 import { findCurrentLimit, getLine } from './lines/line.ts';
 import type { SharedFills } from './lines/shared-fills.ts';
+import { takeStartTime } from './lines/start-times.ts';
 import { createWakeUp } from './messages.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
 import { bookStartTime, type Change, wake } from './transitions.ts';
@@ -36,7 +43,8 @@ export interface FollowUpRun extends Engine {
 /**
  * Does all that a job's row asks for, and marks the row. It is safe at any time, and twice at once.
  *
- * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws.
+ * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws. An event or
+ * command that its target didn't accept is no such case: the mark sets the time of its next try.
  *
  * @param job - from a consistent read
  */
@@ -52,8 +60,10 @@ export async function followUp(run: FollowUpRun, job: JobRow): Promise<boolean> 
   switch (job.status) {
     case 'waiting':
       return followUpWait(run, job, publication);
-    case 'queued':
-      return followUpQueued(run, job, publication);
+    case 'queued': {
+      const { kind } = await sendCommand(run, job);
+      return markIfNeeded(run, job, publication, kind === 'outage');
+    }
     case 'running':
       if (job.leaseUntil < getTakeoverThreshold(run.clock.now())) await sendCommand(run, job);
       break;
@@ -64,15 +74,7 @@ export async function followUp(run: FollowUpRun, job: JobRow): Promise<boolean> 
     default:
       return assertNever(job);
   }
-  return mark(run, job, publication);
-}
-
-async function followUpQueued(run: FollowUpRun, job: JobRow, publication: Publication) {
-  const { kind } = await sendCommand(run, job);
-  // If the command was all that the relay had to do, it saves the write of the mark. The job stays in the index `due`,
-  // so the timer sends the command again if the job is still queued after a few minutes.
-  if (run.caller === 'relay' && !hasLeftovers(job)) return true;
-  return mark(run, job, publication, kind === 'outage');
+  return markFollowedUp(run, job, publication);
 }
 
 async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publication) {
@@ -85,7 +87,7 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
     // 3. The entry appears. No job holds the slot, so none will pass it on.
     if (!(await run.store.read(tables.jobs, entry))) return false;
     if (!(await run.fills.fill(getLine(run.deployed, job, entry.pk)))) return false;
-    return mark(run, job, publication);
+    return markFollowedUp(run, job, publication);
   }
 
   const change = await decideEndOfWait(run, job);
@@ -93,18 +95,19 @@ async function followUpWait(run: FollowUpRun, job: WaitingJob, publication: Publ
   const now = run.clock.now();
   if (wakeAt !== undefined && wakesSoon(job, now))
     await run.send(targets.wakeUps, createWakeUp({ id, wakeAt }, now));
-  return mark(run, job, publication);
+  return markIfNeeded(run, job, publication);
 }
 
-/** Returns the change for a job whose wait is over, or which has to book its start time. */
+/** Returns the change for a job whose wait is over, or which has no start time under the rate that is deployed. */
 async function decideEndOfWait(run: Engine, job: WaitingJob): Promise<Change | undefined> {
-  if (job.reason === 'rate' && job.wakeAt === undefined) {
-    const limit = findCurrentLimit(run.deployed, job);
+  const limit = findCurrentLimit(run.deployed, job);
+  const hasStartTime = job.wakeAt !== undefined && limit?.interval === job.limit?.interval;
+  if (job.reason === 'rate' && !hasStartTime) {
     if (limit?.interval === undefined) return wake(job, run.clock.now());
     const startTime = await takeStartTime(run, limit.line, limit.interval);
-    return bookStartTime(job, startTime, run.clock.now());
+    return bookStartTime({ ...job, limit }, startTime, run.clock.now());
   }
-  const afterChildren = await wakeIfChildrenEnded(run, job);
+  const afterChildren = await decideWakeAfterChildren(run, job);
   const now = run.clock.now();
   const isTimeUp = job.wakeAt !== undefined && job.wakeAt <= now;
   return afterChildren ?? (isTimeUp ? wake(job, now) : undefined);
@@ -129,12 +132,26 @@ async function commitEndOfWait(
 }
 
 /**
+ * Marks the job, unless all that the relay had to do was to send a command or a wake-up. The row then already says when
+ * the timer should look whether that message got lost.
+ */
+async function markIfNeeded(
+  run: FollowUpRun,
+  job: JobRow,
+  publication: Publication,
+  isQueueDown = false,
+) {
+  if (run.caller === 'relay' && !isDueForCheck(job)) return true;
+  return markFollowedUp(run, job, publication, isQueueDown);
+}
+
+/**
  * Writes the mark: records which events are published and that the slots are passed on, and sets when the job is due
  * next. If the job has changed meanwhile, the write is refused, which is harmless (see `buildMark`).
  *
  * @param isQueueDown - whether the job's command met an outage. Like an event's outage, that brings the next try closer
  */
-export async function mark(
+export async function markFollowedUp(
   run: Engine,
   job: JobRow,
   { published, failure }: Publication,
@@ -143,15 +160,7 @@ export async function mark(
   const retention = findRetention(run.deployed, job.kind);
   const hadOutage = isQueueDown || failure?.kind === 'outage';
   const facts = { now: run.clock.now(), retention, hadOutage };
-  const write = buildMark(job, { published, toRelease: undefined, pending: undefined }, facts);
+  const write = buildMark(job, { published, toRelease: undefined, needsRelay: undefined }, facts);
   if (write !== undefined) await tryCommit(run, [write], run.scope);
   return true;
-}
-
-/** Reports the error of a follow-up. Nothing is lost, because the job stays due. */
-export function reportFailedFollowUp({ observe, clock }: Engine, job: JobId, error: unknown): void {
-  const { failure } = classifyOwnError(error);
-  // The invocation has run out of time, which is no fault of the job.
-  if (failure.code !== 'invocation-over')
-    observe({ kind: 'follow-up-failed', at: clock.now(), job, failure });
 }

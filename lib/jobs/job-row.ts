@@ -185,7 +185,7 @@ export interface JobFields extends JobState {
   readonly sweptAt?: Instant;
 
   /** Set while a change has left work for the relay, whose stream filter passes only such rows. */
-  readonly pending?: true;
+  readonly needsRelay?: true;
   /** The keys of the indexes `due` and `list`. See due.ts and list.ts. */
   readonly dueKey?: string;
   readonly dueAt?: Instant;
@@ -255,6 +255,11 @@ export function hasEnded(job: JobRow): job is EndedJob;
 export function hasEnded(job: JobState): boolean;
 export function hasEnded({ status }: JobState): boolean {
   return status !== 'queued' && status !== 'running' && status !== 'waiting';
+}
+
+/** Whether the job has ended, and somebody has cancelled it. A job that has failed keeps that status. */
+export function isCancelled({ status, cancelRequestedAt }: JobRow): boolean {
+  return status === 'cancelled' || (status === 'failed' && cancelRequestedAt !== undefined);
 }
 
 /** Returns the job's shard in the indexes. It comes from the id's own hash, which spreads jobs evenly. */

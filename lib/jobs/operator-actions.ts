@@ -2,24 +2,26 @@ import { assertNever } from '../core/assert-never.ts';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { countBytes, toWellFormed } from '../core/json.ts';
-import { sizeLimits, tables } from '../core/resources.ts';
+import { sizeLimits } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import { hashInput } from '../queue/submissions.ts';
 import { type Decision, type Engine, updateJob } from './engine.ts';
 import { addPastAttempt } from './history.ts';
-import { hasEnded, type JobRow, jobRowKey, unchangedConditions } from './job-row.ts';
+import { hasEnded, isCancelled, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildPut, buildTransition, extendChange, hasSpaceForEvent } from './job-writes.ts';
 import { takeTickets } from './lines/counter.ts';
-import { parseJobRowOrThrow } from './malformed-rows.ts';
+import { buildTimeReturn } from './lines/start-times.ts';
+import { readJobOrThrow } from './malformed-rows.ts';
 import { listNeededKeys } from './result-objects.ts';
-import { isUserRecordField } from './steps/records.ts';
+import { isUserRecordField, listAwaitedChildren } from './steps/records.ts';
 import type { InputFields } from './stored-input.ts';
 import {
+  abandon,
   type Change,
+  dropStartAt,
   end,
   newOrphans,
-  releaseTurn,
   requestCancel,
   retry,
   retryLater,
@@ -41,9 +43,9 @@ export type OperatorAction =
 /** The result of cancelling or retrying a job. */
 export interface ChangeResult {
   /**
-   * - `changed`: the job has its new state. A failed job that held its group has let it go on.
+   * - `changed`: the job has its new state. A failed job has let its group go on, and cancels its children.
    * - `requested`: the job is running, and a cancel request now waits for its worker.
-   * - `woken`: the job waited for its next attempt or its `startAt`, and now goes on at once.
+   * - `woken`: the job waited for its next attempt or its `startAt`, and no longer does.
    * - `already`: the job needed no change.
    * - `finished`: the job has ended in a way that this action can't change.
    * - `missing`: no job has this key.
@@ -87,8 +89,7 @@ export async function previewChange(
   action: OperatorAction,
 ): Promise<ChangeResult> {
   checkReason(action.reason);
-  const row = await store.read(tables.jobs, jobRowKey(id));
-  const job = row && parseJobRowOrThrow(row);
+  const job = await readJobOrThrow(store, id);
   return { kind: decideOperatorAction(action, job, clock.now()).result, job };
 }
 
@@ -133,15 +134,26 @@ function decideCancel(
   { force, reason }: { readonly force: boolean; readonly reason: string | undefined },
   now: Instant,
 ): OperatorDecision {
-  if (job.status === 'cancelled') return { result: 'already' };
-  if (hasEnded(job))
-    return job.turn ? decide('changed', job, releaseTurn(job), now) : { result: 'finished' };
+  if (hasEnded(job)) {
+    if (hasDependents(job)) return decide('changed', job, abandon(job, now), now);
+    return { result: job.status === 'cancelled' ? 'already' : 'finished' };
+  }
   const isRunning = job.status === 'running';
   if (isRunning && !force) return decideCancelRequest(job, reason, now);
   const cancellation = end(job, { name: 'cancelled', data: { reason } });
   const orphans = listNeededKeys(job).length > 0 ? { set: newOrphans } : {};
   const change = extendChange(cancellation, isRunning ? takeFromWorker(job, now) : orphans);
-  return decide('changed', job, change, now);
+  const { job: cancelled, writes } = buildTransition(job, change, now);
+  return {
+    result: 'changed',
+    transition: { job: cancelled, writes: [...writes, ...buildTimeReturn(job)] },
+  };
+}
+
+/** Whether a job that has ended still holds up a line, or may have children that nobody has cancelled. */
+function hasDependents(job: JobRow): boolean {
+  if (job.turn ?? job.slot) return true;
+  return job.status === 'failed' && !isCancelled(job) && listAwaitedChildren(job).length > 0;
 }
 
 function decideCancelRequest(
@@ -164,6 +176,8 @@ function decideHurry(job: JobRow, { force, reason }: Retry, now: Instant): Opera
   const waitsForStart = job.reason === 'time' && job.generation === 0;
   if (job.reason === 'retry' || waitsForStart)
     return decide('woken', job, addReason(wake(job, now), reason), now);
+  if (job.reason === 'turn' && (job.startAt ?? now) > now)
+    return decide('woken', job, addReason(dropStartAt(), reason), now);
   if (job.status !== 'running' || !force) return { result: 'already' };
   if (job.cancelRequestedAt !== undefined)
     return decideCancel(job, { force, reason: job.cancelReason }, now);
@@ -223,8 +237,8 @@ function decideErase(job: JobRow, eraseReason: string, now: Instant): OperatorDe
   );
   const limit = job.limit && { ...job.limit, key: '' };
   const set = { erasedAt: now, eraseReason, events: [], limit, ...newOrphans };
-  // An erased job can't be retried, so it must not go on holding its group.
-  const change = extendChange(releaseTurn(job), { set });
+  // An erased job can't be retried, so it must not go on holding its group, and needs its children no more.
+  const change = extendChange(job.status === 'failed' ? abandon(job, now) : { set: {} }, { set });
   const { job: erased } = buildTransition(Object.fromEntries(kept) as JobRow, change, now);
   // The row is replaced, because a job can have more steps than one update can remove.
   const write = buildPut(erased, unchangedConditions(job));

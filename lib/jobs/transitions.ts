@@ -5,11 +5,14 @@
  * The jobs of a *group* run one after the other, and the one that may run has the group's *turn*. A *limit* lets
  * several jobs run at once, and each of them has a *slot*. Jobs wait for either in a *line* (lines/line.ts).
  *
+ * In this table, "next" means `queued` or the job's next wait, as explained below.
+ *
  * | Transition      | From                           | To                         | Gives up     |
  * |-----------------|--------------------------------|----------------------------|--------------|
  * | `create`        | no row                         | next                       |              |
  * | `grant`         | waiting for a turn or a slot   | next                       |              |
  * | `bookStartTime` | waiting for the rate           | the same, or queued        |              |
+ * | `dropStartAt`   | waiting for a turn             | the same                   |              |
  * | `wake`          | waiting for anything else      | next                       |              |
  * | `claim`         | queued, running                | running                    |              |
  * | `beginWait`     | running                        | waiting                    | slot         |
@@ -17,7 +20,7 @@
  * | `end`           | queued, running, waiting       | succeeded/failed/cancelled | slot, turn   |
  * | `requestCancel` | running                        | running                    |              |
  * | `retry`         | failed                         | next                       |              |
- * | `releaseTurn`   | failed, and holding its group  | failed                     | turn         |
+ * | `abandon`       | failed                         | failed                     | turn         |
  *
  * "Next" is the first thing that the job still lacks, in this order: its group's turn, its start time, a slot of its
  * limit, a start time under its rate. If it lacks nothing, it is `queued`. So a claim needs to know nothing of these.
@@ -72,9 +75,15 @@ export function grant(job: JobState, slot: Slot, now: Instant): Change {
   return { set: { ...next, slot, limit: job.limit, waitedForSlot: waited } };
 }
 
+/** `job` has the limit's numbers under which it got the time. */
 export function bookStartTime(job: JobState, startTime: Instant, now: Instant): Change {
   const next = startTime > now ? waitFor('rate', { wakeAt: startTime }) : queue(job);
-  return { set: { ...next, waitedForRate: [job.changedAt, startTime] } };
+  return { set: { ...next, limit: job.limit, waitedForRate: [job.changedAt, startTime] } };
+}
+
+/** Lets a job that still waits for its turn start as soon as it has that. */
+export function dropStartAt(): Change {
+  return { set: { startAt: undefined } };
 }
 
 /** Ends a wait for a time, a notification, children, a retry or a booked start time. */
@@ -89,7 +98,13 @@ export function claim(
   attempt: Pick<ChangedFields, 'attemptId' | 'leaseUntil' | 'startedAt' | 'worker'>,
 ): Change {
   return {
-    set: { status: 'running', ...attempt, progress: undefined, noteNumber: 0, pending: undefined },
+    set: {
+      status: 'running',
+      ...attempt,
+      progress: undefined,
+      noteNumber: 0,
+      needsRelay: undefined,
+    },
     add: { generation: 1 },
   };
 }
@@ -130,8 +145,9 @@ export function retry(job: JobState, now: Instant, ticket: number | undefined): 
   return { set: { ...next, ...noFailures, ...noCancel, retriedAt: now }, add: { generation: 1 } };
 }
 
-export function releaseTurn(job: JobState): Change {
-  return { set: giveUp(job, ['turn']) };
+/** Cancels a job that has failed. It stays `failed`, but its group goes on, and its children are cancelled. */
+export function abandon(job: JobState, now: Instant): Change {
+  return { set: { ...giveUp(job, ['slot', 'turn']), cancelRequestedAt: now } };
 }
 
 /** After progress or an operator's retry, the limits of a job count from zero again. */
@@ -167,11 +183,12 @@ function proceed(job: JobState, now: Instant): ChangedFields {
 
 /**
  * A job that returns from a wait goes before the jobs that were submitted after it. One that returns from a retry delay
- * goes to the end, so that jobs that keep failing can't starve the others.
+ * goes to the end, so that jobs that keep failing can't starve the others. The incarnation orders the jobs of one
+ * millisecond, such as those of one list.
  */
 function findPlaceInLimit(job: JobState, line: string): EntryKey {
   const time = String(job.retriedAt ?? job.submittedAt).padStart(14, '0');
-  return { pk: line, sk: `${entryPrefix}${time}#${job.id}#${job.version}` };
+  return { pk: line, sk: `${entryPrefix}${time}#${job.incarnation}#${job.version}` };
 }
 
 function queue({ version }: JobState): ChangedFields {

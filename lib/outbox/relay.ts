@@ -6,13 +6,14 @@ import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { addDuration, elapsed, type Instant, seconds } from '../core/time.ts';
 import type { Engine } from '../jobs/engine.ts';
-import { type FollowUpRun, followUp, reportFailedFollowUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import type { Send } from '../jobs/send-batches.ts';
+import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import type { Backend } from '../ports/backend.ts';
-import { prepareEngine } from './publisher.ts';
+import { prepareEngine } from './prepare-engine.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children is left to the timer. */
 const timeForLongWork = seconds(5);
@@ -44,7 +45,7 @@ export function relayHandler(backend: Backend): Handler<DynamoDBStreamEvent, voi
     const run: FollowUpRun = { ...engine, send, caller: 'relay', fills, hasTimeLeft };
 
     // All follow-ups begin at the same moment, so that their messages share requests.
-    const jobs = await readPendingJobs(engine, records);
+    const jobs = await readChangedJobs(engine, records);
     await Promise.all(
       jobs.map((job) =>
         followUp(run, job).catch((error) => reportFailedFollowUp(run, job.id, error)),
@@ -56,7 +57,7 @@ export function relayHandler(backend: Backend): Handler<DynamoDBStreamEvent, voi
 
 /** Applies the rule of `relayStreamFilter`, for local environments, where Lambda doesn't filter the stream. */
 export function needsRelay({ eventName, dynamodb }: DynamoDBRecord): boolean {
-  return eventName !== 'REMOVE' && dynamodb?.NewImage?.['pending']?.BOOL === true;
+  return eventName !== 'REMOVE' && dynamodb?.NewImage?.['needsRelay']?.BOOL === true;
 }
 
 /** @throws Failure `event-invalid` for a batch from another source, whose messages a successful response would delete */
@@ -78,7 +79,7 @@ function wrongSourceFailure(received: string): Failure {
  * Reads the rows that the records name, and returns the jobs that still need a follow-up. It skips a job that has
  * changed since its record was written, because the newer change has a record of its own.
  */
-async function readPendingJobs(
+async function readChangedJobs(
   engine: Engine,
   records: readonly DynamoDBRecord[],
 ): Promise<readonly JobRow[]> {
@@ -91,7 +92,7 @@ async function readPendingJobs(
   );
   const jobs = await Promise.all([...versions.keys()].map((id) => readJob(engine, id)));
   return jobs.filter(
-    (job): job is JobRow => !!job?.pending && job.version === versions.get(job.id),
+    (job): job is JobRow => !!job?.needsRelay && job.version === versions.get(job.id),
   );
 }
 

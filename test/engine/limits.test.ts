@@ -57,6 +57,26 @@ describe('a limit', () => {
     expect(local.listLineRows()).toEqual([]);
   });
 
+  it('with one slot runs a list in its order', async () => {
+    const order: number[] = [];
+    async function run(job: Attempt<Task>) {
+      order.push(job.input.n);
+      return complete();
+    }
+    const call = defineLimited({ concurrency: 1 }, { run });
+    await using local = await startLocal({ jobs: [call] });
+
+    await local.jobs.submitMany(
+      call,
+      range(25).map((n) => request('ada', n)),
+    );
+    await local.runUntilIdle();
+
+    expect(order).toEqual(range(25));
+    const listed = await local.jobs.list(call).toArray();
+    expect(listed.map(({ key }) => key)).toEqual(order.toReversed().map((n) => `ada-${n}`));
+  });
+
   it('applies to each key by itself', async () => {
     const { seen, run } = createWork();
     const call = defineLimited({ key: byCustomer, concurrency: 2 }, { run });
@@ -149,6 +169,24 @@ describe('a limit', () => {
     expect(await describeJob(local, call, 'ada-1')).toBe('waiting for rate');
   });
 
+  it('gives the start times of cancelled jobs to later ones, and each time to one job', async () => {
+    const call = defineLimited({ rate: { count: 1, per: hours(1) } });
+    await using local = await startLocal({ jobs: [call] });
+    const countSucceeded = async () =>
+      (await local.jobs.list(call, { status: 'succeeded' }).toArray()).length;
+    for (const n of range(10)) await local.jobs.submit(call, request('mistake', n));
+    await local.clock.advance(minutes(1));
+    for (const n of range(10)) await local.jobs.cancel(call, `mistake-${n}`).catch(() => {});
+    expect(await countSucceeded()).toBe(1);
+
+    await Promise.all(range(3).map((n) => local.jobs.submit(call, request('ada', n))));
+
+    for (const count of [2, 3, 4]) {
+      await local.clock.advance(hours(1));
+      expect(await countSucceeded()).toBe(count);
+    }
+  });
+
   it('applies its deployed numbers to jobs that were submitted with others', async () => {
     const { seen, run } = createWork();
     const call = defineLimited({ concurrency: 4 }, { run });
@@ -213,6 +251,18 @@ describe('a limit', () => {
 
     await expect(startLocal({ jobs: [pay, refund] })).rejects.toThrow(
       'the limit "bank" has {"concurrency":3} in job "pay", but {"concurrency":5} in job "refund". Give both the same settings, or different names',
+    );
+  });
+
+  it('refuses one name with a key in only one job, whose jobs would never share a slot', async () => {
+    const limit = { name: 'bank', concurrency: 3 };
+    const jobs = [
+      defineLimited(limit),
+      defineLimited({ ...limit, key: byCustomer }, { name: 'refund' }),
+    ];
+
+    await expect(startLocal({ jobs })).rejects.toThrow(
+      'the limit "bank" has no key in job "call", but a key in job "refund"',
     );
   });
 

@@ -16,7 +16,7 @@ export const lineMutants: Mutants = {
 
   // A new job takes a free turn although others are waiting for it.
   'shortcut-ignores-entries': [
-    { file: 'lib/jobs/submit.ts', find: 'entries.length > 0 || ', replace: '' },
+    { file: 'lib/jobs/lines/advance-line.ts', find: 'entries.length > 0 || ', replace: '' },
   ],
 
   // Of the jobs of one transaction, the one that is visible first gets the turn.
@@ -59,8 +59,8 @@ export const lineMutants: Mutants = {
   // The children of a cancelled job keep running.
   'cancel-skips-children': [
     {
-      file: 'lib/jobs/children/follow-up.ts',
-      find: "parent.status !== 'cancelled'",
+      file: 'lib/jobs/children/cancel-children.ts',
+      find: '!isCancelled(parent)',
       replace: 'true',
     },
   ],

@@ -10,6 +10,7 @@ const advanceLine = 'jobs/lines/advance-line.ts';
 const line = 'jobs/lines/line.ts';
 const followUp = 'jobs/follow-up.ts';
 const childFollowUp = 'jobs/children/follow-up.ts';
+const cancelChildren = 'jobs/children/cancel-children.ts';
 const jobWrites = 'jobs/job-writes.ts';
 const transitions = 'jobs/transitions.ts';
 const publishEvents = 'jobs/publish-events.ts';
@@ -47,7 +48,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a submission takes a free slot only if no job waits',
     test: 'holds if a new job finds the turn free while others wait',
-    edits: [['jobs/submit.ts', 'entries.length > 0 || ', '']],
+    edits: [['jobs/lines/advance-line.ts', 'entries.length > 0 || ', '']],
   },
   {
     rule: 'a grant requires that a free slot is still free',
@@ -234,12 +235,14 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'children are cancelled only if every counted batch was seen',
     test: 'cancels a child although its batch is not visible yet',
-    edits: [[childFollowUp, 'batches === countBatches(parent, step)', 'true']],
+    edits: [
+      [cancelChildren, 'await confirmDeleted(run, parent, batchKey(parent, step, number))', 'true'],
+    ],
   },
   {
     rule: 'a parent looks at its batches after it has begun to wait',
     test: 'goes on if its last child ends before it waits',
-    edits: [[followUp, 'await wakeIfChildrenEnded(run, job)', 'undefined']],
+    edits: [[followUp, 'await decideWakeAfterChildren(run, job)', 'undefined']],
   },
   {
     rule: 'a report requires that its batch exists',
@@ -270,7 +273,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a cancelled parent stays due while a child is not visible',
     test: 'cancels a child although its row is not visible yet',
-    edits: [[childFollowUp, 'wereFound.every(Boolean)', 'true']],
+    edits: [[cancelChildren, 'wasFound || confirmDeleted(engine, parent, jobRowKey(id))', 'true']],
   },
   {
     rule: 'the sweeper marks a job as expired before it deletes anything',
@@ -297,6 +300,6 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'the timer audits the lines of blocked jobs',
     test: 'starts after the audit if somebody has deleted the holder',
-    edits: [['timer/timer-handler.ts', 'auditLines(run)', 'false']],
+    edits: [['timer/timer-handler.ts', 'auditBlockedJobs(run)', 'false']],
   },
 ];
