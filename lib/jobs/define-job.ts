@@ -74,8 +74,7 @@ export function defineJob<
   const Used extends Usable = never,
 >(
   declaration: JobDeclaration<Name, In, Out, Output, Notifications>,
-  settings: NoContract &
-    CodeSettings<Name, In, Out, NoInfer<JobAnswer<Output>>, Notifications, Used>,
+  settings: CodeSettings<Name, In, Out, NoInfer<JobAnswer<Output>>, Notifications, Used>,
 ): Job<Name, In, Output, Notifications>;
 export function defineJob(first: object, second?: object): Job {
   const declaration = (

@@ -53,11 +53,16 @@ export interface Steps<Notifications = unknown> {
    *
    * Until then the job is `waiting`, as in a long {@link sleep}.
    */
-  waitFor<Name extends keyof Notifications & string>(
+  waitFor<Name extends NotificationName<Notifications>>(
     name: Name,
     settings: WaitSettings,
-  ): Promise<ReceivedNotification<Notifications[Name]> | undefined>;
+  ): Promise<ReceivedNotification<Notifications[Name & keyof Notifications]> | undefined>;
 }
+
+/** Without notifications this is a sentence, which the compiler shows in its error. */
+type NotificationName<Notifications> = [keyof Notifications] extends [never]
+  ? 'this job has no notifications'
+  : keyof Notifications & string;
 
 /** The argument of a step's function. */
 export interface StepContext {
