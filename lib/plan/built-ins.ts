@@ -29,6 +29,7 @@ import {
   allowObjects,
   allowSends,
   allowTable,
+  type Resource,
   type Statement,
   type Targets,
 } from './statements.ts';
@@ -250,11 +251,8 @@ function allowMonitoring(): Statement[] {
 }
 
 function allowInspection({ workers, topics, relay }: Inspected): Statement[] {
-  const ids = workers.map(({ id }) => id);
-  const ownIds = workers.flatMap(({ id, kind }) => (kind === 'canary' ? [] : id));
   const functions = workers.flatMap(({ id, runOn }) => (runOn === 'lambda' ? id : []));
   const readers = [...functions, ...(relay ? ['relay', 'timer'] : [])];
-  const queueActions = ['sqs:GetQueueAttributes', 'sqs:GetQueueUrl'];
   // SNS authorizes requests for a subscription against the ARN of its topic.
   const subscriptionActions = ['sns:ListSubscriptionsByTopic', 'sns:GetSubscriptionAttributes'];
   const functionActions = ['lambda:GetFunctionConfiguration', 'lambda:GetFunctionRecursionConfig'];
@@ -264,11 +262,23 @@ function allowInspection({ workers, topics, relay }: Inspected): Statement[] {
     { actions: ['s3:ListBucket', 's3:GetLifecycleConfiguration'], resources: [{ kind: 'bucket' }] },
     ...allowNamed(['sns:GetTopicAttributes', ...subscriptionActions], 'topic', eventTopics),
     ...allowNamed(['sns:GetTopicAttributes'], 'topic', otherTopics),
-    ...allowNamed(queueActions, 'queue', [...(relay ? [targets.wakeUps] : []), ...ids]),
-    ...allowNamed(queueActions, 'dead-letters', ownIds),
+    {
+      actions: ['sqs:GetQueueAttributes', 'sqs:GetQueueUrl'],
+      resources: listQueues(workers, relay),
+    },
     { actions: ['lambda:GetAccountSettings'], resources: [{ kind: 'any' }] },
     // The permission to list mappings can't be limited to one stack (service authorization reference, "AWS Lambda").
     ...allowNamed(['lambda:GetEventSourceMapping'], 'mapping', readers),
     ...allowNamed(functionActions, 'function', readers),
+  ];
+}
+
+/** Leaves out the canary's dead letters, because the canary has an alarm of its own. */
+function listQueues(workers: Inspected['workers'], relay: Inspected['relay']): Resource[] {
+  const names = [...(relay ? [targets.wakeUps] : []), ...workers.map(({ id }) => id)];
+  const watched = workers.filter(({ kind }) => kind !== 'canary');
+  return [
+    ...names.map((name) => ({ kind: 'queue', name }) as const),
+    ...watched.map(({ id }) => ({ kind: 'dead-letters', name: id }) as const),
   ];
 }
