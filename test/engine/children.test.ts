@@ -185,9 +185,9 @@ describe('a parent', () => {
       name: 'grouped',
       input: task,
       async run(job) {
-        if (job.input.n === 1 && job.generation === 1) return fail('no-luck', 'oh no');
+        if (job.input.n === 1 && job.generation === 1) throw permanent('no-luck', 'oh no');
         await job.sleep('pause', minutes(job.input.n === 1 ? 10 : 5));
-        return complete({ data: null as Json });
+        return null as Json;
       },
     });
 

@@ -143,7 +143,7 @@ describe('the jobs of a group', () => {
     name: 'ordered',
     input: task,
     group: byCustomer,
-    run: async () => complete(),
+    run: async () => {},
   });
 
   it('start early if they are retried, also those that still wait for their turn', async () => {
@@ -178,7 +178,7 @@ describe('the jobs of a group', () => {
 
   it('are refused with a reason if the function for their group throws', async () => {
     const group = (): string => JSON.parse('');
-    const broken = defineJob({ name: 'broken', input: task, group, run: async () => complete() });
+    const broken = defineJob({ name: 'broken', input: task, group, run: async () => {} });
     await using local = await startLocal({ jobs: [broken] });
 
     await expect(local.jobs.submitMany(broken, [request('ada', 0)])).rejects.toThrow(

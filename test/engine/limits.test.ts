@@ -61,7 +61,6 @@ describe('a limit', () => {
     const order: number[] = [];
     async function run(job: Attempt<Task>) {
       order.push(job.input.n);
-      return complete();
     }
     const call = defineLimited({ concurrency: 1 }, { run });
     await using local = await startLocal({ jobs: [call] });
