@@ -1,17 +1,9 @@
-// Bundles each file in functions/ into dist/NAME/index.mjs, where Terraform and SAM find it.
-import { fileURLToPath } from 'node:url';
+// Stands for your own build. It bundles each file in functions/ into dist/NAME/index.mjs, where Terraform and SAM find it.
 import { build } from 'esbuild';
-
-const builtIn = ['canary', 'doctor', 'relay', 'sweeper', 'timer'].map((name) =>
-  fileURLToPath(import.meta.resolve('lanekeeper/infra')).replace(
-    /index(\.\w+)$/,
-    `functions/${name}$1`,
-  ),
-);
 
 await build({
   absWorkingDir: import.meta.dirname,
-  entryPoints: ['functions/*.ts', ...builtIn],
+  entryPoints: ['functions/*.ts'],
   outdir: 'dist',
   entryNames: '[name]/index',
   outExtension: { '.js': '.mjs' },

@@ -1,6 +1,6 @@
 import { createJobs } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
-import { greet } from '../jobs.ts';
+import { greet } from '../greet.ts';
 
 const jobs = createJobs(onAws());
 

@@ -1,4 +1,5 @@
-# One job, one consumer and a function that submits jobs. Run `node ../build.mjs` before each plan.
+# Everything in lanekeeper.config.ts, and a function of your own that submits jobs.
+# Run `npx lanekeeper build && node build.mjs` in the folder above before each plan.
 # lanekeeper's guide "Deploy with Terraform or SAM" explains this example.
 
 variable "name" {
@@ -16,16 +17,8 @@ module "lanekeeper" {
   source = "./modules/lanekeeper"
 
   name            = var.name
-  dist_dir        = "${path.module}/../dist"
+  build_dir       = "${path.module}/../.lanekeeper/build"
   alarm_topic_arn = var.alarm_topic_arn
-
-  jobs = {
-    greet = { retention_days = 30 }
-  }
-
-  consumers = {
-    audit = {}
-  }
 }
 
 module "submit" {
@@ -33,8 +26,8 @@ module "submit" {
 
   name        = "${var.name}-submit"
   source_dir  = "${path.module}/../dist/submit"
-  environment = module.lanekeeper.submit_environment
-  statements  = module.lanekeeper.submit_statements
+  environment = module.lanekeeper.callers.environment
+  statements  = module.lanekeeper.callers.statements
 }
 
 output "cli_environment" {

@@ -30,6 +30,11 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./dev.ts')).dev,
   },
   {
+    name: 'build',
+    summary: 'Bundle the functions of lanekeeper.config.ts, and describe them for Terraform',
+    load: async () => (await import('./build.ts')).build,
+  },
+  {
     name: 'doctor',
     summary: 'Check a deployment for problems, without changing it',
     load: async () => (await import('./doctor.ts')).doctor,

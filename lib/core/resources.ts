@@ -164,6 +164,8 @@ export const durations = {
   /** What is due within this time can't be left to the next run: the interval, and 5 seconds in case that run is late. */
   timerLookAhead: seconds(65),
   timerTimeout: seconds(90),
+  /** By then the timer has found the job in the index, so an older wake-up message would only be in the way. */
+  wakeUpRetention: minutes(5),
   /** The timer leaves the follow-up of a write to the relay for this long. */
   relayGrace: minutes(2),
   /** The timer first looks at a queued job after this time, in case its command was lost. */

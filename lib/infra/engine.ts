@@ -76,8 +76,7 @@ function createWakeUpQueue(scope: Construct, props: LanekeeperProps): sqs.IQueue
   const queue = new sqs.Queue(scope, 'WakeUps', {
     // Lambda refuses a mapping whose queue hides messages for less than the function's timeout.
     visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(durations.timerTimeout),
-    // By then the timer has found the job in the index, so an older message would only be in the way.
-    retentionPeriod: Duration.minutes(5),
+    retentionPeriod: Duration.millis(durations.wakeUpRetention),
     enforceSSL: true,
     encryption: encryptionKey ? sqs.QueueEncryption.KMS : sqs.QueueEncryption.SQS_MANAGED,
     ...(encryptionKey && { encryptionMasterKey: encryptionKey }),

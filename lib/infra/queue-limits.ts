@@ -8,7 +8,7 @@ import {
   sqsMaximum,
 } from '../core/queue-limits.ts';
 import { formatDuration, hours, milliseconds, minutes, multiply } from '../core/time.ts';
-import { buildFunctionLimits } from '../plan/queue-access.ts';
+import { buildFunctionLimits, shareConcurrency } from '../plan/queue-access.ts';
 import { defaultTimeout } from './node-function.ts';
 import type { FunctionSize, QueueOptions } from './props.ts';
 
@@ -60,17 +60,10 @@ function listTokenRules(settings: QueueLimitSettings): readonly Rule[] {
   }));
 }
 
-/**
- * A backlog of events reaches all consumers at once, so the sum matters too. It leaves 100 of an account's default
- * quota of 1,000 to the relay and other functions (Lambda developer guide, "Lambda quotas").
- */
-const defaultConcurrency = { perQueue: 50, total: 900 } as const;
-
 /** Reserved concurrency is not shared with other functions, so a queue may use all of it. */
 export function resolveMaxConcurrency(settings: QueueLimitSettings): number {
   const { maxConcurrency, reservedConcurrency, functionCount = 1 } = settings;
-  const { perQueue, total } = defaultConcurrency;
-  const share = Math.min(perQueue, Math.floor(total / functionCount));
+  const share = shareConcurrency(functionCount);
   return maxConcurrency ?? Math.min(Math.max(reservedConcurrency ?? share, 2), 1_000);
 }
 

@@ -64,6 +64,16 @@ export function chooseBatchingWindow(batchSize: number): Duration {
   return batchSize > 10 ? seconds(1) : zero;
 }
 
+/**
+ * Returns how many invocations each of `functionCount` queues may start at once.
+ *
+ * A backlog of events reaches all consumers at once, so the sum matters too. It leaves 100 of an account's default
+ * quota of 1,000 to the relay and other functions (Lambda developer guide, "Lambda quotas").
+ */
+export function shareConcurrency(functionCount: number): number {
+  return Math.max(2, Math.min(50, Math.floor(900 / functionCount)));
+}
+
 /** The limits of a queue that `startWorker` reads. */
 export const containerLimits: FunctionLimits = {
   ...buildFunctionLimits(durations.workerInvocation, { batchSize: 1 }),

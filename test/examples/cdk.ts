@@ -1,28 +1,27 @@
 import { aws_sns as sns } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { greet } from '../../examples/jobs.ts';
-import {
-  Lanekeeper,
-  type LanekeeperProps,
-  QueueFunction,
-  type QueueFunctionProps,
-} from '../../lib/infra/index.ts';
+import { mapValues } from '../../lib/core/json.ts';
+import { Lanekeeper, QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
 import { createFunction } from '../../lib/infra/node-function.ts';
-import { createStack, entry, memoize, toTemplate } from '../infra/stacks.ts';
+import { readProject } from '../../lib/plan/read-project.ts';
+import { createStack, entry, toTemplate } from '../infra/stacks.ts';
 import { type Fact, listFacts } from './facts.ts';
 import { alarmTopicArn } from './project.ts';
 
-/** The stack that the Terraform example must equal. */
-export const cdkFacts = memoize(() => synthesizeFacts());
-
-export function synthesizeFacts(props: Partial<LanekeeperProps> = {}): Fact[] {
+/** The stack that the Terraform example must equal. Its functions are not bundled, so any entry will do. */
+export function synthesizeFacts(config: string): Fact[] {
   const stack = createStack('shop');
-  const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
-    jobs: [{ job: greet, entry }],
-    consumers: { audit: { entry } },
+  const project = readProject(config);
+  const entries = mapValues(project.entries, () => entry);
+  const schedulesEntry = project.schedulesEntry && entry;
+  const props = {
     alarmTopic: sns.Topic.fromTopicArn(stack, 'OnCall', alarmTopicArn),
     dashboard: false,
-    ...props,
+  };
+  const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', props, {
+    ...project,
+    entries,
+    schedulesEntry,
   });
   lanekeeper.grantSubmit(createFunction(new Construct(stack, 'Submit'), { entry }));
   return listCdkFacts(toTemplate(stack).toJSON());
@@ -36,7 +35,7 @@ export function synthesizeWorkerFacts(props: Partial<QueueFunctionProps> = {}): 
   return listCdkFacts(toTemplate(stack).toJSON());
 }
 
-export function listCdkFacts(template: object): Fact[] {
+function listCdkFacts(template: object): Fact[] {
   return listFacts(
     JSON.parse(
       JSON.stringify(template).replace(/(?<=")(\w+)[0-9A-F]{8}(?=")/g, (_, path) => toSamId(path)),
@@ -47,7 +46,11 @@ export function listCdkFacts(template: object): Fact[] {
 function toSamId(path: string): string {
   return path
     .replace(/^Lanekeeper|Worker|Messages(?=Queue|DeadLetters)|Function(?=Logs|Role)/g, '')
-    .replace(/^(?:Job|Consumer)(?:lanekeeper)?(\w)/, (_, letter) => letter.toUpperCase())
+    .replace(/^(?:Job|Consumer|Queue)(?:lanekeeper)?(\w)/, (_, letter) => letter.toUpperCase())
+    .replace(
+      /^Table(?!s[A-Z])(\w)(\w+)/,
+      (_, letter, rest) => `${letter.toUpperCase()}${rest}Table`,
+    )
     .replace(/^(Table|Alarm)s(\w+)/, '$2$1')
     .replace(/^OrdersAlarms(\w+)/, '$1Alarm')
     .replace(/^Events$/, 'EventsTopic')

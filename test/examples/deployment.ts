@@ -1,6 +1,5 @@
-import { readdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { greet } from '../../examples/jobs.ts';
+import { greet } from '../../examples/greet.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs } from '../../lib/index.ts';
@@ -38,8 +37,7 @@ export function testDeployment(getAccount: () => Account): void {
   it('allows each call that its functions have made', () => {
     const account = getAccount();
 
-    // `orders.ts` belongs to the SAM example.
-    expect(account.functions.size).toBe(readdirSync('examples/functions').length - 1);
+    expect(account.functions.size).toBe(8);
     for (const [id, { isAllowed }] of account.functions) {
       const requests = account.listCalls(id).flatMap(toAccessRequests);
       const refused = requests.filter((request) => !isAllowed(request));

@@ -75,7 +75,7 @@ export function listEdits(
   ].sort();
 }
 
-export function subtractFacts(facts: readonly Fact[], others: readonly Fact[]): Fact[] {
+function subtractFacts(facts: readonly Fact[], others: readonly Fact[]): Fact[] {
   const known = new Set(others.map(formatFact));
   return facts.filter((fact) => !known.has(formatFact(fact)));
 }

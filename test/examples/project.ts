@@ -2,26 +2,63 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { expect } from 'vitest';
 import { arn } from '../infra/company-stacks.ts';
+import { runCli } from '../support/cli.ts';
 
 export const alarmTopicArn = arn('sns', 'on-call');
 
-/** Copies examples/ into a temporary folder, and runs its build against the sources of lanekeeper. */
-export function buildProject(): string {
+/** Copies examples/ into a temporary folder, in which `lanekeeper` stands for the sources of this repository. */
+export function copyExamples(): string {
   const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-examples-'));
   // The state of a real deployment must never get into a test.
   cpSync('examples', folder, {
     recursive: true,
-    filter: (path) => !/\.terraform|\.tfstate/.test(path),
+    filter: (path) => !/\.terraform|\.tfstate|\.lanekeeper/.test(path),
   });
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
-  symlinkSync(resolve('lib'), join(folder, 'lib'));
-  cpSync('package.json', join(folder, 'package.json'));
   const paths = {
     lanekeeper: [resolve('lib/index.ts')],
     'lanekeeper/*': [resolve('lib/*/index.ts')],
   };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: { paths } }));
-  execFileSync(process.execPath, ['--conditions=lanekeeper-source', join(folder, 'build.mjs')]);
   return folder;
+}
+
+/** Runs both builds of the guide. */
+export async function buildProject(folder = copyExamples()): Promise<string> {
+  expect(await runCli(['build'], { cwd: folder })).toMatchObject({ code: 0, stderr: '' });
+  execFileSync(process.execPath, [join(folder, 'build.mjs')]);
+  return folder;
+}
+
+/** Gives the config two more jobs and a queue, with each setting that has an effect on the deployment. */
+export function extendConfig(folder: string): void {
+  const definitions = `
+    import { defineJob, defineQueue, defineTable, hours, minutes } from 'lanekeeper';
+    import * as z from 'zod';
+    import { greet } from './greet.ts';
+
+    const item = z.object({ id: z.number() });
+    const accounts = defineTable({ name: 'accounts', item, partitionKey: { name: 'id', type: 'number' } });
+    export const invoice = defineJob({
+      name: 'invoice',
+      input: z.null(),
+      uses: [accounts, greet],
+      group: () => 'all',
+      limit: { concurrency: 3 },
+      schedules: { nightly: { cron: '0 2 * * *', input: () => null } },
+      timeout: minutes(5),
+      memorySize: 1024,
+      run: (job) => job.commit('open', [{ put: accounts, item: { id: 7 } }]),
+    });
+    export const archive = defineJob({ name: 'archive', input: z.null(), timeout: hours(2), runOn: 'container', async run() {} });
+    export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice], async handle() {} });`;
+  const config = `
+    import { audit } from './audit.ts';
+    import { greet } from './greet.ts';
+    import { archive, invoice, sales } from './more.ts';
+    export default { jobs: [greet, invoice, archive], queues: [sales], consumers: [audit] };`;
+  writeFileSync(join(folder, 'more.ts'), definitions);
+  writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
 }

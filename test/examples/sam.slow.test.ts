@@ -45,7 +45,7 @@ describe('the deployed SAM example', { timeout: 300_000 }, () => {
   beforeAll(async () => {
     account = new Account();
     await account.open();
-    const folder = buildProject();
+    const folder = await buildProject();
     const Parameters = { AlarmTopicArn: { Type: 'String', Default: alarmTopicArn } };
     await account.deployTemplate('shop', { ...(await expand()), Parameters }, folder);
     rmSync(folder, { recursive: true });

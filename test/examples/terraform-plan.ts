@@ -91,8 +91,9 @@ function getLogicalId({ address, type, name, index }: PlannedResource): string {
   if (suffix === undefined) return address;
   const [, module, key] = /module\.(?!lanekeeper)(\w+)(?:\["(.+?)"\])?/.exec(address) ?? [];
   return (
-    toPascalCase(key ?? module ?? index ?? name) +
-    (name === 'dead_letters' ? 'DeadLetters' : suffix)
+    toPascalCase(
+      (key ?? module ?? index ?? name).replace(/^(commands|consumer|queue)-(lanekeeper-)?/, ''),
+    ) + (name === 'dead_letters' ? 'DeadLetters' : suffix)
   );
 }
 
@@ -222,7 +223,7 @@ function convertTable(table: Untyped): object {
     })),
     KeySchema: [
       { AttributeName: table.hash_key, KeyType: 'HASH' },
-      { AttributeName: table.range_key, KeyType: 'RANGE' },
+      ...(table.range_key ? [{ AttributeName: table.range_key, KeyType: 'RANGE' }] : []),
     ],
     GlobalSecondaryIndexes: table.global_secondary_index.map((index: Untyped) => ({
       IndexName: index.name,

@@ -6,30 +6,31 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Account } from '../stacks/account.ts';
-import { cdkFacts } from './cdk.ts';
+import { synthesizeFacts } from './cdk.ts';
 import { testDeployment } from './deployment.ts';
 import { listEdits, listFacts } from './facts.ts';
-import { buildProject } from './project.ts';
+import { buildProject, extendConfig } from './project.ts';
 import { convertPlan, listResources, locateSubject } from './terraform-plan.ts';
 import { initTofu, type Tofu } from './tofu.ts';
 
 const functionNames = {
   Submit: 'shop-submit',
-  Greet: 'shop-job-greet',
+  Greet: 'shop-commands-greet',
   Audit: 'shop-consumer-audit',
   Relay: 'shop-relay',
   Sweeper: 'shop-sweeper',
   Doctor: 'shop-doctor',
   Timer: 'shop-timer',
-  Canary: 'shop-canary',
+  Canary: 'shop-commands-lanekeeper-canary',
 };
 
+let project: string;
 let folder: string;
 let account: Account;
 let tofu: Tofu;
 
 beforeAll(async () => {
-  const project = buildProject();
+  project = await buildProject();
   account = new Account();
   await account.open();
   folder = join(project, 'terraform');
@@ -60,16 +61,17 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
 
   it('has the same resources, settings and rights as the CDK template', async () => {
     const hint =
-      'Schedules are in schedules.tf. A new argument also needs a line in test/examples/terraform-plan.ts';
+      'Most settings come from lib/plan/manifest.ts. A new argument also needs a line in test/examples/terraform-plan.ts';
 
     expect(await compare(), hint).toEqual([]);
   });
 
   it('fails the comparison if a right, a filter, a mapping or a policy drifts', async () => {
-    editFile('built-in-functions.tf', '"dynamodb:GetRecords", ', '');
-    editFile('built-in-functions.tf', '"INSERT", "MODIFY"', '"INSERT"');
-    editFile('built-in-functions.tf', 'maximum_retry_attempts = 2', 'maximum_retry_attempts = 9');
-    editFile('main.tf', '"sns:Publish"', '"sns:Subscribe"');
+    const manifest = '.lanekeeper/build/manifest.json';
+    editFile(manifest, '"dynamodb:GetRecords",', '');
+    editFile(manifest, 'MODIFY', 'REMOVE');
+    editFile(manifest, '"maximumRetryAttempts": 2', '"maximumRetryAttempts": 9');
+    editFile('terraform/modules/lanekeeper/queues.tf', '"sns:Publish"', '"sns:Subscribe"');
 
     const edits = (await compare()).join('\n');
 
@@ -77,8 +79,23 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
       'add to RelayRole: Allow on <JobsTable.StreamArn>: dynamodb:GetRecords',
     );
     expect(edits).toContain('add to RelayMapping: FilterCriteria');
-    expect(edits).toContain('built-in-functions.tf): add to RelayMapping: MaximumRetryAttempts: 2');
-    expect(edits).toContain('lanekeeper/main.tf): add to EventsTopic: Deny *');
+    expect(edits).toContain('functions.tf): add to RelayMapping: MaximumRetryAttempts: 2');
+    expect(edits).toContain('lanekeeper/queues.tf): add to EventsTopic: Deny *');
+  });
+
+  it('refuses settings for a function that the config does not have', async () => {
+    editFile('terraform/main.tf', '  build_dir', '  functions = { greet = {} }\n  build_dir');
+
+    await expect(tofu('plan', '-refresh=false')).rejects.toThrow(/There is no function greet/);
+  });
+
+  it('deploys further jobs, their table and a queue as CDK does, with no change to its Terraform', async () => {
+    extendConfig(project);
+    await buildProject(project);
+
+    await tofu('apply', '-auto-approve', '-parallelism=50', '-refresh=false');
+
+    expect(await compare()).toEqual([]);
   });
 });
 
@@ -88,20 +105,15 @@ async function compare(): Promise<string[]> {
     JSON.parse(await tofu('show', '-json', 'plan')).planned_values.root_module,
   );
   // Only CloudFormation has these two.
-  const expected = cdkFacts().filter(
+  const expected = synthesizeFacts(join(project, 'lanekeeper.config.ts')).filter(
     ({ subject, name }) => subject !== 'Outputs' && name !== 'DeletionPolicy',
   );
-  // A worker gets the ARNs of the queues here, and their URLs from CDK. Both are addresses.
-  const facts = listFacts(convertPlan(planned)).map((fact) =>
-    fact.subject === 'GreetFunction'
-      ? { ...fact, value: fact.value.replace('Queue.Arn>', 'Queue>') }
-      : fact,
-  );
+  const facts = listFacts(convertPlan(planned));
   return listEdits(expected, facts, (subject) => locateSubject(planned, subject));
 }
 
 function editFile(name: string, before: string, after: string): void {
-  const path = join(folder, 'modules/lanekeeper', name);
+  const path = join(project, name);
   const text = readFileSync(path, 'utf8');
   writeFileSync(path, text.replace(before, after));
   onTestFinished(() => writeFileSync(path, text));

@@ -1,14 +1,8 @@
 # The alarms watch totals, so a new job or consumer needs no new alarm.
 
-data "aws_arn" "events_topic" {
-  arn = aws_sns_topic.this["events"].arn
-}
-
 locals {
-  location   = data.aws_arn.events_topic
-  own_alarms = "arn:${local.location.partition}:cloudwatch:${local.location.region}:${local.location.account}:alarm:${local.construct}/*"
-
   # Unless it says otherwise, an alarm fires when the functions report the metric of the same name.
+  # An alarm with `needs` exists only if that function does.
   # The alarm of a heartbeat fires when all of its periods have no data.
   single_alarms = {
     MessagesWait = {
@@ -28,21 +22,25 @@ locals {
     WritesAreRefused = {
       description = "DynamoDB refused ten writes of superseded attempts in 5 minutes, so workers lose their jobs while they run."
       runbook     = "refused-writes"
+      needs       = "relay"
       threshold   = 10
     }
     JobsNeedAttention = {
       description = "A failed job holds up its group, a job is overdue or stuck, a row is damaged, or jobs leave objects behind."
       runbook     = "jobs-need-attention"
+      needs       = "relay"
       periods     = 15
     }
     EventsAreLate = {
       description = "An event is still unpublished after 10 minutes, or its target rejects it."
       runbook     = "events-are-late"
+      needs       = "relay"
       periods     = 15
     }
     RelayMissesWork = {
       description = "For 15 minutes the timer has done the work of the relay, so events and jobs are minutes late."
       runbook     = "relay"
+      needs       = "relay"
       periods     = 3
       datapoints  = 3
     }
@@ -54,7 +52,8 @@ locals {
     SweeperFails = {
       description = "The sweeper failed. Its next run continues the work."
       runbook     = "sweeper"
-      dimensions  = { FunctionName = module.sweeper.name }
+      needs       = "sweeper"
+      dimensions  = { FunctionName = try(module.function["sweeper"].name, null) }
       namespace   = "AWS/Lambda"
       metric      = "Errors"
       period      = 1200
@@ -62,6 +61,7 @@ locals {
     TimerDoesNotRun = {
       description = "The timer has not finished a run for 5 minutes, so long waits don't end."
       runbook     = "timer"
+      needs       = "timer"
       metric      = "timer-ran"
       periods     = 1
       heartbeat   = true
@@ -69,10 +69,12 @@ locals {
     TimerLeavesWork = {
       description = "The timer could not handle an index or a line."
       runbook     = "timer-failures"
+      needs       = "timer"
     }
     CanaryIsLate = {
       description = "The event of the canary job did not arrive in time. Real jobs and events probably don't get through either."
       runbook     = "canary"
+      needs       = "commands-lanekeeper-canary"
       metric      = "canary"
       statistic   = "Maximum"
       period      = 600
@@ -88,7 +90,19 @@ locals {
       expression  = "queues + undelivered"
       metrics = {
         queues      = { namespace = "lanekeeper", metric = "DeadLetters", dimensions = { construct = local.construct } }
-        undelivered = { namespace = "AWS/SNS", metric = "NumberOfNotificationsFailed", dimensions = { TopicName = aws_sns_topic.this["events"].name } }
+        undelivered = { namespace = "AWS/SNS", metric = "NumberOfNotificationsFailed", dimensions = { TopicName = try(aws_sns_topic.this["events"].name, "none") } }
+      }
+    }
+    SchedulesDoNotRun = {
+      description = "The function for schedules has not finished a run for 10 minutes, so no scheduled job is submitted."
+      runbook     = "schedules"
+      needs       = "schedules"
+      periods     = 2
+      heartbeat   = true
+      expression  = "invocations - errors"
+      metrics = {
+        invocations = { namespace = "AWS/Lambda", metric = "Invocations", dimensions = { FunctionName = try(module.function["schedules"].name, null) } }
+        errors      = { namespace = "AWS/Lambda", metric = "Errors", dimensions = { FunctionName = try(module.function["schedules"].name, null) } }
       }
     }
     DoctorDoesNotRun = {
@@ -106,7 +120,7 @@ locals {
 }
 
 resource "aws_cloudwatch_metric_alarm" "single" {
-  for_each = local.single_alarms
+  for_each = { for name, alarm in local.single_alarms : name => alarm if can(local.manifest.functions[lookup(alarm, "needs", "doctor")]) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"
@@ -125,7 +139,7 @@ resource "aws_cloudwatch_metric_alarm" "single" {
 }
 
 resource "aws_cloudwatch_metric_alarm" "sum" {
-  for_each = local.sum_alarms
+  for_each = { for name, alarm in local.sum_alarms : name => alarm if can(local.manifest.functions[lookup(alarm, "needs", "doctor")]) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"

@@ -1,43 +1,32 @@
 locals {
-  monitoring = { construct = local.construct, attemptTimeouts = {} }
-
-  # Tasks share their rules, so that an alarm notices when one of the schedules is turned off.
-  rules = {
-    every-minute    = { schedule = "rate(1 minute)" }
-    every-5-minutes = { schedule = "rate(5 minutes)" }
-    every-hour      = { schedule = "rate(1 hour)" }
-  }
-
-  tasks = {
-    timer   = { rule = "every-minute", function = module.timer.arn }
-    canary  = { rule = "every-5-minutes", function = module.canary.function_arn }
-    doctor  = { rule = "every-5-minutes", function = module.doctor.arn, payload = { monitoring = local.monitoring } }
-    sweeper = { rule = "every-hour", function = module.sweeper.arn }
-  }
+  tasks         = { for id, function in local.manifest.functions : id => function.schedule if function.schedule != null }
+  function_arns = merge({ for id, function in module.function : id => function.arn }, { doctor = module.doctor.arn })
+  rates         = { "1" = "1 minute", "60" = "1 hour" }
 }
 
+# Tasks share their rules, so that an alarm notices when one of the schedules is turned off.
 resource "aws_cloudwatch_event_rule" "this" {
-  for_each = local.rules
+  for_each = toset([for task in local.tasks : tostring(task.minutes)])
 
-  name                = "${var.name}-${each.key}"
-  schedule_expression = each.value.schedule
+  name                = "${var.name}-every-${each.key}-min"
+  schedule_expression = "rate(${lookup(local.rates, each.key, "${each.key} minutes")})"
 }
 
 resource "aws_cloudwatch_event_target" "this" {
   for_each = local.tasks
 
   target_id = each.key
-  rule      = aws_cloudwatch_event_rule.this[each.value.rule].name
-  arn       = each.value.function
-  input     = try(jsonencode(each.value.payload), null)
+  rule      = aws_cloudwatch_event_rule.this[each.value.minutes].name
+  arn       = local.function_arns[each.key]
+  input     = each.value.payload == null ? null : templatestring(each.value.payload, { deployment = local.construct })
 }
 
 resource "aws_lambda_permission" "this" {
   for_each = local.tasks
 
   statement_id  = each.key
-  function_name = each.value.function
+  function_name = local.function_arns[each.key]
   action        = "lambda:InvokeFunction"
   principal     = "events.amazonaws.com"
-  source_arn    = aws_cloudwatch_event_rule.this[each.value.rule].arn
+  source_arn    = aws_cloudwatch_event_rule.this[each.value.minutes].arn
 }

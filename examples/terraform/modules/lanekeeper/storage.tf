@@ -1,73 +1,44 @@
-# One row for each job, with its events. The relay reads the stream.
-resource "aws_dynamodb_table" "jobs" {
-  name                        = "${var.name}-jobs"
+resource "aws_dynamodb_table" "this" {
+  for_each = local.manifest.tables
+
+  name                        = "${var.name}-${each.key}"
   billing_mode                = "PAY_PER_REQUEST"
-  hash_key                    = "pk"
-  range_key                   = "sk"
-  stream_enabled              = true
-  stream_view_type            = "NEW_IMAGE"
+  hash_key                    = each.value.partitionKey.name
+  range_key                   = try(each.value.sortKey.name, null)
+  stream_enabled              = each.value.streamViewType != null
+  stream_view_type            = each.value.streamViewType
   deletion_protection_enabled = true
 
   dynamic "attribute" {
-    for_each = { pk = "S", sk = "S", dueKey = "S", dueAt = "N", listKey = "S", group = "S", incarnation = "S" }
+    for_each = distinct(flatten([
+      for owner in concat([each.value], each.value.indexes) : [for key in [owner.partitionKey, owner.sortKey] : key if key != null]
+    ]))
     content {
-      name = attribute.key
-      type = attribute.value
+      name = attribute.value.name
+      type = attribute.value.type
     }
   }
 
   dynamic "global_secondary_index" {
-    for_each = {
-      due   = { hash_key = "dueKey", range_key = "dueAt", projects = ["entry"] }
-      list  = { hash_key = "listKey", range_key = "incarnation", projects = null }
-      group = { hash_key = "group", range_key = "incarnation", projects = null }
-    }
+    for_each = each.value.indexes
     iterator = index
     content {
-      name               = index.key
-      projection_type    = index.value.projects == null ? "KEYS_ONLY" : "INCLUDE"
-      non_key_attributes = index.value.projects
+      name               = index.value.name
+      projection_type    = length(index.value.projects) == 0 ? "KEYS_ONLY" : "INCLUDE"
+      non_key_attributes = length(index.value.projects) == 0 ? null : index.value.projects
       key_schema {
-        attribute_name = index.value.hash_key
+        attribute_name = index.value.partitionKey.name
         key_type       = "HASH"
       }
       key_schema {
-        attribute_name = index.value.range_key
+        attribute_name = index.value.sortKey.name
         key_type       = "RANGE"
       }
     }
   }
 
   ttl {
-    attribute_name = "ttl"
-    enabled        = true
-  }
-
-  point_in_time_recovery {
-    enabled = true
-  }
-}
-
-# Holds failure counts, inboxes, parked groups and the history of jobs.
-resource "aws_dynamodb_table" "messages" {
-  name                        = "${var.name}-messages"
-  billing_mode                = "PAY_PER_REQUEST"
-  hash_key                    = "pk"
-  range_key                   = "sk"
-  deletion_protection_enabled = true
-
-  attribute {
-    name = "pk"
-    type = "S"
-  }
-
-  attribute {
-    name = "sk"
-    type = "S"
-  }
-
-  ttl {
-    attribute_name = "ttl"
+    attribute_name = each.value.timeToLiveAttribute
     enabled        = true
   }
 
@@ -135,12 +106,12 @@ resource "aws_s3_bucket_policy" "results" {
   bucket = aws_s3_bucket.results.bucket
   policy = jsonencode({
     Version = "2012-10-17"
-    Statement = [
+    Statement = concat([
       {
         Effect    = "Deny"
         Principal = "*"
         Action    = "s3:*"
-        Resource  = [local.bucket_arn, "${local.bucket_arn}/*"]
+        Resource  = [aws_s3_bucket.results.arn, "${aws_s3_bucket.results.arn}/*"]
         Condition = { Bool = { "aws:SecureTransport" = "false" } }
       },
       {
@@ -148,17 +119,16 @@ resource "aws_s3_bucket_policy" "results" {
         Effect    = "Deny"
         Principal = "*"
         Action    = "s3:PutObject"
-        Resource  = "${local.bucket_arn}/*"
+        Resource  = "${aws_s3_bucket.results.arn}/*"
         Condition = { Null = { "s3:if-none-match" = "true" }, Bool = { "s3:ObjectCreationOperation" = "true" } }
       },
-      {
+      ], [for id in setintersection(local.function_ids, ["sweeper"]) : {
         Sid       = "OnlyTheSweeperDeletes"
         Effect    = "Deny"
         Principal = "*"
         Action    = ["s3:DeleteObject", "s3:DeleteObjectVersion"]
-        Resource  = ["${local.bucket_arn}/inputs/*", "${local.bucket_arn}/results/*"]
-        Condition = { ArnNotEquals = { "aws:PrincipalArn" = module.sweeper.role_arn } }
-      },
-    ]
+        Resource  = ["${aws_s3_bucket.results.arn}/inputs/*", "${aws_s3_bucket.results.arn}/results/*"]
+        Condition = { ArnNotEquals = { "aws:PrincipalArn" = module.function[id].role_arn } }
+    }])
   })
 }

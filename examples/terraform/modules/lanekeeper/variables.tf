@@ -3,8 +3,8 @@ variable "name" {
   type        = string
 }
 
-variable "dist_dir" {
-  description = "Holds a folder of code for each job, consumer and built-in function, under its name."
+variable "build_dir" {
+  description = "The folder that `lanekeeper build` has written."
   type        = string
 }
 
@@ -18,31 +18,23 @@ variable "alarm_topic_arn" {
   }
 }
 
-variable "jobs" {
-  description = "At least one job, by the name in its defineJob. ../worker/variables.tf has units and defaults."
-  type = map(object({
-    # These repeat retention and nextJobs of the job's definition.
-    retention_days = optional(number)
-    next_jobs      = optional(list(string), [])
-
-    timeout         = optional(number)
-    memory_size     = optional(number)
-    batch_size      = optional(number)
-    max_concurrency = optional(number)
-    environment     = optional(map(string), {})
-    statements      = optional(list(object({ Action = list(string), Resource = list(string) })), [])
-  }))
+variable "environment" {
+  description = "Your own variables, for all functions but the doctor."
+  type        = map(string)
+  default     = {}
 }
 
-variable "consumers" {
-  description = "The consumers of events, by the name in their defineConsumer."
+variable "functions" {
+  description = "Additions to single functions, by an id such as commands-greet, consumer-audit or queue-orders."
   type = map(object({
-    timeout         = optional(number)
-    memory_size     = optional(number)
-    batch_size      = optional(number)
-    max_concurrency = optional(number)
     environment     = optional(map(string), {})
     statements      = optional(list(object({ Action = list(string), Resource = list(string) })), [])
+    max_concurrency = optional(number)
   }))
   default = {}
+
+  validation {
+    condition     = length(setsubtract(keys(var.functions), local.function_ids)) == 0
+    error_message = "There is no function ${join(", ", setsubtract(keys(var.functions), local.function_ids))}. Use one of: ${join(", ", local.function_ids)}."
+  }
 }

@@ -1,0 +1,66 @@
+locals {
+  function_ids        = setsubtract(keys(local.manifest.functions), ["doctor"])
+  statement_templates = { for id, function in local.manifest.functions : id => jsonencode(function.statements) }
+  mappings            = { for id, function in local.manifest.functions : id => function.mapping if function.mapping != null }
+}
+
+module "function" {
+  source   = "../function"
+  for_each = { for id in local.function_ids : id => local.manifest.functions[id] }
+
+  name             = "${var.name}-${each.key}"
+  source_dir       = "${var.build_dir}/${each.key}"
+  timeout          = each.value.timeoutSeconds
+  memory_size      = each.value.memorySize
+  allows_recursion = each.value.allowsRecursion
+
+  environment = merge(
+    { for name, value in each.value.environment : name => templatestring(value, local.resources) },
+    var.environment,
+    try(var.functions[each.key].environment, {}),
+  )
+
+  statements = concat(
+    jsondecode(templatestring(local.statement_templates[each.key], local.resources)),
+    try(var.functions[each.key].statements, []),
+  )
+}
+
+module "doctor" {
+  source = "../function"
+
+  name        = "${var.name}-doctor"
+  source_dir  = "${var.build_dir}/doctor"
+  timeout     = local.manifest.functions.doctor.timeoutSeconds
+  memory_size = local.manifest.functions.doctor.memorySize
+  environment = { for name, value in local.manifest.functions.doctor.environment : name => templatestring(value, local.all_resources) }
+  statements  = jsondecode(templatestring(local.statement_templates.doctor, local.all_resources))
+}
+
+resource "aws_lambda_event_source_mapping" "this" {
+  for_each = local.mappings
+
+  function_name           = module.function[each.key].arn
+  event_source_arn        = templatestring(each.value.eventSourceArn, local.resources)
+  batch_size              = each.value.batchSize
+  function_response_types = try(each.value.functionResponseTypes, null)
+  starting_position       = try(each.value.startingPosition, null)
+  parallelization_factor  = try(each.value.parallelizationFactor, null)
+  maximum_retry_attempts  = try(each.value.maximumRetryAttempts, null)
+
+  dynamic "scaling_config" {
+    for_each = try([each.value.maximumConcurrency], [])
+    content {
+      maximum_concurrency = coalesce(try(var.functions[each.key].max_concurrency, null), scaling_config.value)
+    }
+  }
+
+  dynamic "filter_criteria" {
+    for_each = try([each.value.filter], [])
+    content {
+      filter {
+        pattern = filter_criteria.value
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Manifest } from '../../lib/plan/manifest.ts';
+import { copyExamples } from '../examples/project.ts';
+import { runCli } from '../support/cli.ts';
+
+/** Copies the examples. With `settings`, the config has only a queue with them. */
+function createProject(settings?: string) {
+  const cwd = copyExamples();
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  if (settings !== undefined) {
+    const imports = "import * as lk from 'lanekeeper'; import * as z from 'zod';";
+    writeFileSync(
+      join(cwd, 'orders.ts'),
+      `${imports} export const orders = lk.defineQueue({ name: 'orders', schema: z.string(), async handle() {}, ${settings} });`,
+    );
+    writeFileSync(
+      join(cwd, 'lanekeeper.config.ts'),
+      "import { orders } from './orders.ts'; export default { queues: [orders] };",
+    );
+  }
+  const folder = join(cwd, '.lanekeeper/build');
+  const read = (path: string) => readFileSync(join(folder, path), 'utf8');
+  return { cwd, folder, read, readManifest: (): Manifest => JSON.parse(read('manifest.json')) };
+}
+
+describe('lanekeeper build', () => {
+  it('writes a folder for each function of the manifest, and removes those of earlier builds', async () => {
+    const { cwd, folder, readManifest } = createProject();
+    mkdirSync(join(folder, 'commands-removed'), { recursive: true });
+
+    const { code, stdout } = await runCli(['build'], { cwd });
+
+    const ids = Object.keys(readManifest().functions);
+    expect(code).toBe(0);
+    expect(stdout).toBe(`Bundled ${ids.join(', ')}\nWrote .lanekeeper/build/manifest.json\n`);
+    expect(readFileSync('docs/reference/cli.md', 'utf8')).toContain(stdout);
+    expect(readdirSync(folder).sort()).toEqual([...ids, 'manifest.json'].sort());
+    for (const id of ids)
+      expect(readdirSync(join(folder, id))).toEqual(['index.mjs', 'index.mjs.map']);
+  });
+
+  it('leaves a definition out of the bundles of those that do not use it', async () => {
+    const { cwd, read } = createProject();
+
+    await runCli(['build'], { cwd });
+
+    expect(read('consumer-audit/index.mjs')).toContain('name:"audit"');
+    expect(read('commands-greet/index.mjs')).not.toContain('name:"audit"');
+  });
+
+  it('gives a config without jobs no jobs table, topic, relay, timer or sweeper', async () => {
+    const { cwd, readManifest } = createProject('');
+
+    await runCli(['build'], { cwd });
+
+    const { tables, topics, queues, functions, callers } = readManifest();
+    expect([tables, topics, queues, functions].map(Object.keys)).toEqual([
+      ['messages'],
+      [],
+      ['queue-orders'],
+      ['queue-orders', 'doctor'],
+    ]);
+    expect(callers).toEqual({ environment: {}, statements: [] });
+  });
+
+  it('bundles a container, and describes it apart from the functions', async () => {
+    const { cwd, read, readManifest } = createProject("runOn: 'container'");
+
+    await runCli(['build'], { cwd });
+
+    const { functions, containers } = readManifest();
+    expect(Object.keys(functions)).toEqual(['doctor']);
+    expect(containers['queue-orders']?.environment['LANEKEEPER_QUEUE']).toBe(
+      `\${queues.queue-orders.url}`,
+    );
+    expect(read('queue-orders/index.mjs')).toContain('process.env.LANEKEEPER_QUEUE');
+  });
+
+  it('loads the config with the variables of the shell', async () => {
+    const { cwd, readManifest } = createProject('memorySize: Number(process.env.MEMORY)');
+
+    await runCli(['build'], { cwd, env: { MEMORY: '1024' } });
+
+    expect(readManifest().functions['queue-orders']?.memorySize).toBe(1024);
+  });
+
+  it.each([
+    ['timeout: lk.hours(1)', 'orders.ts'],
+    [
+      "uses: [lk.defineTable({ name: 'a.b', item: z.object({ id: z.string() }), partitionKey: 'id' })]",
+      'the table "a.b"',
+    ],
+  ])('refuses %s, and writes no manifest', async (settings, message) => {
+    const { cwd, folder } = createProject(settings);
+
+    const { code, stderr } = await runCli(['build'], { cwd });
+
+    expect(code).not.toBe(0);
+    expect(stderr).toContain(message);
+    expect(existsSync(join(folder, 'manifest.json'))).toBe(false);
+  });
+});
