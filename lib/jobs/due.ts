@@ -46,7 +46,8 @@ export function dueIn(partition: DuePartition, { id }: Pick<JobState, 'id'>, due
 
 /**
  * Returns the fields that make sure that a change of state is followed up. They are part of the change's own write:
- * - `needsRelay` lets the write through the stream's filter, so that the relay follows it up at once.
+ * - `needsRelay` lets the write through the stream's filter, so that the relay follows it up at once. A running job
+ *   never has it, or each of its progress notes and steps would invoke the relay.
  * - `dueKey` and `dueAt` make the timer do so later, in case the stream loses the write or the relay fails.
  */
 export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {

@@ -43,8 +43,8 @@ export interface FollowUpRun extends Engine {
 /**
  * Does all that a job's row asks for, and marks the row. It is safe at any time, and twice at once.
  *
- * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws. An event or
- * command that its target didn't accept is no such case: the mark sets the time of its next try.
+ * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws. It returns true
+ * even if a target didn't accept an event or a command, because the mark sets the time of the next try.
  *
  * @param job - from a consistent read
  */
@@ -132,8 +132,8 @@ async function commitEndOfWait(
 }
 
 /**
- * Marks the job, unless all that the relay had to do was to send a command or a wake-up. The row then already says when
- * the timer should look whether that message got lost.
+ * Marks the job, unless all that the relay had to do was to send a command or a wake-up. If that message gets lost,
+ * the row's `dueAt` already makes the timer send it again.
  */
 async function markIfNeeded(
   run: FollowUpRun,

@@ -22,8 +22,8 @@
  * | `retry`         | failed                         | next                       |              |
  * | `abandon`       | failed                         | failed                     | turn         |
  *
- * "Next" is the first thing that the job still lacks, in this order: its group's turn, its start time, a slot of its
- * limit, a start time under its rate. If it lacks nothing, it is `queued`. So a claim needs to know nothing of these.
+ * "Next" is the first thing that the job still lacks, in this order: its group's turn, its `startAt`, a slot of its
+ * limit, a time booked under its rate. If it lacks nothing, it is `queued`. So a claim needs to know nothing of these.
  *
  * This order rules out a deadlock. A job asks for a slot only when it has its turn. Once it has a slot, it waits only
  * for the rate, which no other job can hold. So no two jobs can each hold what the other one waits for.

@@ -176,7 +176,8 @@ async function grantSlot(
  * 2. We read the line, and take B for its first job.
  * 3. B's grant also checks that A's entry is absent. It can't commit while A's transaction is under way, or after it.
  *
- * `commitWithSubmissions` has noted A's ticket in B's field `follows`. If the job directly before this one passes the turn on, its own grant has made these checks.
+ * `commitWithSubmissions` has noted A's ticket in B's field `follows`. If A itself hands the turn to B,
+ * we skip the checks, because A's grant has already checked the entries before A.
  */
 function checkEarlierJobs({ follows = [] }: JobState, line: string, from?: Release): Write[] {
   if (from !== undefined && from.ticket === follows.at(-1)) return [];
@@ -198,7 +199,7 @@ function freeSlot(engine: Engine, slot: Release): Promise<boolean> {
  * We wanted to release a job's slot, but the line doesn't name the job as its holder. This confirms that with a
  * transaction. Usually another process has released the slot. But our read may also have come too early:
  * 1. A grant becomes visible in the job's row, and not yet in the slot's.
- * 2. The job runs and ends. We read the line, and don't find it there.
+ * 2. The job runs and ends. We read the line, and don't find the job as the slot's holder.
  * 3. The slot's row appears. If we had believed our read, the slot would stay taken for good.
  */
 function confirmRelease(engine: Engine, job: JobState, slot: Release): Promise<boolean> {

@@ -9,7 +9,8 @@
  *
  * A limit has up to 100 slots. A group has one, which is called its *turn*. The two also differ in the order of their
  * entries. In a limit, the position is a time, and one of the first few jobs gets the next slot. In a group, it is a
- * *ticket*: a rising number that the job takes from the counter when it is submitted. The lowest ticket goes first.
+ * *ticket*: a rising number, about the time in microseconds, that the job takes from the counter when it is submitted.
+ * The lowest ticket goes first.
  */
 import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources.ts';
