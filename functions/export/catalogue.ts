@@ -13,7 +13,7 @@ const outcomes = snapshotProjection({
     const key = { pk: `export#${id}`, sk: 'outcome' };
     switch (event.type) {
       case 'export.succeeded': {
-        const fields = { jobKey, groupId, rows: event.data.rows, file: event.result?.key };
+        const fields = { jobKey, groupId, rows: event.data.rows, file: event.file?.key };
         return { kind: 'put', key, fields };
       }
       case 'export.failed':

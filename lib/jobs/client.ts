@@ -2,7 +2,6 @@ import { instrument } from '../batch/telemetry.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import { type Cursor, createCursor } from '../core/cursor.ts';
 import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../core/setting-names.ts';
 import {
   addDuration,
@@ -23,10 +22,10 @@ import { createEngine } from './early-send.ts';
 import { type Engine, sendIfQueued } from './engine.ts';
 import { getDefinition } from './get-definition.ts';
 import { checkRequest, checkRequests } from './job-request.ts';
-import { createJobId, hasEnded, type JobRow, jobRowKey } from './job-row.ts';
+import { createJobId, hasEnded, type JobRow } from './job-row.ts';
 import { createJobView, type JobView } from './job-view.ts';
 import { checkFilter, type JobFilter, listJobs } from './list.ts';
-import { parseJobRowOrThrow } from './malformed-rows.ts';
+import { readJobOrThrow } from './malformed-rows.ts';
 import { type ChangeResult, changeJob } from './operator-actions.ts';
 import type { NotificationRequest, StepView } from './steps/api.ts';
 import { notifyJob, prepareNotification } from './steps/notifications.ts';
@@ -131,8 +130,8 @@ export interface JobClient<in Used = Job> {
    * Cancels a queued or waiting job at once. The abort signal of a running job fires within 30 seconds.
    * With `force`, which is off by default, a running job ends at once too, and its worker can no longer change it.
    *
-   * The children that the job waits for are cancelled too. A failed job that holds its group lets it go on, but
-   * stays failed, and its children go on too.
+   * The children that the job waits for are cancelled too. A failed job stays failed, but its children are
+   * cancelled, and a group that it holds goes on.
    *
    * @returns the job after the change
    * @throws Failure `job-missing`, or `job-ended` if the job has succeeded
@@ -296,9 +295,8 @@ function traceSubmission<T>(
   return instrument(observe, () => ({ kind: 'submission', job: name }), submit);
 }
 
-async function readJob(store: Store, job: Job, key: string): Promise<JobRow | undefined> {
-  const row = await store.read(tables.jobs, jobRowKey(createJobId(job.name, key)));
-  return row && parseJobRowOrThrow(row);
+function readJob(store: Store, job: Job, key: string): Promise<JobRow | undefined> {
+  return readJobOrThrow(store, createJobId(job.name, key));
 }
 
 async function waitForEnd({ store, clock }: Engine, job: Job, key: string, timeout: Duration) {

@@ -27,7 +27,10 @@ export interface JobEvent<Type extends string = string, Data = unknown> {
 export type EventOf<J> =
   J extends Job<infer Name, unknown, infer Data>
     ?
-        | (JobEvent<`${Name}.succeeded`, Data> & { readonly result: ObjectInfo | undefined })
+        | (JobEvent<`${Name}.succeeded`, Data> & {
+            // The fields are copied, because a project that emits declarations can't name `ObjectInfo`.
+            readonly file: { [Field in keyof ObjectInfo]: ObjectInfo[Field] } | undefined;
+          })
         | JobEvent<
             `${Name}.failed`,
             { readonly code: string; readonly message: string; readonly facts: FailureFacts }
@@ -38,7 +41,7 @@ export type EventOf<J> =
 /** Converts a CloudEvent into the event that consumers receive. */
 export function createJobEvent(
   envelope: Envelope,
-): JobEvent & { readonly result: ObjectInfo | undefined } {
+): JobEvent & { readonly file: ObjectInfo | undefined } {
   return {
     id: envelope.id,
     type: envelope.type,
@@ -48,7 +51,7 @@ export function createJobEvent(
     replay: envelope.replay === true,
     ...readReplay(envelope),
     sequence: envelope.sequence,
-    result: readResult(envelope),
+    file: readResult(envelope),
     job: {
       id: envelope.subject as JobIdentity['id'],
       key: envelope.jobkey,

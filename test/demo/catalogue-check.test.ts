@@ -4,13 +4,13 @@ import { checkCatalogue, type ExportView } from '../../demo/catalogue-check.ts';
 import type { Row } from '../../lib/ports/store.ts';
 
 const identity = { key: 'a', groupId: 'g', generation: 1, version: 3 };
-const result = { key: 'results/1', size: 1, checksum: '', contentType: 'text/csv' };
+const file = { key: 'results/1', size: 1, checksum: '', contentType: 'text/csv' };
 const job = {
   ...identity,
   id: 'export-1',
   status: 'succeeded',
   output: { rows: 5 },
-  result,
+  file,
 } as unknown;
 const cancelled = { ...identity, id: 'export-2', status: 'cancelled' } as unknown;
 const views = [job, cancelled] as readonly ExportView[];

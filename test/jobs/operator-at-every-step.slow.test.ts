@@ -12,7 +12,8 @@ async function runScenario(action: Action, step: number) {
   const frozen = local.faults.freeze({ step, functionName: 'commands-walk', worker: 1 });
   await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
   await local.clock.advance(minutes(0.25));
-  await action(local);
+  // After a late step, the job has succeeded already.
+  await action(local).catch((error) => expect(error).toMatchObject({ code: 'job-ended' }));
   const idleResult = [await local.runUntilIdle()];
   const before = await local.jobs.get(fullPathJob, 'a');
 

@@ -219,7 +219,7 @@ describe('a text from the user’s data', () => {
 
     expect(runs).toBe(1);
     expect(local.events(job)).toMatchObject([
-      { data: [5_000, label, label], job: { key: label, groupId: label }, result: { size: 5 } },
+      { data: [5_000, label, label], job: { key: label, groupId: label }, file: { size: 5 } },
     ]);
     expect(await getFile(local.jobs, job, label)).toMatchObject({ size: 5 });
   });

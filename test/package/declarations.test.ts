@@ -5,7 +5,7 @@ import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
 
 const userCode = `
-import { type Attempt, defineJob, done, type Schema, seconds, snapshotProjection } from 'lanekeeper';
+import { type Attempt, declareJob, type JobClient, defineJob, done, type Schema, seconds, snapshotProjection } from 'lanekeeper';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 
@@ -14,6 +14,8 @@ export const wait = (job: Attempt<unknown>) => job.retryLater({ after: seconds(5
 export const acknowledge = () => done();
 export const save = () => done({ writes: [] });
 export const job = defineJob({ name: 'export', input, run: async (job) => (job.input.id ? succeed(job) : wait(job)) });
+export const declared = declareJob({ name: 'declared', input, output: input });
+export const submit = (jobs: JobClient) => jobs.submit(declared, { key: 'a', input: { id: 'a' } });
 export const board = snapshotProjection({ events: job, name: 'b', table: 'b', change: () => ({ kind: 'skip' }) });
 `;
 

@@ -149,7 +149,7 @@ function createFiles({
         await using local = await startLocal({ jobs: [download] });
         await local.jobs.submit(download, { key: 'a', input: 'data:,hello' });
         await local.runUntilIdle();
-        expect(local.events(download)).toMatchObject([{ result: { size: 5 } }]);
+        expect(local.events(download)).toMatchObject([{ file: { size: 5 } }]);
       });`,
     'infra/app.ts': `
       import { App, Stack } from 'aws-cdk-lib';

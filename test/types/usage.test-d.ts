@@ -234,7 +234,7 @@ const catalogueRows = snapshotProjection({
     const key = { pk: `job#${event.job.id}`, sk: 'row' };
     switch (event.type) {
       case 'export.succeeded':
-        return { kind: 'put', key, fields: { rows: event.data.rows, file: event.result?.key } };
+        return { kind: 'put', key, fields: { rows: event.data.rows, file: event.file?.key } };
       case 'export.failed':
         return { kind: 'put', key, fields: { code: event.data.code } };
       case 'export.cancelled':
