@@ -53,6 +53,7 @@ export {
   type JobSettings,
 } from './jobs/define-job.ts';
 export type { EventOf, JobEvent } from './jobs/job-event.ts';
+export type { WaitReason } from './jobs/job-row.ts';
 export type { JobView } from './jobs/job-view.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
 export type { ResultFile } from './jobs/result-file.ts';
