@@ -68,27 +68,12 @@ export type {
   WaitSettings,
 } from './jobs/steps/api.ts';
 export type { Backend, Observer } from './ports/backend.ts';
-export type {
-  Change,
-  Condition,
-  Fields,
-  FieldValue,
-  InterfaceValue,
-  JsonableWrite,
-  Write,
-} from './ports/store.ts';
-export type {
-  KeyAttribute,
-  KeyTypes,
-  PrimaryKey,
-  TableDefinition,
-  TableReference,
-} from './ports/table.ts';
 export { defineQueue } from './queue/define-queue.ts';
 export { type FifoHandlerSettings, fifoHandler, type QueueSettings } from './queue/fifo-handler.ts';
 export type { RetrySettings } from './queue/options.ts';
 export type { QueueContext } from './queue/queue-context.ts';
 export type { StreamMessage } from './streams/records.ts';
 export { type StreamSettings, streamHandler } from './streams/stream-handler.ts';
-export { defineTable, type KeyOf, type Table } from './tables/define-table.ts';
+export { defineTable, type Table } from './tables/define-table.ts';
 export type { Tables } from './tables/reader.ts';
+export type { Condition, Write } from './tables/writes.ts';

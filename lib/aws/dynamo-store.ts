@@ -7,14 +7,12 @@ import {
   paginateScan,
   QueryCommand,
   TransactionCanceledException,
-  type TransactWriteItem,
   TransactWriteItemsCommand,
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb';
 import { systemClock } from '../batch/system-clock.ts';
 import { isFailure, permanent, unavailable } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
-import type { Backend } from '../ports/backend.ts';
 import { checkWrites } from '../ports/check-writes.ts';
 import type { Random } from '../ports/clock.ts';
 import {
@@ -244,16 +242,4 @@ function explainInvalidWrite(cause: unknown, writes: readonly Write[]): unknown 
   if (/item size/i.test(reason)) return permanent('row-too-large', message, { cause });
   if (/transaction.* size/i.test(reason)) return permanent('commit-too-large', message, { cause });
   return explainKeyMismatch(cause, writes) ?? permanent('write-invalid', message, { cause });
-}
-
-/**
- * Converts a write into an item for a `TransactWriteItems` request that you send with your own SDK client.
- *
- * @throws Failure `backend-not-on-aws` if the backend was not created by `onAws`
- */
-export function transactItem(write: Write, { store }: Backend): TransactWriteItem {
-  // `lanekeeper dev` may create the backend with another copy of this library, so `instanceof` would fail.
-  if ('resolveTableName' in store)
-    return buildTransactItem(write, (store as DynamoStore).resolveTableName(write.table));
-  throw permanent('backend-not-on-aws', 'transactItem needs a backend that was created by onAws()');
 }

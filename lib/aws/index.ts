@@ -5,6 +5,6 @@
 
 export { createHandler } from './create-handler.ts';
 export { checkResources } from './doctor/check-resources.ts';
-export { transactItem } from './dynamo-store.ts';
 export { onAws } from './on-aws.ts';
 export type { AwsSettings } from './settings.ts';
+export { transactItems } from './transact-items.ts';

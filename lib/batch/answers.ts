@@ -3,7 +3,8 @@ import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
-import type { JsonableWrite, Write } from '../ports/store.ts';
+import type { Usable } from '../tables/uses.ts';
+import type { Writes } from '../tables/writes.ts';
 import type { Outcome } from './run-batch.ts';
 
 /** The return value of a handler without a backend: `done()`. */
@@ -47,7 +48,7 @@ export interface Answer<Kind extends string> {
 
 /** The return value of {@link done} with `writes`. */
 export interface DoneWithWritesAnswer extends Answer<'done-with-writes'> {
-  readonly writes: readonly Write[];
+  readonly writes: readonly unknown[];
 }
 
 /** The return value of {@link retryLater}. */
@@ -60,7 +61,7 @@ export interface RetryLaterAnswer extends Answer<'retry-later'> {
 export interface CompleteAnswer<Output> extends Answer<'complete'> {
   readonly output: Output;
   readonly file?: Candidate;
-  readonly writes?: readonly Write[];
+  readonly writes?: readonly unknown[];
 }
 
 /** A file that `job.writeFile(…)` has uploaded to S3. Pass it to `job.complete` to make it the job's file. */
@@ -76,20 +77,17 @@ export interface Candidate {
  *
  * With a backend, you can pass up to 97 `writes`. They are committed in one transaction with the message's inbox entry,
  * so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and is retried.
- *
- * @throws Failure `writes-invalid` if `writes` is not an array
  */
 export function done(): PlainAnswer;
-export function done<Writes extends readonly Write[]>(settings: {
-  readonly writes: Writes & readonly JsonableWrite<Writes[number]>[];
+export function done<const T extends readonly unknown[]>(settings: {
+  readonly writes: Writes<T, Usable>;
 }): DoneWithWritesAnswer;
 export function done(settings?: {
-  readonly writes: readonly Write[];
+  readonly writes: readonly unknown[];
 }): PlainAnswer | DoneWithWritesAnswer {
   if (settings === undefined) return createAnswer<PlainAnswer>({ kind: 'done' });
   checkRequestFields('done', settings, { writes: true });
   const { writes } = settings;
-  checkWriteList('done({ writes })', writes);
   return createAnswer<DoneWithWritesAnswer>({ kind: 'done-with-writes', writes });
 }
 
@@ -119,31 +117,13 @@ export function retryLater(settings: {
   );
 }
 
-/** Creates the answer of `job.complete`. @throws Failure `setting-unknown`, `setting-invalid` or `writes-invalid` */
+/** Creates the answer of `job.complete`. @throws Failure `setting-unknown` or `setting-invalid` */
 export function createCompletion(completion: {
   readonly writes?: unknown;
 }): CompleteAnswer<unknown> {
   const names = { output: true, file: true, writes: true } as const;
   checkRequestFields<object>('job.complete', completion, names);
-  if (completion.writes !== undefined)
-    checkWriteList('job.complete({ writes })', completion.writes);
   return createAnswer({ ...completion, kind: 'complete' });
-}
-
-/**
- * Checks the `writes` that the user's code returned, before anything reads them.
- *
- * @throws Failure `writes-invalid`
- */
-function checkWriteList(call: string, writes: unknown): void {
-  if (!Array.isArray(writes))
-    throw permanent('writes-invalid', `${call} needs an array, got ${typeof writes}`);
-  const index = writes.findIndex((write) => typeof write?.table !== 'string');
-  if (index >= 0)
-    throw permanent(
-      'writes-invalid',
-      `writes[${index}] of ${call} is not a write with a table. job.next and jobs.submitWrites return a promise of a list: await it and spread it`,
-    );
 }
 
 /** Marks an answer. The symbol is the same in every copy of this library, but a copy of an answer loses it. */

@@ -169,11 +169,12 @@ function createConsumerHandler(
   const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent, name);
   const inbox = settings.projections ? undefined : { ...settings.inbox, table, id, consumer: name };
   if (inbox !== undefined) requireTable(table, owner, backend);
-  const policy = { ...resolveDeliveryPolicy(settings, backend), inbox };
+  const user = { owner, uses: settings.uses ?? [] };
+  const policy = { ...resolveDeliveryPolicy(settings, backend, user), inbox };
   const consumer = { ...resolved, policy };
   const handler =
     settings.projections === undefined
-      ? createCustomHandler(consumer, settings, { owner, uses: settings.uses ?? [] })
+      ? createCustomHandler(consumer, settings, user)
       : createProjectionHandler(consumer);
   return createSqsHandler(settings, policy.backend, (queue, batch) =>
     createMessageProcessor(policy, handler, queue, batch),

@@ -7,6 +7,7 @@ import type { Gap } from '../core/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
 import { type JobRow, jobRowKey, parseJobRow } from '../jobs/job-row.ts';
 import { findJobRowDefect } from '../jobs/malformed-rows.ts';
+import type { Backend } from '../ports/backend.ts';
 import type { Fields, Row, Write } from '../ports/store.ts';
 import {
   buildRecordKey,
@@ -17,7 +18,10 @@ import {
   type TableReference,
 } from '../ports/table.ts';
 import { tryCommit } from '../queue/commit.ts';
-import type { KeyOf } from '../tables/define-table.ts';
+import type { KeyOf, Table } from '../tables/define-table.ts';
+import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
+import type { Usable } from '../tables/uses.ts';
+import type { Write as UserWrite } from '../tables/writes.ts';
 import { type EventFrom, type EventSelection, getJobName } from './event-source.ts';
 import {
   type BaseDefinition,
@@ -70,8 +74,8 @@ export type OnGap =
 
 /** The effect of a job's events from the start of a gap up to and including `lastSequence`. */
 export interface ResyncResult {
-  /** At most 99 writes. They are committed in one transaction with the cursor. */
-  readonly writes: readonly Write[];
+  /** At most 99 writes to the projection's table. They are committed in one transaction with the cursor. */
+  readonly writes: readonly UserWrite<Table>[];
   readonly lastSequence: number;
 }
 
@@ -92,9 +96,9 @@ export interface ResyncResult {
  */
 export function deltaProjection<
   const S extends EventSelection,
-  const Table extends TableReference = string,
+  const Target extends TableReference = string,
 >(
-  settings: ProjectionSettings<S, DeltaChange<KeyOf<Table>>, Table> & DeltaSettings,
+  settings: ProjectionSettings<S, DeltaChange<KeyOf<Target>>, Target> & DeltaSettings,
 ): Projection<EventFrom<S>> {
   checkSettingNames('deltaProjection', settings, {
     name: true,
@@ -298,9 +302,20 @@ async function commitResync(
 
   const { backend, scope } = context;
   const cursorWrite = buildCursorWrite(delta, { ...gap, lastSequence }, backend.clock.now());
-  const commit = await tryCommit(backend, [cursorWrite, ...writes], scope);
+  // The consumer's role may write to no other table. It can submit no job, so this part of a backend is enough.
+  const table = { ...resolveTable(delta.table), kind: 'table', access: 'write' } as Usable;
+  const user = { owner: `onGap of projection "${delta.name}"`, uses: [table] };
+  const prepared = await prepareWrites(
+    { backend: backend as Backend, call: 'onGap', maxWrites: 99, user },
+    writes,
+  );
+  const commit = await tryCommit(
+    backend,
+    [cursorWrite, ...prepared.map(({ write }) => write)],
+    scope,
+  );
   if (commit.kind === 'committed') emitGap(context, 'gap-resynced', delta, gap);
-  else if (commit.index > 0) throw refusedResyncFailure(delta, commit.index - 1);
+  else if (commit.index > 0) throw refusedResyncFailure(delta, prepared[commit.index - 1]);
   // If the cursor's write was refused, the cursor has moved meanwhile. The second try shows whether a gap is left.
   return undefined;
 }
@@ -331,9 +346,10 @@ const unfillableGapFailure = ({ name }: DeltaDefinition, gap: Gap, reason: strin
 const formatGap = ({ firstSequence, lastSequence, job }: Gap): string =>
   `the missing events ${firstSequence} to ${lastSequence} of job ${job}`;
 
-const refusedResyncFailure = ({ name }: DeltaDefinition, index: number): Failure =>
-  transient(
-    'user-write-refused',
-    `the condition of writes[${index}] of onGap failed, so none of the writes were committed`,
-    { facts: { projection: name, index } },
-  );
+function refusedResyncFailure(
+  { name }: DeltaDefinition,
+  refused: PreparedWrite | undefined,
+): Failure {
+  const { message, facts } = describeRefusal('onGap', refused);
+  return transient('condition-failed', message, { facts: { projection: name, ...facts } });
+}

@@ -29,7 +29,6 @@ const contractNames: SettingNames<Omit<Contract, 'output'>> = {
 };
 
 const codeNames: SettingNames<Code> = {
-  nextJobs: true,
   uses: true,
   sharedQueue: true,
   schedules: true,

@@ -13,7 +13,7 @@ import {
   seconds,
 } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
-import type { Store, Write } from '../ports/store.ts';
+import type { Store } from '../ports/store.ts';
 import { type InUses, requireUse, type User } from '../tables/uses.ts';
 import { applyCorrection, prepareCorrection } from './correct-input.ts';
 import type { Job, JobRequest, TypesOf } from './define-job.ts';
@@ -30,7 +30,7 @@ import { type ChangeResult, changeJob } from './operator-actions.ts';
 import type { NotificationRequest, StepView } from './steps/api.ts';
 import { notifyJob, prepareNotification } from './steps/notifications.ts';
 import { readStep } from './steps/read-step.ts';
-import { buildSubmitWrites, createDraft, submitJob } from './submit.ts';
+import { createDraft, submitJob } from './submit.ts';
 import { submitMany } from './submit-many.ts';
 
 /**
@@ -79,17 +79,6 @@ export interface JobClient<in Used = Job> {
     job: InUses<J, Used>,
     requests: readonly JobRequest<TypesOf<J>['in']>[],
   ): Promise<{ readonly created: number }>;
-  /**
-   * Returns the writes of a submission, for `done({ writes })`, which treats them as `complete` treats those of
-   * `job.next`. A job with a group or a limit takes two writes. A transaction of your own is refused if the job exists,
-   * and keeps no order among its own jobs.
-   *
-   * @throws Failure if the key, the input or the group is invalid
-   */
-  submitWrites<In>(
-    job: Job<string, In>,
-    request: JobRequest<NoInfer<In>>,
-  ): Promise<readonly Write[]>;
   /** Returns the job's current state, or `undefined` if no job has this key. */
   get<J extends Job>(job: InUses<J, Used>, key: string): Promise<ViewOf<J> | undefined>;
   /**
@@ -219,11 +208,6 @@ function createSubmitMethods({ backend, prepare }: Parts) {
         return { created: await submitMany({ backend, engine }, checked, trace) };
       });
     },
-    submitWrites: async (job: Job, request: JobRequest<unknown>) =>
-      traceSubmission(backend, job, async (trace) => {
-        const checked = await checkRequest(getDefinition(job), request);
-        return buildSubmitWrites(prepare(job), [await createDraft(backend, checked, { trace })]);
-      }),
   };
 }
 

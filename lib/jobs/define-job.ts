@@ -12,7 +12,6 @@ import type { Json } from '../core/json.ts';
 import type { Schema } from '../core/schema.ts';
 import type { Duration } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
-import type { JsonableWrite, Write } from '../ports/store.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
 import type { Tables } from '../tables/reader.ts';
 import { checkUses, type Usable } from '../tables/uses.ts';
@@ -34,7 +33,6 @@ import {
 } from './declare-job.ts';
 import { createJobHandler } from './job-handler.ts';
 import type { Group, Limit } from './lines/settings.ts';
-import { checkNextJobs } from './next-jobs.ts';
 import type { Bytes } from './result-objects.ts';
 import type { ScheduleSettings } from './schedule-settings.ts';
 import type { Steps } from './steps/api.ts';
@@ -96,7 +94,6 @@ export function defineJob(first: object, second?: object): Job {
     uses: checkUses(`job "${name}"`, settings.uses),
     ...resolveFunctionSettings(`job "${name}"`, settings),
     retry: resolveRetryPolicy(settings.retry),
-    nextJobs: checkNextJobs(name, settings.nextJobs),
     sharedQueue: settings.sharedQueue,
     codeVersion: checkCodeVersion(name, settings.codeVersion),
     retention: checkRetention(name, settings.retention),
@@ -121,13 +118,6 @@ export interface JobSettings<
 /** The settings of a job that only its worker needs. */
 export interface CodeSettings<Name extends string, In, Out, Returned, Notifications, Used>
   extends FunctionSettings {
-  /**
-   * The names of the other jobs that this one may start with `job.submit`, `job.call`, `job.all` and `job.next`. On AWS,
-   * the worker can submit no other kinds.
-   *
-   * @default none
-   */
-  readonly nextJobs?: readonly string[];
   /**
    * The tables that `run` may read and write, and the other jobs that it may start or reach through `job.jobs`. The
    * compiler, the local runtime and the worker's permissions all follow this list. A job may always start itself.
@@ -245,7 +235,7 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   extends JobIdentity,
     HandlerContext,
     Steps<Notifications>,
-    ChildSteps {
+    ChildSteps<Used> {
   readonly input: In;
   /** The definition's `codeVersion` when the job first ran. It stays the same after a deployment. */
   readonly codeVersion: number;
@@ -266,7 +256,7 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    * `run` can catch it, like the permanent error of any step. Mistakes in the list give `write-invalid`, `item-invalid`,
    * `writes-too-many`, `writes-collide`, `not-in-uses` or `job-key-conflict`.
    */
-  commit<const T extends readonly Usable[]>(name: string, writes: Writes<T, Used>): Promise<void>;
+  commit<const T extends readonly unknown[]>(name: string, writes: Writes<T, Used>): Promise<void>;
   /**
    * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory.
    * If `run` doesn't await the upload, the job does so before it ends, and an error counts as one of `run`.
@@ -289,13 +279,13 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    * Return this to succeed with a file or with writes. They are committed in one transaction with the job's new status.
    * If `run` calls it and doesn't return it, the job fails with `answer-not-returned`.
    */
-  complete<Output = undefined, Writes extends readonly Write[] = readonly Write[]>(completion: {
+  complete<Output = undefined, const T extends readonly unknown[] = []>(completion: {
     /** What `run` would otherwise return. @default none */
     readonly output?: Output;
     /** A file of `job.writeFile(…)`, from this attempt or from a saved step. @default none */
     readonly file?: Candidate;
-    /** Up to 99 writes of your own. @default none */
-    readonly writes?: Writes & readonly JsonableWrite<Writes[number]>[];
+    /** Up to 99 writes. If a `when` doesn't hold, the attempt fails with `condition-failed`. @default none */
+    readonly writes?: Writes<T, Used>;
   }): CompleteAnswer<Output>;
   /**
    * Return this to run again after a delay, any number of times. No failure is counted. The job is `waiting` for at
@@ -304,19 +294,6 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    * @throws Failure `retry-too-late` if `after` is more than 12 hours. Use `job.sleep` for that
    */
   retryLater(settings: { readonly after: Duration; readonly reason?: string }): RetryLaterAnswer;
-  /**
-   * Returns the writes that submit another job. Pass them to `job.complete({ writes })`: the next job then exists if and
-   * only if this one succeeds. The jobs of one group start in the order of their writes.
-   *
-   * If the next job exists already, it stays as it is, and the other writes are committed. If it has another input,
-   * this job fails with `job-key-conflict`.
-   *
-   * @throws Failure if the key, the input or the group is invalid, or another kind of job is not in `nextJobs`
-   */
-  next<NextIn>(
-    job: Job<string, NextIn>,
-    request: JobRequest<NoInfer<NextIn>>,
-  ): Promise<readonly Write[]>;
 }
 
 /** A job with the settings that its public type hides. A declaration has their defaults, and no `run`. */
@@ -326,7 +303,6 @@ export type JobDefinition = Job & {
   readonly output: Schema<unknown, unknown> | undefined;
   readonly group: Group | undefined;
   readonly limit: Limit | undefined;
-  readonly nextJobs: readonly string[];
   readonly uses: readonly Usable[];
   readonly sharedQueue: string | undefined;
   readonly retention: Duration | undefined;

@@ -13,13 +13,14 @@ import type { Write } from '../ports/store.ts';
 import { commitWithRetry } from '../queue/commit.ts';
 import type { RetryPolicy } from '../queue/options.ts';
 import { commitWithSubmissions } from '../queue/submissions.ts';
+import { describeRefusal, type PreparedWrite } from '../tables/prepare-writes.ts';
 import type { AttemptAction, AttemptState } from './attempt.ts';
 import { buildEnding } from './ending-write.ts';
 import type { JobRow, RunningJob } from './job-row.ts';
 import { fitsInEvent } from './job-writes.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
-import type { RunEnd } from './steps/step-runner.ts';
 import type { WaitingEnding } from './steps/waits.ts';
+import type { PreparedEnd } from './user-writes.ts';
 import { interpretCommit, type Superseded, type WriteResult } from './write-results.ts';
 
 /** How an attempt ends. Except for `retry`, the kind is the job's new status. */
@@ -29,7 +30,7 @@ export type Ending =
       readonly data: Json | undefined;
       readonly result?: ObjectInfo | undefined;
       /** The user's own writes, which are committed together with the job. */
-      readonly writes: readonly Write[];
+      readonly writes: readonly PreparedWrite[];
     }
   | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'cancelled' }
@@ -57,12 +58,9 @@ export interface EndingPolicy {
   readonly retry: RetryPolicy;
 }
 
-/** DynamoDB accepts 100 writes in a transaction, and one of them changes the job. */
-const maxUserWrites = 99;
-
 /** Decides how an attempt ends from what the job's `run` function returned or threw. */
 export function decideEnding(
-  run: RunResult<RunEnd>,
+  run: RunResult<PreparedEnd>,
   attempt: AttemptState,
   policy: EndingPolicy,
 ): Ending {
@@ -71,7 +69,7 @@ export function decideEnding(
     return { kind: 'retry', cause: 'hand-back', failure: reason };
   switch (run.kind) {
     case 'returned':
-      return run.value.kind === 'waiting' ? run.value : decideByAnswer(run.value.answer, attempt);
+      return run.value.kind === 'waiting' ? run.value : decideByAnswer(run.value, attempt);
     case 'threw':
       return decideByError(run.error, attempt, policy);
     case 'timed-out': {
@@ -96,11 +94,14 @@ function giveUpSteps(ending: Ending, { job, unfinishedSteps }: AttemptState): En
   return { kind: 'retry', cause: 'failure', failure: ending.failure, givenUpSteps };
 }
 
-function decideByAnswer(answer: unknown, attempt: AttemptState): Ending {
+function decideByAnswer(
+  { answer, writes = [] }: Extract<PreparedEnd, { kind: 'returned' }>,
+  attempt: AttemptState,
+): Ending {
   if (isAnswer<RetryLaterAnswer>(answer, ['retry-later']))
     return { kind: 'retry', cause: 'request', failure: retryLaterFailure(answer) };
   const isCompletion = isAnswer<CompleteAnswer<unknown>>(answer, ['complete']);
-  return decideCompletion(isCompletion ? answer : { output: answer }, attempt);
+  return decideCompletion(isCompletion ? answer : { output: answer }, writes, attempt);
 }
 
 function decideByError(error: unknown, attempt: AttemptState, policy: EndingPolicy): Ending {
@@ -148,14 +149,10 @@ function hasWaitedTooLong(
 
 /** Checks what the job succeeds with. Its `file` must come from `job.writeFile`. A mistake fails the job. */
 function decideCompletion(
-  { output, file, writes = [] }: Pick<CompleteAnswer<unknown>, 'output' | 'file' | 'writes'>,
+  { output, file }: Pick<CompleteAnswer<unknown>, 'output' | 'file'>,
+  writes: readonly PreparedWrite[],
   attempt: AttemptState,
 ): Ending {
-  if (writes.length > maxUserWrites)
-    return failPermanently(
-      'too-many-writes',
-      `job.complete({ writes }) accepts at most ${maxUserWrites} writes, got ${writes.length}: commit the others before the job completes`,
-    );
   const object = file && attempt.findObject(file.key);
   if (file !== undefined && !object)
     return failPermanently(
@@ -252,7 +249,7 @@ export async function endAttempt(
     case 'committed':
       return { kind: 'ended', job: result.job, ending: commit.ending };
     case 'user-write-refused': {
-      const failure = userWriteFailure(result.index);
+      const failure = userWriteFailure(ending, result.index);
       return endAttempt(attempt, decideAfterFailure(failure, attempt.job, policy.retry), policy);
     }
     case 'superseded':
@@ -274,7 +271,7 @@ async function commitEnding(
   policy: EndingPolicy,
 ): Promise<EndingCommit> {
   const { backend, context } = attempt;
-  const userWrites = intended.kind === 'succeeded' ? intended.writes : [];
+  const userWrites = intended.kind === 'succeeded' ? intended.writes.map(({ write }) => write) : [];
   // The attempt allows no AWS calls once `run` has ended. `invocationScope` allows them until the invocation ends.
   const send = (all: readonly Write[]) => commitWithRetry(backend, all, context.invocationScope);
   for (let tries = 1; ; tries++) {
@@ -330,10 +327,8 @@ const actionNames: Readonly<Record<Ending['kind'], AttemptAction>> = {
   waiting: 'wait',
 };
 
-function userWriteFailure(index: number): Failure {
-  return transient(
-    'user-write-refused',
-    `the condition of writes[${index}] of job.complete({ writes }) failed, so the job was not completed`,
-    { facts: { index } },
-  );
+function userWriteFailure(ending: Ending, index: number): Failure {
+  const refused = ending.kind === 'succeeded' ? ending.writes[index] : undefined;
+  const { message, facts } = describeRefusal('job.complete', refused);
+  return transient('condition-failed', message, { facts });
 }

@@ -7,14 +7,11 @@ import { createAttemptClient } from './attempt-client.ts';
 import { createChildSteps } from './children/child-steps.ts';
 import type { Attempt, JobDefinition } from './define-job.ts';
 import type { Engine } from './engine.ts';
-import { getDefinition, getUser } from './get-definition.ts';
-import { checkRequest, isOwnJob } from './job-request.ts';
-import { requireNextJob } from './next-jobs.ts';
+import { getUser } from './get-definition.ts';
 import { ProgressWriter } from './progress.ts';
 import { checkCandidateName } from './result-objects.ts';
 import type { Steps } from './steps/api.ts';
 import type { StepRunner } from './steps/step-runner.ts';
-import { buildSubmitWrites, createDraft } from './submit.ts';
 import { prepareJobWrites } from './user-writes.ts';
 
 /** Creates the argument of the job's `run` function. */
@@ -54,28 +51,16 @@ export function createRunArgument(
       )) as Attempt<unknown>['complete'],
     retryLater: (settings) => attempt.answers.track('job.retryLater(…)', retryLater(settings)),
     step: steps.step.bind(steps) as Steps['step'],
-    commit: (name: string, writes: unknown, ...rest: unknown[]) =>
-      steps.commit(
-        name,
-        () => prepareJobWrites(attempt, definition, 'job.commit', writes),
-        rest,
-      ) as Promise<void>,
+    commit(name: string, list: unknown, ...rest: unknown[]) {
+      // The step begins later, and by then the code may have reused its list.
+      const writes = Array.isArray(list) ? [...list] : list;
+      const prepare = () => prepareJobWrites(attempt, definition, 'job.commit', writes);
+      return steps.commit(name, prepare, rest) as Promise<void>;
+    },
     jobs: createAttemptClient(attempt, steps, definition, engine),
     tables: createTables(backend, getUser(definition)),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),
-    // Submits nothing yet: the next job exists once `job.complete({ writes })` has committed these writes.
-    next: (nextJob, request) =>
-      steps.sendRequest(async () => {
-        attempt.ensureOpen();
-        requireNextJob(definition, getDefinition(nextJob).name);
-        const checked = await checkRequest(getDefinition(nextJob), request);
-        if (isOwnJob(job, checked)) return [];
-        await attempt.ensureHeld();
-        const trace = messageContext.trace ?? job.trace;
-        const draft = await createDraft(backend, checked, { trace, scope: attempt });
-        return buildSubmitWrites({ ...backend, scope: attempt }, [draft]);
-      }),
   };
 }

@@ -23,6 +23,7 @@ import { createRunArgument } from './run-argument.ts';
 import { StepRunner } from './steps/step-runner.ts';
 import { readStoredInput } from './stored-input.ts';
 import { emitDeferredCommand, emitEnding } from './telemetry.ts';
+import { prepareEnd } from './user-writes.ts';
 import type { Superseded } from './write-results.ts';
 
 /** A claimed job, with the message that delivered its command. */
@@ -50,7 +51,7 @@ export async function runJob(policy: JobHandlerPolicy, run: JobRun): Promise<Out
         definition.run(createRunArgument(attempt, steps, definition, { input, engine }));
       const end = await steps.run(code);
       if (end.kind === 'returned') attempt.answers.requireReturned([end.answer]);
-      return end;
+      return prepareEnd(attempt, definition, end);
     });
     attempt.close();
     if (attempt.superseded) return await handleSuperseded(attempt, attempt.superseded);

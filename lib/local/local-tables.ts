@@ -10,7 +10,7 @@ import type { Writes } from '../tables/writes.ts';
 /** Lets a test fill and read every table, whatever the `uses` of its jobs allow them. */
 export interface LocalTables extends Tables {
   /** Commits up to 100 writes, all or none. @throws Failure `condition-failed`, or as `job.commit` does */
-  commit<const T extends readonly Usable[]>(writes: Writes<T, Usable>): Promise<void>;
+  commit<const T extends readonly unknown[]>(writes: Writes<T, Usable>): Promise<void>;
 }
 
 export function createLocalTables(backend: Backend): LocalTables {

@@ -122,7 +122,7 @@ export function createQueueHandler<Body, Used>(
   backend: Backend,
   user: User,
 ): SqsHandler {
-  const policy = resolveDeliveryPolicy(settings, backend);
+  const policy = resolveDeliveryPolicy(settings, backend, user);
   const handler = {
     parse: createParser(settings, policy.retry.classify),
     ...bindCode(settings, (message) => message as Message<Body>, policy.backend, user),

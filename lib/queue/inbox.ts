@@ -1,6 +1,6 @@
 import { findOwnFailure } from '../batch/classify-own-error.ts';
 import { type Message, queueName } from '../batch/sqs-messages.ts';
-import { type Failure, permanent, transient } from '../core/failure.ts';
+import { type Failure, transient } from '../core/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
 import { type Duration, type Instant, timeToLive } from '../core/time.ts';
@@ -11,6 +11,7 @@ import {
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
+import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
 import { tryCommit } from './commit.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
@@ -31,7 +32,7 @@ export async function isDuplicate(
 export interface Completion {
   readonly message: Message<unknown>;
   /** The user's own writes, from `done({ writes })`. */
-  readonly writes: readonly Write[];
+  readonly writes: readonly unknown[];
   /** If the message was parked: the writes that remove it from its group. */
   readonly removal?: readonly Write[];
 }
@@ -54,11 +55,31 @@ const maxWrites = 97;
  */
 export async function commitMessage(
   delivery: Delivery,
-  { message, writes, removal = [] }: Completion,
+  completion: Completion,
 ): Promise<CompletionResult> {
-  if (writes.length > maxWrites)
-    return { kind: 'failed', failure: tooManyWritesFailure(writes.length) };
+  const { backend, context, user } = delivery;
+  const { invocationScope: scope, trace } = context;
+  try {
+    const writeContext = { backend, call: 'done', maxWrites, user, scope, trace };
+    return await commitPrepared(
+      delivery,
+      completion,
+      await prepareWrites(writeContext, completion.writes),
+    );
+  } catch (error) {
+    const failure = findOwnFailure(error);
+    if (failure === undefined) throw error;
+    return { kind: 'failed', failure };
+  }
+}
+
+async function commitPrepared(
+  delivery: Delivery,
+  { message, removal = [] }: Completion,
+  prepared: readonly PreparedWrite[],
+): Promise<CompletionResult> {
   const { backend, context, inbox } = delivery;
+  const writes = prepared.map(({ write }) => write);
   const isRecorded = inbox !== undefined || writes.length > 0;
   const inboxWrites = isRecorded
     ? [buildInboxWrite(inboxLocation(delivery, message), backend.clock.now(), inbox?.retention)]
@@ -67,30 +88,15 @@ export async function commitMessage(
   if (all.length === 0) return { kind: 'committed' };
   const send = (transaction: readonly Write[]) =>
     tryCommit(backend, transaction, context.invocationScope);
-  try {
-    const commit = await commitWithSubmissions(all, send);
-    if (commit.kind === 'committed') return { kind: 'committed' };
-    // After a lost response, the inbox entry that refuses the commit is the one that it has just written.
-    if (commit.wasResent && commit.index === 0 && removal.length === 0)
-      return { kind: 'committed' };
-    return explainRefusal(commit.index, removal, inboxWrites);
-  } catch (error) {
-    const failure = findOwnFailure(error);
-    if (failure === undefined) throw error;
-    return { kind: 'failed', failure };
-  }
-}
-
-/** Explains what it means that DynamoDB refused the write at this index. The user's writes are the last ones. */
-function explainRefusal(
-  index: number,
-  removal: readonly Write[],
-  inboxWrites: readonly Write[],
-): CompletionResult {
-  if (index < removal.length) return { kind: 'superseded' };
-  const userIndex = index - removal.length - inboxWrites.length;
-  if (userIndex < 0) return { kind: 'duplicate' };
-  return { kind: 'failed', failure: refusedWriteFailure(userIndex) };
+  const commit = await commitWithSubmissions(all, send);
+  if (commit.kind === 'committed') return { kind: 'committed' };
+  // After a lost response, the inbox entry that refuses the commit is the one that it has just written.
+  if (commit.wasResent && commit.index === 0 && removal.length === 0) return { kind: 'committed' };
+  if (commit.index < removal.length) return { kind: 'superseded' };
+  const refused = prepared[commit.index - removal.length - inboxWrites.length];
+  if (refused === undefined) return { kind: 'duplicate' };
+  const { message: text, facts } = describeRefusal('done', refused);
+  return { kind: 'failed', failure: transient('condition-failed', text, { facts }) };
 }
 
 /** Where the inbox records that a consumer has processed a message or an event. */
@@ -152,13 +158,3 @@ interface ReplayableEvent {
  */
 export const inboxIdOfEvent = ({ id, replayAs }: ReplayableEvent, consumer: string): string =>
   replayAs?.for.includes(consumer) ? `${id}#${replayAs.name}` : id;
-
-const tooManyWritesFailure = (count: number): Failure =>
-  permanent('writes-too-many', `done({ writes }) takes at most ${maxWrites} writes, got ${count}`);
-
-const refusedWriteFailure = (index: number): Failure =>
-  transient(
-    'user-write-refused',
-    `the condition of writes[${index}] failed, so none of the writes were committed`,
-    { facts: { index } },
-  );

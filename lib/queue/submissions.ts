@@ -68,6 +68,11 @@ async function sendWithChecks<Result extends CommitResult>(
   );
 }
 
+/** Returns the transaction that {@link commitWithSubmissions} sends first. */
+export function arrangeSubmissions(writes: readonly Write[]): readonly Write[] {
+  return orderEntries(removeRepeatedJobs(writes));
+}
+
 async function sendUnlessEmpty<Result extends CommitResult>(
   transaction: readonly Write[],
   send: (transaction: readonly Write[]) => Promise<Result>,

@@ -12,13 +12,14 @@ export type Usable = Job | Table;
 /**
  * `T` if `Used` has it. Otherwise it is a sentence, which the compiler shows in its error.
  *
- * The test for `any` lets the compiler confirm the annotations `in Used`.
+ * The test for `any` lets the compiler confirm the annotations `in Used`. `Extract` would miss the members of a union
+ * inside `NoInfer`, so an intersection selects them.
  */
 export type InUses<T, Used> = 0 extends 1 & T
   ? // biome-ignore lint/suspicious/noExplicitAny: see above.
     any
   : T extends { readonly kind: infer Kind; readonly name: infer Name extends string }
-    ? Name extends Extract<Used, { readonly kind: Kind; readonly name: string }>['name']
+    ? Name extends (Used & { readonly kind: Kind; readonly name: string })['name']
       ? T
       : `add ${Name} to uses`
     : never;

@@ -47,11 +47,17 @@ export type Write<T, Used = T> =
     }
   | ({ readonly submit: InUses<T, Used> } & JobRequest<InputOf<T>>);
 
-/** A list of writes, whose tables and jobs the compiler infers as `T`. See {@link InUses} for the test for `any`. */
-export type Writes<T, Used> = 0 extends 1 & T
-  ? // biome-ignore lint/suspicious/noExplicitAny: see above.
-    any
-  : { readonly [Index in keyof T]: Write<T[Index], Used> };
+/**
+ * A list of writes. The compiler infers `List` from the argument, and then checks each write against the table or job
+ * that it names. See {@link InUses} for the test for `any`.
+ */
+export type Writes<List, Used> = 0 extends 1 & List ? List : NoInfer<CheckedList<List, Used>>;
+
+type CheckedList<List, Used> = { readonly [Index in keyof List]: CheckedWrite<List[Index], Used> };
+
+type CheckedWrite<Given, Used> = Given extends unknown
+  ? Write<Given[keyof Given & ('put' | 'update' | 'delete' | 'check' | 'submit')], Used>
+  : never;
 
 /**
  * What must be true of a row as it is stored, before the write: that it exists, that it is absent, or comparisons such
@@ -88,7 +94,8 @@ type OptionalField<Stored> = Stored extends unknown
       string
   : never;
 
-type InputOf<T> = T extends Job<string, infer In> ? In : never;
+/** What a submission of this job takes as its input. */
+export type InputOf<T> = T extends Job<string, infer In> ? In : never;
 
 type Writable<T, Used> = T extends Table
   ? T['name'] extends WritableName<Used>
@@ -96,8 +103,8 @@ type Writable<T, Used> = T extends Table
     : `add ${T['name']} to uses, without readOnly`
   : never;
 
-type WritableName<Used> = Used extends Table
-  ? 'write' extends Used['access']
-    ? Used['name']
-    : never
-  : never;
+type WritableName<Used> = (Used & {
+  readonly kind: 'table';
+  readonly access: 'write';
+  readonly name: string;
+})['name'];

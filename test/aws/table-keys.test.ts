@@ -2,10 +2,12 @@ import { DynamoDBClient, TransactWriteItemsCommand } from '@aws-sdk/client-dynam
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
-import { onAws, transactItem } from '../../lib/aws/index.ts';
+import { onAws, transactItems } from '../../lib/aws/index.ts';
 import { inboxWrite } from '../../lib/backend/index.ts';
-import { defineTable, type TableReference } from '../../lib/index.ts';
+import { defineTable } from '../../lib/index.ts';
+import type { TableReference } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
+import { tablesContract } from '../contract/tables.contract.ts';
 import { uniqueName } from './support/queues.ts';
 
 const orders = defineTable({
@@ -22,12 +24,14 @@ async function createBackend(tables: readonly TableReference[], prefix = uniqueN
 }
 
 keysContract('DynamoDB', async (tables) => (await createBackend(tables)).store);
+tablesContract('DynamoDB', async (tables) => (await createBackend(tables)).store);
 
 it("refuses a duplicate in the user's own transaction on a table with other keys", async () => {
   const backend = await createBackend([orders]);
-  const TransactItems = [
-    transactItem(inboxWrite('mail', { id: 'e:1' }, { table: orders }), backend),
-  ];
+  const TransactItems = await transactItems(
+    inboxWrite('mail', { id: 'e:1' }, { table: orders }),
+    backend,
+  );
   const send = () => new DynamoDBClient({}).send(new TransactWriteItemsCommand({ TransactItems }));
   await send();
 

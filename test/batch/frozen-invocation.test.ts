@@ -66,12 +66,12 @@ describe('an invocation that resumes after its timeout, before its timers fire',
   it('sends no request of the job and does not complete it', async () => {
     const { base, backend, freeze } = createFreezableBackend();
     const refusals: string[] = [];
-    const job = countJob(async (attempt) => {
+    const job: ReturnType<typeof countJob> = countJob(async (attempt) => {
       freeze(minutes(2));
       for (const request of [
         attempt.writeFile('n', 'x', textMetadata),
         attempt.progress({ percent: 1 }),
-        attempt.next(job, { key: 'next', input: { n: 2 } }),
+        attempt.commit('next', [{ submit: job, key: 'next', input: { n: 2 } }]),
       ])
         await request.catch((error: unknown) => refusals.push(errorCode(error)));
     });
@@ -171,7 +171,10 @@ describe('an attempt that ends while it uploads the large input of its next job'
       bucket: Object.assign(Object.create(it.bucket) as Backend['bucket'], {
         create: (...args: Parameters<Backend['bucket']['create']>) => {
           onUpload();
-          return it.bucket.create(...args);
+          return it.bucket.create(...args).catch((error: unknown) => {
+            refusal = errorCode(error);
+            throw error;
+          });
         },
       }),
     }));
@@ -182,13 +185,11 @@ describe('an attempt that ends while it uploads the large input of its next job'
       input: v.string(),
       run: async () => {},
     });
-    const job = countJob(async (attempt) => {
-      await attempt
-        .next(large, { key: 'next', input: 'x'.repeat(20_000) })
-        .catch((error: unknown) => {
-          refusal = errorCode(error);
-        });
-    });
+    const job = countJob(
+      async ({ complete }) =>
+        complete({ writes: [{ submit: large, key: 'next', input: 'x'.repeat(20_000) }] }),
+      { uses: [large] },
+    );
     const [record] = await submitCommands(base, job, 'A1');
 
     await createHandler(job, backend)(

@@ -178,7 +178,7 @@ describe('a job that waits for other jobs', () => {
     const month = defineJob({
       name: 'month',
       input: v.null(),
-      nextJobs: [pay.name],
+      uses: [pay],
       async run(job) {
         await job.all(
           'pay',

@@ -5,13 +5,7 @@ import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import type { Gap } from '../../lib/core/telemetry-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import {
-  defineConsumer,
-  deltaProjection,
-  permanent,
-  snapshotProjection,
-  type Write,
-} from '../../lib/index.ts';
+import { defineConsumer, deltaProjection, permanent, snapshotProjection } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import {
   createContext,
@@ -30,6 +24,7 @@ import {
   sumsProjection,
 } from '../support/copy-job.ts';
 import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
+import { own } from '../support/tables.ts';
 
 const job = createCopyJobRow('a', { events: 3 });
 const events = getEnvelopes(job);
@@ -52,11 +47,9 @@ const getFailureCodes = (backend: TestBackend) =>
   backend.telemetry.flatMap((event) =>
     event.kind === 'message-failed' ? [event.failure.code] : [],
   );
-const addToSum = (amount: number): Write => ({
-  table: 'own',
+const addToSum = (amount: number) => ({
+  update: own,
   key: { pk: 'sum', sk: 'row' },
-  when: [],
-  kind: 'update',
   add: { worth: amount },
 });
 
@@ -456,7 +449,7 @@ describe('a gap', () => {
 
   it("fails the message if the resync's condition fails or its result is invalid", async () => {
     const backend = createTestBackend();
-    const guarded: Write = { ...addToSum(1), when: [{ kind: 'present', guard: 'there' }] };
+    const guarded = { ...addToSum(1), when: 'exists' } as const;
 
     await deliverEvents(
       backend,
@@ -469,7 +462,7 @@ describe('a gap', () => {
       [third],
     );
 
-    expect(getFailureCodes(backend)).toEqual(['user-write-refused']);
+    expect(getFailureCodes(backend)).toEqual(['condition-failed']);
     expect(getDeadLetterCodes(backend)).toEqual(['projection-change-invalid']);
     expect(readCursor(backend)).toBeUndefined();
   });

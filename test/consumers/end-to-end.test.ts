@@ -9,6 +9,7 @@ import {
   snapshotProjection,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { definePlainTable } from '../support/tables.ts';
 
 const countJob = defineJob({
   name: 'count',
@@ -44,18 +45,18 @@ const projectionConsumer = defineConsumer({
   events: countJob,
   projections: [results, totals],
 });
+const mail = definePlainTable('mail');
 const mailConsumer = defineConsumer({
   name: 'mailing',
-  inbox: { table: 'mail' },
+  inbox: { table: mail },
+  uses: [mail],
   events: countJob,
   handle: async (event) =>
     done({
       writes: [
         {
-          table: 'mail',
+          update: mail,
           key: { pk: event.job.key, sk: 'mail' },
-          when: [],
-          kind: 'update',
           add: { sent: 1 },
         },
       ],

@@ -4,7 +4,7 @@ import { inboxWrite } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, done, minutes, retryLater, type Write } from '../../lib/index.ts';
+import { defineConsumer, done, minutes, retryLater } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
@@ -18,15 +18,10 @@ import {
   sumsProjection,
 } from '../support/copy-job.ts';
 import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
+import { own } from '../support/tables.ts';
 
 const [first, second] = getEnvelopes(createCopyJobRow('a')) as [Envelope, Envelope, ...Envelope[]];
-const incrementCount: Write = {
-  table: 'own',
-  key: { pk: 'sum', sk: 'row' },
-  when: [],
-  kind: 'update',
-  add: { count: 1 },
-};
+const incrementCount = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };
 const wrapInSns = (message: unknown) =>
   JSON.stringify({ Type: 'Notification', TopicArn: 'arn', Message: JSON.stringify(message) });
 const wrapInEventBridge = (detail: unknown) =>
@@ -43,6 +38,7 @@ function createCounter(
       name: 'counter',
       inbox: { table: 'own' },
       events: copyJob,
+      uses: [own],
       ...overrides,
       async handle({ id, trace, replay }) {
         seen.push({ id, trace, replay });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { onAws, transactItem } from '../../lib/aws/index.ts';
+import { onAws, transactItems } from '../../lib/aws/index.ts';
 import { inboxWrite } from '../../lib/backend/index.ts';
 import { days } from '../../lib/index.ts';
 import { createTestClock } from '../support/sqs-events.ts';
@@ -31,14 +31,16 @@ describe('inboxWrite', () => {
     expect(inboxWrite('shop', event, { table: 'own' }).key['pk']).toBe('inbox#shop#e:1');
   });
 
-  it('can be used in a transaction with the AWS SDK', () => {
+  it('can be used in a transaction with the AWS SDK', async () => {
     const backend = onAws({ tables: { own: 'real-name' } });
 
     expect(
-      transactItem(inboxWrite('mail', { id: 'e:1' }, { table: 'own' }), backend),
-    ).toMatchObject({
-      Put: { TableName: 'real-name', Item: { pk: { S: 'inbox#mail#e:1' } } },
-    });
+      await transactItems(inboxWrite('mail', { id: 'e:1' }, { table: 'own' }), backend),
+    ).toMatchObject([
+      {
+        Put: { TableName: 'real-name', Item: { pk: { S: 'inbox#mail#e:1' } } },
+      },
+    ]);
   });
 
   it("rejects a consumer name that contains the key's separator", () => {

@@ -3,18 +3,16 @@ import { z } from 'zod';
 import { rebuildProjections, type Store } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
-  type Condition,
   defineConsumer,
   defineTable,
   deltaProjection,
   done,
   fifoHandler,
-  type PrimaryKey,
   snapshotProjection,
   type Table,
-  type TableReference,
-  type Write,
 } from '../../lib/index.ts';
+import type { Condition, Write } from '../../lib/ports/store.ts';
+import type { PrimaryKey, TableReference } from '../../lib/ports/table.ts';
 import {
   createContext,
   createRecord,
@@ -102,6 +100,7 @@ export function keysContract(
         when: [],
         add: { sum: 1 },
       });
+      const count = (n: number) => ({ update: table, key: buildKey(n), add: { sum: 1 } });
       const createBackend = () => ({ ...createTestBackend(), store });
       const defineProjections = (snapshotRow: number, sumRow: number) => [
         snapshotProjection({
@@ -178,7 +177,7 @@ export function keysContract(
       it("saves a message's writes once", async () => {
         const backend = createBackend();
         const handler = fifoHandler(
-          { parse: String, handle: async () => done({ writes: [increment(7)] }) },
+          { parse: String, uses: [table], handle: async () => done({ writes: [count(7)] }) },
           backend,
         );
         const event = createSqsEvent(createRecord(`A-${table.name}`));
@@ -196,7 +195,8 @@ export function keysContract(
             name: 'c',
             events: copyJob,
             inbox: { table: holdsRecords ? table : 'messages' },
-            handle: async () => done({ writes: [increment(8)] }),
+            uses: [table],
+            handle: async () => done({ writes: [count(8)] }),
           }),
           backend,
         );

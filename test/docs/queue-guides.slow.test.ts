@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Queue } from '../../lib/definitions/definition.ts';
+import type { Table } from '../../lib/index.ts';
 import { hours, type Json } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
@@ -18,9 +21,11 @@ const orders = [
 ];
 const payment = { paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
 
+const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
+
 /** Starts a queue whose messages are all in the group `customer-7`. */
 async function startQueue(handler: HandlerFactory, bodies: readonly Json[]) {
-  const local = await startLocal({ handlers: { 'shop.fifo': handler }, tables: ['balances'] });
+  const local = await startLocal({ handlers: { 'shop.fifo': handler }, tables: [wallets] });
   const queue = local.queue('shop.fifo');
   for (const body of bodies) await queue.send(body, { group: 'customer-7' });
   return { ...local, queue };
@@ -101,17 +106,20 @@ describe('"Retries and dead letters"', () => {
 });
 
 describe('a payment', () => {
+  const loadPayments: HandlerFactory = (backend) =>
+    createHandler(loadExample<{ payments: Queue }>('payments.ts').payments, backend);
+
   it.each([
-    ['payments.ts', 2],
-    ['from-idempotency-table.ts', 1],
-  ])('counts once in %s after %i sends and a second delivery', async (name, sends) => {
-    await using local = await startQueue(loadHandler(name), repeat(payment, sends));
+    ['payments.ts', 2, loadPayments],
+    ['from-idempotency-table.ts', 1, loadHandler('from-idempotency-table.ts')],
+  ])('counts once in %s after %i sends and a second delivery', async (_, sends, handler) => {
+    await using local = await startQueue(handler, repeat(payment, sends));
     local.faults.deliverTwice('shop.fifo');
 
     await local.runUntilIdle();
 
     expect(local.triggeredFaults()).toHaveLength(1);
-    expect(local.row('balances', { pk: 'account-7', sk: 'balance' })).toMatchObject({ cents: 500 });
+    expect(local.row('wallets', { ownerId: 'account-7' })).toMatchObject({ cents: 500 });
   });
 
   it('is retried with the same key in from-idempotency-api.ts, and its duplicate is skipped', async () => {

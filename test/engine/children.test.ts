@@ -12,6 +12,7 @@ import {
   seconds,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 import { byCustomer, describeJob, range, request, type Task, task } from './helpers.ts';
 
 /** Doubles its number. For the customer `broken` its first attempt fails, and for `slow` it sleeps for a day. */
@@ -27,15 +28,15 @@ const double = defineJob({
 });
 
 function defineParent(
-  code: (job: Attempt<Task>) => Promise<unknown>,
+  code: (job: Attempt<Task, Usable>) => Promise<unknown>,
   settings: Partial<JobSettings<string, Task, Task, Json>> = {},
 ) {
   return defineJob({
     name: 'parent',
     input: task,
-    nextJobs: ['double', 'grouped'],
     run: async (job) => ((await code(job)) ?? null) as Json,
     ...settings,
+    uses: [double, ...(settings.uses ?? [])],
   });
 }
 
@@ -151,9 +152,12 @@ describe('a parent', () => {
         return null as Json;
       },
     });
-    const parent = defineParent(async (job) => {
-      await job.all('all', grouped, [request('ada', 1), request('ada', 2)]);
-    });
+    const parent = defineParent(
+      async (job) => {
+        await job.all('all', grouped, [request('ada', 1), request('ada', 2)]);
+      },
+      { uses: [grouped] },
+    );
     await using local = await runParent(parent, grouped);
     await local.jobs.retry(grouped, 'ada-1');
     await local.runUntilIdle();
@@ -315,7 +319,7 @@ describe('a parent', () => {
         if (job.input.n === 0) await job.all('all', grouped, inputs('ada', 23));
         else order.push(-1);
       },
-      { group: byCustomer, limit },
+      { group: byCustomer, limit, uses: [grouped] },
     );
     await using local = await runParent(parent, grouped);
     await local.jobs.submit(parent, request('ada', 1));
@@ -334,7 +338,7 @@ describe('a parent', () => {
         await job.submit('later', grouped, request('ada', 1));
         await job.call('now', grouped, request('ada', 2));
       },
-      { group },
+      { group, uses: [grouped] },
     );
     await using local = await runParent(parent, grouped);
 
@@ -348,7 +352,7 @@ describe('a parent', () => {
     expect(await describeJob(local, grouped, 'ada-2')).toBeUndefined();
   });
 
-  it.each<[string, string, (job: Attempt<Task>) => Promise<unknown>]>([
+  it.each<[string, string, (job: Attempt<Task, Usable>) => Promise<unknown>]>([
     [
       'an invalid input at the end',
       'input-invalid',

@@ -98,14 +98,13 @@ describe('a job', () => {
     const child = defineWork({});
     const parent = defineWork({
       name: 'parent',
-      nextJobs: [child.name],
+      uses: [child],
       async run(job) {
         await job.all(
           'all',
           child,
           range(job.input.n).map((n) => request('ada', n)),
         );
-        return complete();
       },
     });
     await using local = startMetered({ jobs: [parent, child], workers: 20 }, hooks);

@@ -65,7 +65,7 @@ describe('a row that is deleted while it is in use', () => {
     const parent = defineJob({
       name: 'parent',
       input: task,
-      nextJobs: ['work'],
+      uses: [work],
       async run(job) {
         await job.call('part', work, request('ada', 1));
       },

@@ -110,15 +110,15 @@ describe('the jobs of a group', () => {
     expect(ended).toEqual(range(50));
   });
 
-  it('keep the order of the writes that submit them, whatever the order of job.next', async () => {
+  it('keep the order of the writes that submit them', async () => {
     const { payout, ended } = defineOrdered();
     const planner = defineJob({
       name: 'planner',
       input: task,
-      nextJobs: ['payout'],
+      uses: [payout],
       async run(job) {
-        const writes = await Promise.all(range(4).map((n) => job.next(payout, request('ada', n))));
-        return job.complete({ writes: writes.reverse().flat() });
+        const writes = range(4).map((n) => ({ submit: payout, ...request('ada', n) }));
+        return job.complete({ writes: writes.reverse() });
       },
     });
     await using local = await startLocal({ jobs: [payout, planner] });

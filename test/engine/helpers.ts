@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { countRowBytes } from '../../lib/core/dynamodb-json.ts';
 import { jobIndexes, tables } from '../../lib/core/resources.ts';
-import type { Job, JobView, Write } from '../../lib/index.ts';
+import type { Job, JobView } from '../../lib/index.ts';
 import { assembleParts, type SimulationHooks } from '../../lib/local/assemble.ts';
 import {
   type LocalEnvironment,
   type LocalSettings,
   startEnvironment,
 } from '../../lib/local/start-local.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import type { Row, Write } from '../../lib/ports/store.ts';
 
 /** The input of most jobs here: whose job it is, and its number. */
 export const task = z.object({ customer: z.string(), n: z.number() });

@@ -19,7 +19,7 @@ const slow = defineJob({
 const parent = defineJob({
   name: 'parent',
   input: task,
-  nextJobs: ['slow'],
+  uses: [slow],
   async run(job) {
     const requests = range(job.input.n).map((n) => request(`child${n}`, 0));
     const { failed } = await job.all('all', slow, requests, { allowFailures: true });

@@ -21,7 +21,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     const parent = defineJob({
       name: 'parent',
       input: task,
-      nextJobs: ['child'],
+      uses: [child],
       async run(job) {
         const requests = range(size).map((n) => ({ input: { customer: 'ada', n } }));
         const { succeeded } = await job.all('children', child, requests);

@@ -279,11 +279,7 @@ describe('an attempt that no longer owns its job', () => {
       for (const send of [
         () => job.writeFile('file', 'x', text),
         () => job.progress({ n: 2 }),
-        () =>
-          job.next(defineJob({ name: 'next', input: v.object({}), run: async () => {} }), {
-            key: 'b',
-            input: {},
-          }),
+        () => job.commit('next', []),
       ])
         await send().then(
           () => seen.push('sent'),

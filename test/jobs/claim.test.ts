@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { hours, type Write } from '../../lib/index.ts';
+import { hours } from '../../lib/index.ts';
 import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/claim.ts';
 import type { JobRow } from '../../lib/jobs/job-row.ts';
+import type { Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled } from '../support/count-job.ts';
 import {

@@ -6,6 +6,7 @@ import { createJobs, defineJob, minutes, permanent, seconds } from '../../lib/in
 import { wrapRun } from '../../lib/jobs/define-job.ts';
 import { getDefinition } from '../../lib/jobs/get-definition.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
+import { prepareSubmission } from '../support/tables.ts';
 import { advanceClock, deliverLastCommand } from './helpers.ts';
 
 const exportJob = defineJob({
@@ -225,7 +226,7 @@ describe('submitting a job', () => {
     });
     const commit = async (id: string) =>
       backend.store.commit([
-        ...(await jobs.submitWrites(exportJob, { key: 'a', input })),
+        ...(await prepareSubmission(backend, exportJob, { key: 'a', input })),
         order(id),
       ]);
 
@@ -236,14 +237,6 @@ describe('submitting a job', () => {
     expect(second).toMatchObject({ kind: 'refused', index: 0 });
     expect(backend.store.peek('own', { pk: 'o-2', sk: 'row' })).toBeUndefined();
     expect(await jobs.get(exportJob, 'a')).toMatchObject({ status: 'queued' });
-  });
-
-  it('throws for an invalid input in submitWrites', async () => {
-    const jobs = createJobs(createTestBackend());
-
-    const writes = jobs.submitWrites(exportJob, { key: 'a', input: { dataset: '' } });
-
-    await expect(writes).rejects.toMatchObject({ code: 'input-invalid' });
   });
 });
 

@@ -15,6 +15,7 @@ import {
 } from '../support/count-job.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceTo } from '../support/sqs-events.ts';
+import { prepareSubmission } from '../support/tables.ts';
 
 const job = countJob(completeWithInput);
 const request = (key: string) => ({ key, input: { n: 1 } });
@@ -103,7 +104,7 @@ describe('an early send', () => {
 
     await jobs.submit(grouped, request('a'));
     await jobs.submit(job, { ...request('b'), startAt: new Date(testTime(hours(1))) });
-    await jobs.submitWrites(job, request('c'));
+    await prepareSubmission(backend, job, request('c'));
 
     expect(backend.kinds().filter((kind) => kind === 'job-submitted')).toHaveLength(3);
     expect(calls).toEqual([]);

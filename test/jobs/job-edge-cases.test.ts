@@ -9,8 +9,8 @@ import {
   permanent,
   seconds,
   transient,
-  type Write,
 } from '../../lib/index.ts';
+import type { Write } from '../../lib/ports/store.ts';
 import {
   createContext,
   createSqsEvent,
@@ -27,6 +27,7 @@ import {
   runRelay,
   submitCommands,
 } from '../support/count-job.ts';
+import { own } from '../support/tables.ts';
 import { advanceClock, type CountJob, getFailedIds } from './helpers.ts';
 
 const text = { contentType: 'text/plain' };
@@ -240,13 +241,7 @@ describe('the end of an attempt', () => {
     const store = createUnreliableStore(backend.store, (writes) =>
       isEnd(writes) && lost++ === 0 ? 'response-lost' : 'arrives',
     );
-    const order: Write = {
-      kind: 'put',
-      table: 'own',
-      key: { pk: 'order', sk: 'row' },
-      fields: {},
-      when: [{ kind: 'absent', guard: 'the order is new' }],
-    };
+    const order = { put: own, item: { pk: 'order', sk: 'row' }, when: 'absent' } as const;
     const job = countJob(async ({ complete }) => complete({ writes: [order] }));
     const records = await submitCommands(backend, job, 'A1');
 

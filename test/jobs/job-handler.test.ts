@@ -10,8 +10,9 @@ import {
   permanent,
   seconds,
   transient,
-  type Write,
 } from '../../lib/index.ts';
+import type { Write } from '../../lib/ports/store.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 import {
   createContext,
   createRecord,
@@ -20,6 +21,7 @@ import {
   type TestBackend,
 } from '../support/backend.ts';
 import { type CountRun, completeWithInput, countJob, runRelay } from '../support/count-job.ts';
+import { definePlainTable, own } from '../support/tables.ts';
 import { advanceClock, type CountJob, endWait, getFailedIds } from './helpers.ts';
 
 /** Submits a job and returns its command. */
@@ -300,7 +302,7 @@ describe('a handler that does not complete its job', () => {
     ]);
   });
 
-  it.each<[string, CountRun, string]>([
+  it.each<[string, CountRun<Usable>, string]>([
     [
       'permanent(…)',
       async () => {
@@ -350,25 +352,19 @@ describe('a handler that does not complete its job', () => {
       async ({ complete }) =>
         complete({
           writes: Array.from({ length: 100 }, (_, i) => ({
-            kind: 'put' as const,
-            table: 'own',
-            key: { pk: String(i), sk: 'row' },
-            fields: {},
-            when: [],
+            put: own,
+            item: { pk: String(i), sk: 'row' },
           })),
         }),
-      'too-many-writes',
+      'writes-too-many',
     ],
     [
       'two writes to the same row',
       async ({ complete }) =>
         complete({
           writes: [1, 2].map(() => ({
-            kind: 'put' as const,
-            table: 'own',
-            key: { pk: 'same', sk: 'row' },
-            fields: {},
-            when: [],
+            put: own,
+            item: { pk: 'same', sk: 'row' },
           })),
         }),
       'writes-collide',
@@ -547,13 +543,8 @@ describe('a handler that does not complete its job', () => {
 });
 
 describe('the user’s own writes of a completion', () => {
-  const userWrite: Write = {
-    kind: 'put',
-    table: 'own',
-    key: { pk: 'o-1', sk: 'row' },
-    fields: { state: 'exported' },
-    when: [{ kind: 'absent', guard: 'order is new' }],
-  };
+  const key = { pk: 'o-1', sk: 'row' };
+  const userWrite = { put: own, item: { ...key, state: 'exported' }, when: 'absent' } as const;
 
   it('are committed with it', async () => {
     const backend = createTestBackend();
@@ -569,7 +560,7 @@ describe('the user’s own writes of a completion', () => {
 
   it('prevent it if their condition fails, which counts as a failure', async () => {
     const backend = createTestBackend();
-    await backend.store.commit([{ ...userWrite, when: [] }]);
+    await backend.store.commit([{ kind: 'put', table: 'own', key, fields: {}, when: [] }]);
     const job = countJob(async ({ complete }) => complete({ writes: [userWrite] }));
 
     const response = await deliver(backend, job, await submitJob(backend, job));
@@ -579,7 +570,23 @@ describe('the user’s own writes of a completion', () => {
       status: 'waiting',
       reason: 'retry',
       failures: 1,
-      failure: { code: 'user-write-refused', facts: { index: 0 } },
+      failure: { code: 'condition-failed', facts: { index: 0 } },
+    });
+  });
+
+  it('delay it without a failure while their table is not deployed', async () => {
+    const backend = createTestBackend();
+    const table = definePlainTable('new');
+    const job = countJob(async ({ complete }) => complete({ writes: [{ delete: table, key }] }), {
+      uses: [table],
+    });
+
+    await deliver(backend, job, await submitJob(backend, job));
+
+    expect(backend.job('count', 'a')).toMatchObject({
+      reason: 'retry',
+      failures: 0,
+      failure: { code: 'table-unknown' },
     });
   });
 
@@ -590,8 +597,10 @@ describe('the user’s own writes of a completion', () => {
       input: v.object({ m: v.number() }),
       run: async () => {},
     });
-    const job = countJob(async (attempt) =>
-      attempt.complete({ writes: await attempt.next(next, { key: 'b', input: { m: 2 } }) }),
+    const job = countJob(
+      async (attempt) =>
+        attempt.complete({ writes: [{ submit: next, key: 'b', input: { m: 2 } }] }),
+      { uses: [next] },
     );
 
     await deliver(backend, job, await submitJob(backend, job));

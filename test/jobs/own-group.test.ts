@@ -2,11 +2,18 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, type Job, minutes } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 import type { CountRun } from '../support/count-job.ts';
 
 const request = (key: string) => ({ key, input: { n: 1 } });
-const defineAlbumJob = (run: CountRun) =>
-  defineJob({ name: 'count', input: v.object({ n: v.number() }), group: () => 'album', run });
+const defineAlbumJob = (run: CountRun<Usable>) =>
+  defineJob({
+    name: 'count',
+    input: v.object({ n: v.number() }),
+    group: () => 'album',
+    uses: [] as Usable[],
+    run,
+  });
 
 describe('a job that needs another job of its own group', () => {
   it('blocks that job while it polls for it', async () => {
@@ -31,7 +38,7 @@ describe('a job that needs another job of its own group', () => {
     const keys = ['whole', 'part', 'rest'];
     const job: Job = defineAlbumJob(async (attempt) => {
       const next = keys[keys.indexOf(attempt.key) + 1];
-      return attempt.complete({ writes: next ? await attempt.next(job, request(next)) : [] });
+      return attempt.complete({ writes: next ? [{ submit: job, ...request(next) }] : [] });
     });
     await using local = await startLocal({ jobs: [job] });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { type Attempt, seconds, type Write } from '../../lib/index.ts';
+import { type Attempt, seconds } from '../../lib/index.ts';
+import type { Write } from '../../lib/ports/store.ts';
 import {
   createContext,
   createSqsEvent,

@@ -2,8 +2,9 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, defineJob, minutes, seconds, type Write } from '../../lib/index.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import type { Write } from '../../lib/ports/store.ts';
 import {
   createContext,
   createSqsEvent,
@@ -18,6 +19,7 @@ import {
   runRelay,
   submitCommands,
 } from '../support/count-job.ts';
+import { own } from '../support/tables.ts';
 import {
   advanceClock,
   type CountJob,
@@ -28,13 +30,8 @@ import {
 
 const text = { contentType: 'text/plain' };
 
-const order: Write = {
-  kind: 'put',
-  table: 'own',
-  key: { pk: 'order', sk: 'row' },
-  fields: { state: 'exported' },
-  when: [{ kind: 'absent', guard: 'the order is new' }],
-};
+const orderKey = { pk: 'order', sk: 'row' };
+const order = { put: own, item: { ...orderKey, state: 'exported' }, when: 'absent' } as const;
 
 /** Submits and runs job `A1`, and returns the ids of the messages that SQS would redeliver. */
 async function runJob(backend: TestBackend, job: CountJob, store: Store = backend.store) {
@@ -66,7 +63,9 @@ describe('a completion with the user’s own writes', () => {
 
   it('cancels the job if they are refused after a cancel request', async () => {
     const backend = createTestBackend();
-    await backend.store.commit([order]);
+    await backend.store.commit([
+      { kind: 'put', table: 'own', key: orderKey, fields: {}, when: [] },
+    ]);
     const job: CountJob = countJob(async ({ complete }) => {
       await createJobs(backend).cancel(job, 'A1', { reason: 'too late' });
       return complete({ writes: [order] });
@@ -95,8 +94,8 @@ describe('a completion with the user’s own writes', () => {
   it('fails the job if one of them changes the job’s own row', async () => {
     const backend = createTestBackend();
     const job = countJob(async ({ id, complete }) => {
-      const own: Write = { ...order, table: 'jobs', key: jobRowKey(id), when: [] };
-      return complete({ writes: [own] });
+      const jobs = { ...own, name: 'jobs' };
+      return complete({ writes: [{ delete: jobs, key: { sk: 'job', ...jobRowKey(id) } }] });
     });
 
     await runJob(backend, job);
@@ -104,7 +103,7 @@ describe('a completion with the user’s own writes', () => {
     expect(backend.job('count', 'A1')).toMatchObject({
       status: 'failed',
       generation: 1,
-      failure: { code: 'writes-collide' },
+      failure: { code: 'not-in-uses' },
     });
   });
 });

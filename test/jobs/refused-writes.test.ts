@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Store } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, minutes, type TelemetryEvent, type Write } from '../../lib/index.ts';
+import { createJobs, minutes, type TelemetryEvent } from '../../lib/index.ts';
 import { buildRefusalWrite } from '../../lib/jobs/history.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import type { Row, Write } from '../../lib/ports/store.ts';
 import {
   createContext,
   createSqsEvent,

@@ -187,7 +187,7 @@ describe('reindex after a restore', () => {
     const parent = defineJob({
       name: 'parent',
       input: v.null(),
-      nextJobs: [payout.name],
+      uses: [payout],
       async run(job) {
         await job.all('pay', payout, [{ key: 'a', input: null }]);
       },

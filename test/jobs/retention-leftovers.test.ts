@@ -6,6 +6,7 @@ import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import type { Row } from '../../lib/ports/store.ts';
+import { prepareSubmission } from '../support/tables.ts';
 import { listKeys } from './helpers.ts';
 
 const large = { key: 'a', input: 'x'.repeat(20_000) };
@@ -62,7 +63,7 @@ describe('a job without objects', () => {
 describe('a large input', () => {
   it('leaves nothing after a day if its submission never commits', async () => {
     await using local = await startLocal({ jobs: [note] });
-    await local.jobs.submitWrites(note, large);
+    await prepareSubmission(local.backend, note, large);
 
     await local.clock.advance(hours(23));
     expect(await listKeys(local.backend.bucket, '')).toHaveLength(1);
@@ -102,7 +103,7 @@ describe('a family of jobs', () => {
   const parent = defineJob({
     name: 'parent',
     input: v.object({ children: v.number(), ending: v.picklist(['sleeps', 'fails', 'succeeds']) }),
-    nextJobs: ['note'],
+    uses: [note],
     retention: days(10),
     async run(job) {
       const requests = Array.from({ length: job.input.children }, () => ({ input: '' }));

@@ -22,6 +22,7 @@ import { startLocal } from '../../lib/local/index.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
 import { getFile } from '../support/job-file.ts';
+import { prepareSubmission } from '../support/tables.ts';
 import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
 
 const defineReport = (settings: Partial<JobSettings<string, string, string, undefined>> = {}) =>
@@ -228,7 +229,7 @@ describe('an expired job', () => {
 
   it('does not take the large input of a submission that commits after its deletion', async () => {
     const { backend, jobs, sweep } = await createExpiredJob(largeInput);
-    const writes = await jobs.submitWrites(report, { key: 'a', input: largeInput });
+    const writes = await prepareSubmission(backend, report, { key: 'a', input: largeInput });
     expect(await sweep()).toMatchObject({ expired: 1 });
 
     await backend.store.commit(writes);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createJobs, days, done, minutes } from '../../lib/index.ts';
 import { StoredFile } from '../../lib/jobs/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
+import { prepareSubmission } from '../support/tables.ts';
 import {
   define,
   findFailure,
@@ -57,7 +58,10 @@ describe('a field that a request does not have', () => {
 
   it.each<[string, () => unknown]>([
     ['a third argument of submit', () => Reflect.apply(jobs.submit, jobs, [job, request, extra])],
-    ['submitWrites', () => jobs.submitWrites(job, { ...request, ...extra })],
+    [
+      'a write that submits',
+      () => prepareSubmission(createTestBackend(), job, { ...request, ...extra }),
+    ],
     ['notify', () => jobs.notify(job, 'a', { name, id: 'a', data: null, ...extra })],
     ['cancel', () => jobs.cancel(job, 'a', extra)],
     ['submitMany', () => jobs.submitMany(job, [{ ...request, ...extra }])],
@@ -78,7 +82,7 @@ describe('a field that a request does not have', () => {
   });
 
   it.each<[string, (attempt: Parameters<Run>[0]) => Promise<unknown>]>([
-    ['next', (attempt) => attempt.next(job, { ...request, ...extra })],
+    ['commit', (attempt) => Reflect.apply(attempt.commit, attempt, ['a', [], extra])],
     ['submit', (attempt) => attempt.submit('a', job, { input: null, ...extra })],
     ['call', (attempt) => attempt.call('a', job, { input: null, ...extra })],
     ['all', (attempt) => attempt.all('a', job, [], extra)],

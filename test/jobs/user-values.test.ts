@@ -27,10 +27,8 @@ const places: Record<string, (value: never) => Promise<unknown>> = {
     createJobs(createTestBackend())
       .retry(define(), 'a', { input })
       .catch((error) => error),
-  'input of job.next': (input) =>
-    findFailure(async (job) =>
-      job.complete({ writes: await job.next(define(), { key: 'b', input }) }),
-    ),
+  'input of a write that submits': (input) =>
+    findFailure(async (job) => job.complete({ writes: [{ submit: define(), key: 'b', input }] })),
   'input of submitMany': (input) =>
     createJobs(createTestBackend())
       .submitMany(define(), [{ key: 'a', input }])
@@ -161,20 +159,15 @@ describe('a request that is changed after the call', () => {
     return Promise.all(calls);
   }
 
-  it.each(['jobs.submit', 'job.next'])('counts as it was passed to %s', async (method) => {
+  it('counts as it was passed to jobs.submit', async () => {
     const seen: string[] = [];
     const job: Job = define(async (attempt) => {
-      if (attempt.key === 'a')
-        return attempt.complete({
-          writes: (await callTwice((next) => attempt.next(job, next))).flat(),
-        });
       seen.push(`${attempt.key} ${JSON.stringify(attempt.input)}`);
       return undefined;
     });
     await using local = await startLocal({ jobs: [job] });
 
-    if (method === 'job.next') await local.jobs.submit(job, { key: 'a', input: null });
-    else await callTwice((request) => local.jobs.submit(job, request));
+    await callTwice((request) => local.jobs.submit(job, request));
     await local.runUntilIdle();
 
     expect(seen.sort()).toEqual(['b {"n":1}', 'c {"n":2}']);

@@ -4,25 +4,33 @@ import {
   type Attempt,
   defineJob,
   fifoHandler,
+  type Job,
   type MessageAnswer,
-  type Write,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { type OwnWrite, own } from '../support/tables.ts';
 
 export type Run = (
-  job: Attempt<unknown, never, typeof notifications>,
+  job: Attempt<unknown, typeof own | Job<'job'>, typeof notifications>,
 ) => Promise<JobAnswer<unknown>>;
 
 const notifications = { 'invoice.paid ✓': z.unknown() };
 export const name = 'invoice.paid ✓';
 export const text = { contentType: 'text/plain' };
 export const define = (run: Run = async () => {}, settings: { group?: () => string } = {}) =>
-  defineJob({ name: 'job', input: z.unknown(), notifications, run, ...settings });
+  defineJob({
+    name: 'job',
+    input: z.unknown(),
+    notifications,
+    uses: [own],
+    run,
+    ...settings,
+  });
 
 /** Returns the job once it has ended, with the telemetry and the events of its run. */
 export async function runJob(run: Run) {
   const job = define(run);
-  await using local = await startLocal({ jobs: [job], tables: ['own'] });
+  await using local = await startLocal({ jobs: [job] });
   await local.jobs.submit(job, { key: 'a', input: null });
   await local.runUntilIdle();
   const view = await local.jobs.get(job, 'a');
@@ -34,17 +42,16 @@ export async function findFailure(run: Run) {
   return view?.status === 'failed' ? view.failure : undefined;
 }
 
-export const put = (fields: never): Write => ({
-  kind: 'put',
-  table: 'own',
-  key: { pk: 'a', sk: 'a' },
-  when: [],
-  fields,
+export const put = (fields: object): OwnWrite => ({
+  put: own,
+  item: { pk: 'a', sk: 'a', ...fields },
 });
 
 export async function startQueue(handle: () => Promise<MessageAnswer>) {
   return startLocal({
     tables: ['own'],
-    handlers: { 'a.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
+    handlers: {
+      'a.fifo': (backend) => fifoHandler({ parse: String, uses: [own], handle }, backend),
+    },
   });
 }

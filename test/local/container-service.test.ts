@@ -17,6 +17,7 @@ import {
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
+import { own } from '../support/tables.ts';
 
 type Handle = NonNullable<QueueSettings<{ name: string }>['handle']>;
 
@@ -169,15 +170,15 @@ describe('a job in a container', () => {
     },
   );
 
-  it('is delayed, as on Lambda, if it completes with a write to a table that is not deployed', async () => {
-    const write = { kind: 'put', table: 'new', key: { pk: 'a' }, when: [], fields: {} } as const;
+  it('is delayed, as on Lambda, if it completes with a write to a table that has other keys', async () => {
+    const write = { delete: own, key: { id: 'a' } as never };
     const job = countJob(async ({ complete }) => complete({ writes: [write] }));
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     await local.jobs.submit(job, request);
     await local.clock.advance(minutes(1));
 
     expect(await local.jobs.get(job, 'a')).toMatchObject({ status: 'waiting', reason: 'retry' });
-    expect(local.telemetry('attempt-failed')[0]?.failure.code).toBe('table-unknown');
+    expect(local.telemetry('attempt-failed')[0]?.failure.code).toBe('key-mismatched');
   });
 
   it('frees its slot when it begins to wait', async () => {

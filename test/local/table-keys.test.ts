@@ -41,20 +41,19 @@ describe('a table with its own keys', () => {
     const ship = defineJob({
       name: 'ship',
       input: z.null(),
+      uses: [orders],
       run: async ({ complete }) =>
         complete({
           writes: [
             {
-              kind: 'update',
-              table: 'orders',
-              key: { orderId: 7n },
-              when: [],
+              update: orders,
+              key: { orderId: 7n as never },
               add: { parcels: 1 },
             },
           ],
         }),
     });
-    await using local = await startLocal({ jobs: [ship], tables: [orders] });
+    await using local = await startLocal({ jobs: [ship] });
 
     await local.jobs.submit(ship, { key: 'a', input: null });
     await local.runUntilIdle();

@@ -1,5 +1,5 @@
 import { addDuration } from '../../lib/core/time.ts';
-import { hours, type Instant, minutes, permanent, type Write } from '../../lib/index.ts';
+import { hours, type Instant, minutes, permanent } from '../../lib/index.ts';
 import { buildClaimWrite, type ClaimResult, decideClaim } from '../../lib/jobs/claim.ts';
 import type { ClaimRequest } from '../../lib/jobs/claim-request.ts';
 import {
@@ -20,7 +20,7 @@ import { findRecord } from '../../lib/jobs/steps/records.ts';
 import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
 import { createWaitingEnding, decideWaitOutcome, hasOutcome } from '../../lib/jobs/steps/waits.ts';
 import { interpretCommit, type WriteResult } from '../../lib/jobs/write-results.ts';
-import type { CommitResult, Row } from '../../lib/ports/store.ts';
+import type { CommitResult, Row, Write } from '../../lib/ports/store.ts';
 import { claimRequest, testTime } from '../support/job-rows.ts';
 import { listViolations } from './explore.ts';
 import { required } from './interned.ts';

@@ -1,6 +1,6 @@
 import { assertNever } from '../../lib/core/assert-never.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import { type Duration, type Instant, minutes, type Write } from '../../lib/index.ts';
+import { type Duration, type Instant, minutes } from '../../lib/index.ts';
 import { buildClaimWrite, decideClaim } from '../../lib/jobs/claim.ts';
 import type { ClaimRequest } from '../../lib/jobs/claim-request.ts';
 import { applyCancelRequest, type Ending } from '../../lib/jobs/end-attempt.ts';
@@ -13,7 +13,7 @@ import { buildProgressWrite } from '../../lib/jobs/progress.ts';
 import { candidateKey, isOrphan } from '../../lib/jobs/result-objects.ts';
 import { interpretCommit } from '../../lib/jobs/write-results.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
-import type { CommitResult } from '../../lib/ports/store.ts';
+import type { CommitResult, Write } from '../../lib/ports/store.ts';
 import { queuedJob, testTime } from '../support/job-rows.ts';
 import {
   chooseDelay,

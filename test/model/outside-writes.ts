@@ -1,6 +1,6 @@
 import { durations } from '../../lib/core/resources.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import { days, type Instant, isFailure, type Write } from '../../lib/index.ts';
+import { days, type Instant, isFailure } from '../../lib/index.ts';
 import { hasLeftovers } from '../../lib/jobs/due.ts';
 import type { Decision } from '../../lib/jobs/engine.ts';
 import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
@@ -9,6 +9,7 @@ import { decideOperatorAction, type OperatorAction } from '../../lib/jobs/operat
 import { decideNotification, type Notification } from '../../lib/jobs/steps/notifications.ts';
 import { countSweep } from '../../lib/jobs/sweeper.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
+import type { Write } from '../../lib/ports/store.ts';
 import { draftJob, testTime } from '../support/job-rows.ts';
 
 const now = testTime(0);

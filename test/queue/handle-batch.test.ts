@@ -12,10 +12,10 @@ import {
   seconds,
   transient,
   unavailable,
-  type Write,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
+import { type OwnWrite, own } from '../support/tables.ts';
 import { hang } from '../support/worker.ts';
 
 type Work = (names: readonly string[], backend: Backend) => BatchPromise<MessageAnswer>;
@@ -39,6 +39,7 @@ async function startOrders(
       {
         ...settings,
         parse,
+        uses: [own],
         async handleBatch(messages) {
           const names = messages.map(({ body }) => body);
           calls.push(names.join(' '));
@@ -69,13 +70,7 @@ const inbox: DeliverySettings<string> = {
   inbox: { table: 'own', id: ({ body }) => body },
 };
 const logKey = { pk: 'log', sk: 'row' };
-const appendToLog = (name: string): Write => ({
-  kind: 'update',
-  table: 'own',
-  key: logKey,
-  when: [],
-  append: { names: [name] },
-});
+const appendToLog = (name: string) => ({ update: own, key: logKey, append: { names: [name] } });
 
 describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => {
   const start = (work: Work, settings: DeliverySettings<string> = {}) =>
@@ -211,7 +206,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
   });
 
   it('commits writes in order, and asks again for those behind a refused one', async () => {
-    const refused: Write = { ...appendToLog('A2'), when: [{ kind: 'absent', guard: 'first' }] };
+    const refused: OwnWrite = { ...appendToLog('A2'), when: 'absent' };
     await using local = await start(
       async (names) =>
         names.map((name) => done({ writes: [name === 'A2' ? refused : appendToLog(name)] })),
@@ -220,7 +215,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
     await local.run('A1', 'A2', 'A3', 'A4');
     expect(local.calls).toEqual(['A1 A2 A3 A4', 'A3 A4']);
     expect(local.row('own', logKey)).toMatchObject({ names: ['A1', 'A3', 'A4'] });
-    expect(local.deadLetters()).toEqual(['A2 user-write-refused']);
+    expect(local.deadLetters()).toEqual(['A2 condition-failed']);
   });
 
   it('asks again for the results behind a message that another worker has committed meanwhile', async () => {

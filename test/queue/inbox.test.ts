@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
-import type { Write } from '../../lib/index.ts';
 import { done, fifoHandler, permanent } from '../../lib/index.ts';
 import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
 import type { Inbox } from '../../lib/queue/options.ts';
@@ -14,6 +13,7 @@ import {
   QueueBackend,
   sqsRecord,
 } from '../support/sqs-events.ts';
+import { type OwnWrite, own } from '../support/tables.ts';
 
 const mails = { consumer: 'mails', table: 'sent', id: 'j:i:2' };
 
@@ -45,11 +45,10 @@ describe('an event that is delivered again', () => {
   });
 });
 
-const buildAddWrite = (count = 1): Write => ({
-  table: 'own',
+const buildAddWrite = (count = 1) => ({
+  update: own,
   key: { pk: 'sum', sk: 'sum' },
-  when: [],
-  kind: 'update',
+
   add: { count },
 });
 
@@ -57,14 +56,15 @@ const buildAddWrite = (count = 1): Write => ({
 async function deliverEach(
   backend: QueueBackend,
   records: readonly ReturnType<typeof sqsRecord>[],
-  options: { readonly writes?: readonly Write[]; readonly inbox?: Inbox<string> } = {},
+  options: { readonly writes?: readonly OwnWrite[]; readonly inbox?: Inbox<string> } = {},
 ) {
   const runs: string[] = [];
-  const handler = fifoHandler<string>(
+  const handler = fifoHandler<string, typeof own>(
     {
       parse: String,
       poison: 'block',
       ...(options.inbox === undefined ? {} : { inbox: options.inbox }),
+      uses: [own],
       async handle({ id }) {
         runs.push(id);
         return options.writes === undefined ? done() : done({ writes: options.writes });
@@ -98,14 +98,14 @@ describe('done with writes', () => {
 
   it('fails the message and commits nothing if a condition of the writes fails', async () => {
     const backend = new QueueBackend(createTestClock());
-    const guarded: Write = { ...buildAddWrite(), when: [{ kind: 'present', guard: 'sum' }] };
+    const guarded: OwnWrite = { ...buildAddWrite(), when: 'exists' };
 
     const { failed } = await deliverEach(backend, [sqsRecord('A1')], { writes: [guarded] });
 
     expect(failed).toEqual([['A1']]);
     expect(sum(backend)).toBeUndefined();
     expect(backend.telemetry).toMatchObject([
-      { failure: { code: 'user-write-refused', facts: { index: 0 } } },
+      { failure: { code: 'condition-failed', facts: { index: 0 } } },
     ]);
   });
 
@@ -118,6 +118,7 @@ describe('done with writes', () => {
         parse: String,
         poison: 'block',
         retry: { classify: () => permanent('mine', 'all is poison') },
+        uses: [own],
         handle: async () => done({ writes: [buildAddWrite()] }),
       },
       backend,
@@ -146,13 +147,13 @@ describe('done with writes', () => {
     expect(atLimit.failed).toEqual([[]]);
   });
 
-  it.each<[string, () => readonly Write[], string]>([
+  it.each<[string, () => readonly OwnWrite[], string]>([
     ['two writes on one row', () => [buildAddWrite(), buildAddWrite()], 'writes-collide'],
-    ['not an array', () => 'x' as never, 'writes-invalid'],
+    ['not an array', () => 'x' as never, 'write-invalid'],
   ])('applies the poison policy if the writes are invalid: %s', async (_, writes, code) => {
     const backend = new QueueBackend(createTestClock());
     const handler = fifoHandler(
-      { parse: String, handle: async () => done({ writes: writes() }) },
+      { parse: String, uses: [own], handle: async () => done({ writes: writes() }) },
       backend,
     );
 

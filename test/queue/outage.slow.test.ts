@@ -5,6 +5,7 @@ import type { Service } from '../../lib/local/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
+import { own } from '../support/tables.ts';
 
 /** Creates a handler that appends each order to the list of its group, exactly once. */
 const createOrdersHandler = (poison: PoisonPolicy) => (backend: Backend) =>
@@ -12,11 +13,12 @@ const createOrdersHandler = (poison: PoisonPolicy) => (backend: Backend) =>
     {
       parse: (text) => String(JSON.parse(text)),
       poison,
+      uses: [own],
       async handle({ body, groupId: group }) {
         await backend.clock.sleep(seconds(1));
         const key = { pk: group, sk: 'list' };
         return done({
-          writes: [{ table: 'own', key, when: [], kind: 'update', append: { all: [body] } }],
+          writes: [{ update: own, key, append: { all: [body] } }],
         });
       },
     },

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Backend, done, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { own } from '../support/tables.ts';
 
 /**
  * Creates a handler with the policy `park` that fails on `A0` a number of times, and appends each message to a
@@ -11,12 +12,13 @@ const createParkingHandler = (fails: { left: number }) => (backend: Backend) =>
     {
       parse: (text) => String(JSON.parse(text)),
       poison: 'park',
+      uses: [own],
       async handle({ body, groupId: group }) {
         await backend.clock.sleep(1 as never);
         if (body === 'A0' && fails.left-- > 0) throw permanent('bad', 'bad');
         const key = { pk: group, sk: 'list' };
         return done({
-          writes: [{ table: 'own', key, when: [], kind: 'update', append: { all: [body] } }],
+          writes: [{ update: own, key, append: { all: [body] } }],
         });
       },
     },

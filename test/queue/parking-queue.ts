@@ -8,6 +8,7 @@ import {
 } from '../../lib/index.ts';
 import { type LocalEnvironment, type LocalSettings, startLocal } from '../../lib/local/index.ts';
 import { outageError } from '../../lib/queue/commit.ts';
+import { own } from '../support/tables.ts';
 
 interface Behaviour {
   readonly runs: string[];
@@ -24,6 +25,7 @@ const createParkingHandler = (behaviour: Behaviour) => (backend: Backend) =>
     {
       parse: (text) => String(JSON.parse(text)),
       poison: 'park',
+      uses: [own],
       async handle({ body, groupId: group }) {
         behaviour.runs.push(body);
         await backend.clock.sleep((behaviour.duration ?? 1) as never);
@@ -33,10 +35,8 @@ const createParkingHandler = (behaviour: Behaviour) => (backend: Backend) =>
         return done({
           writes: [
             {
-              table: 'own',
+              update: own,
               key: { pk: group, sk: 'list' },
-              when: [],
-              kind: 'update',
               append: { all: [body.slice(0, 20)] },
             },
           ],

@@ -1,17 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import {
-  type Backend,
-  createJobs,
-  defineJob,
-  done,
-  fifoHandler,
-  type JobRequest,
-  type Write,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, done, fifoHandler, type JobRequest } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { type OwnWrite, own } from '../support/tables.ts';
 
 type Request = JobRequest<number>;
 
@@ -21,8 +14,8 @@ const request = (key: string, fields: Partial<Request> = {}): Request => ({
   ...fields,
 });
 
-const counter = { table: 'own', key: { pk: 'commits', sk: 'row' } };
-const countCommit: Write = { ...counter, when: [], kind: 'update', add: { count: 1 } };
+const counterKey = { pk: 'commits', sk: 'row' };
+const countCommit = { update: own, key: counterKey, add: { count: 1 } };
 
 describe.each([
   { answer: 'complete', isOrdered: false },
@@ -31,7 +24,7 @@ describe.each([
   { answer: 'done', isOrdered: true },
 ])('$answer({ writes }) that submits jobs (ordered: $isOrdered)', ({ answer, isOrdered }) => {
   /** Starts a job and a queue handler that both submit a `step` for each request, followed by `ownWrite`. */
-  async function start(requests: readonly Request[], ownWrite = countCommit) {
+  async function start(requests: readonly Request[], ownWrite: OwnWrite = countCommit) {
     const started: string[] = [];
     let runs = 0;
     const step = defineJob({
@@ -42,22 +35,21 @@ describe.each([
         started.push(key);
       },
     });
-    async function buildWrites(
-      submit: (job: typeof step, request: Request) => Promise<readonly Write[]>,
-    ) {
+    function buildWrites() {
       runs += 1;
-      const submissions = await Promise.all(requests.map((next) => submit(step, next)));
-      return { writes: [...submissions.flat(), ownWrite] };
+      return {
+        writes: [...requests.map((next) => ({ submit: step, ...next })), ownWrite] as const,
+      };
     }
     const plan = defineJob({
       name: 'plan',
-      nextJobs: [step.name],
+      uses: [step, own],
       input: v.number(),
-      run: async (job) => job.complete(await buildWrites(job.next)),
+      run: async (job) => job.complete(buildWrites()),
     });
     const createHandler = (backend: Backend) => {
-      const handle = async () => done(await buildWrites(createJobs(backend).submitWrites));
-      return fifoHandler({ parse: String, handle }, backend);
+      const handle = async () => done(buildWrites());
+      return fifoHandler({ parse: String, uses: [step, own], handle }, backend);
     };
     const local = await startLocal({
       jobs: [plan, step],
@@ -74,7 +66,7 @@ describe.each([
         ...local.telemetry('job-failed'),
         ...local.telemetry('message-dead-lettered'),
       ];
-      const commits = local.row(counter.table, counter.key)?.['count'] ?? 0;
+      const commits = local.row(own.name, counterKey)?.['count'] ?? 0;
       return {
         runs,
         commits,
@@ -137,14 +129,14 @@ describe.each([
   );
 
   it('names a refused write by its index in the writes that it was given', async () => {
-    const refused: Write = { ...countCommit, when: [{ kind: 'present', guard: 'own' }] };
+    const refused: OwnWrite = { ...countCommit, when: 'exists' };
     const { local, step, run } = await start(
       ['a', 'b', 'c'].map((key) => request(key)),
       refused,
     );
     await local.jobs.submit(step, request('a'));
 
-    const failure = { code: 'user-write-refused', facts: { index: isOrdered ? 6 : 3 } };
+    const failure = { code: 'condition-failed', facts: { index: 3 } };
     expect(await run()).toMatchObject({ commits: 0, started: ['a'], failure });
   });
 });

@@ -20,8 +20,7 @@ import {
 
 const malformedWrites = [
   {
-    table: 'orders',
-    get kind() {
+    get put() {
       throw new TypeError('a bug');
     },
   },

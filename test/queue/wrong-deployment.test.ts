@@ -1,31 +1,29 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Backend, defineJob, done, fifoHandler, hours, type Write } from '../../lib/index.ts';
+import { type Backend, defineJob, done, fifoHandler, hours } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { definePlainTable, own } from '../support/tables.ts';
 
-const rightWrite: Write = {
-  kind: 'update',
-  table: 'own',
-  key: { pk: 'sum', sk: 'row' },
-  when: [],
-  add: { count: 1 },
-};
+const rightWrite = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };
+const wrongKey = { ...rightWrite, key: { pk: 'sum' } as never };
+const undeployed = definePlainTable('none') as unknown as typeof own;
 
-describe.each<[string, Write]>([
-  ['table-unknown', { ...rightWrite, table: 'none' }],
-  ['key-mismatched', { ...rightWrite, key: { pk: 'sum' } }],
+describe.each([
+  ['table-unknown', { ...rightWrite, update: undeployed }],
+  ['key-mismatched', wrongKey],
 ])('a deployment that causes %s', (code, wrongWrite) => {
   it.each(['writes', 'reads'])(
     'holds the messages of a handler that %s until it is fixed',
     async (access) => {
-      let write = wrongWrite;
+      let write: typeof rightWrite = wrongWrite;
       const createHandler = (backend: Backend) =>
         fifoHandler(
           {
             parse: String,
             retry: { maxAttempts: 1 },
+            uses: [own, undeployed],
             async handle() {
-              if (access === 'reads') await backend.store.read(write.table, write.key);
+              if (access === 'reads') await backend.store.read(write.update.name, write.key);
               return done({ writes: [write] });
             },
           },
@@ -35,7 +33,7 @@ describe.each<[string, Write]>([
         handlers: { 'sums.fifo': createHandler },
         tables: ['own'],
       });
-      await local.backend.store.commit([rightWrite]);
+      await local.tables.commit([rightWrite]);
       for (const body of [1, 2]) await local.queue('sums.fifo').send(body, { group: 'A' });
 
       await local.clock.advance(hours(2));
@@ -46,17 +44,20 @@ describe.each<[string, Write]>([
       expect(local.telemetry('message-failed').at(-1)).toMatchObject({ failure: { code } });
     },
   );
+});
 
+describe('a table that has other keys', () => {
   it('holds a job until it is fixed', async () => {
-    let write = wrongWrite;
+    let write: typeof rightWrite = wrongKey;
     const add = defineJob({
       name: 'add',
       input: z.null(),
       retry: { maxAttempts: 1 },
+      uses: [own],
       run: async ({ complete }) => complete({ writes: [write] }),
     });
-    await using local = await startLocal({ jobs: [add], tables: ['own'] });
-    await local.backend.store.commit([rightWrite]);
+    await using local = await startLocal({ jobs: [add] });
+    await local.tables.commit([rightWrite]);
     await local.jobs.submit(add, { key: 'a', input: null });
 
     await local.clock.advance(hours(2));
@@ -66,6 +67,8 @@ describe.each<[string, Write]>([
     expect(local.events(add)).toMatchObject([{ type: 'add.succeeded' }]);
     expect(local.row('own', rightWrite.key)).toMatchObject({ count: 2 });
     expect(local.telemetry('job-taken-over')).toEqual([]);
-    expect(local.telemetry('attempt-failed').at(-1)).toMatchObject({ failure: { code } });
+    expect(local.telemetry('attempt-failed').at(-1)).toMatchObject({
+      failure: { code: 'key-mismatched' },
+    });
   });
 });

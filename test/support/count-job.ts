@@ -4,24 +4,26 @@ import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { type Attempt, createJobs, defineJob, type JobSettings } from '../../lib/index.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import type { CommitResult, Store, Write } from '../../lib/ports/store.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { createContext, createRecord, type TestBackend } from './backend.ts';
+import { own } from './tables.ts';
 
-export type CountRun = (
-  job: Attempt<{ n: number }>,
+export type CountRun<Used = never> = (
+  job: Attempt<{ n: number }, Used>,
 ) => Promise<JobAnswer<{ n: number } | undefined>>;
 
 export type AttemptSettings = Pick<
   JobSettings<string, null, null, unknown>,
-  'retry' | 'timeout' | 'runOn'
+  'retry' | 'timeout' | 'runOn' | 'uses'
 >;
 
 /** Defines a job named `count` with this handler. */
-export const countJob = (run: CountRun, settings: AttemptSettings = {}) =>
+export const countJob = (run: CountRun<Usable>, { uses = [], ...settings }: AttemptSettings = {}) =>
   defineJob({
     name: 'count',
     input: v.object({ n: v.number() }),
-    nextJobs: ['next', 'large'],
+    uses: [own, ...uses],
     ...settings,
     run,
   });

@@ -1,11 +1,11 @@
 import type { GroupId } from '../../lib/core/ids.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
-import { minutes, type Write } from '../../lib/index.ts';
+import { minutes } from '../../lib/index.ts';
 import { decideClaim } from '../../lib/jobs/claim.ts';
 import type { ClaimRequest } from '../../lib/jobs/claim-request.ts';
 import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row-format.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import type { Row, Write } from '../../lib/ports/store.ts';
 
 /** Returns the time that is `ms` milliseconds after the start of the tests' clocks. */
 export const testTime = (ms: number): Instant => (1_790_000_000_000 + ms) as Instant;

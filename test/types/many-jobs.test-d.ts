@@ -3,7 +3,7 @@ import { describe, expectTypeOf, it } from 'vitest';
 import { type Attempt, defineJob, type JobClient, type JobView, seconds } from '../../lib/index.ts';
 
 declare const jobs: JobClient;
-declare const attempt: Attempt<null>;
+declare const attempt: Attempt<null, typeof resize>;
 
 const resize = defineJob({
   name: 'resize',

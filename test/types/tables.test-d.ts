@@ -1,12 +1,7 @@
 import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import {
-  defineTable,
-  deltaProjection,
-  done,
-  type KeyOf,
-  snapshotProjection,
-} from '../../lib/index.ts';
+import { defineTable, deltaProjection, done, snapshotProjection } from '../../lib/index.ts';
+import type { KeyOf } from '../../lib/tables/define-table.ts';
 import { copyJob } from '../support/copy-job.ts';
 
 const orders = defineTable({
@@ -29,10 +24,10 @@ it('derives the type of a key from its table', () => {
 it('accepts writes to tables with different keys', () => {
   done({
     writes: [
-      { kind: 'delete', table: orders.name, key: { orderId: 7 }, when: [] },
-      { kind: 'delete', table: shop.name, key: { PK: 'a', SK: 'b' }, when: [] },
+      { delete: orders, key: { orderId: 7 } },
+      { delete: shop, key: { PK: 'a', SK: 'b' } },
       // @ts-expect-error a key can't be a boolean
-      { kind: 'delete', table: orders.name, key: { orderId: true }, when: [] },
+      { delete: orders, key: { orderId: true } },
     ],
   });
 });

@@ -13,7 +13,7 @@ import type {
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { createHandler, onAws, transactItem } from '../../lib/aws/index.ts';
+import { createHandler, onAws, transactItems } from '../../lib/aws/index.ts';
 import { inboxWrite, rebuildProjections } from '../../lib/backend/index.ts';
 import {
   type Backend,
@@ -35,6 +35,7 @@ import {
   transient,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { definePlainTable } from '../support/tables.ts';
 
 declare const backend: Backend;
 declare const rowsAsCsv: (
@@ -59,6 +60,7 @@ const exportJob = defineJob({
 
 const importJob = defineJob({
   name: 'import',
+  uses: [exportJob],
   input: v.object({ url: v.string() }),
   group: (input) => new URL(input.url).host,
   retry: { maxAttempts: 2 },
@@ -73,10 +75,7 @@ const importJob = defineJob({
     await job.progress({ done: 0.5 });
     return job.complete({
       output: { lines: 3 },
-      writes: await job.next(exportJob, {
-        key: `${job.key}-export`,
-        input: { dataset: job.input.url },
-      }),
+      writes: [{ submit: exportJob, key: `${job.key}-export`, input: { dataset: job.input.url } }],
     });
   },
 });
@@ -261,8 +260,10 @@ const catalogue = defineConsumer({
   events: exportJob,
   projections: [catalogueRows, totals],
 });
+const mailTable = definePlainTable('mail');
 export const mail = defineConsumer({
   name: 'mail',
+  uses: [mailTable],
   inbox: { table: 'mail' },
   events: [exportJob, importJob],
   async handle(event) {
@@ -270,11 +271,9 @@ export const mail = defineConsumer({
     return done({
       writes: [
         {
-          kind: 'put',
-          table: 'mail',
-          key: { pk: event.id, sk: 'mail' },
-          fields: { lines: event.data.lines },
-          when: [{ kind: 'absent', guard: 'sent' }],
+          put: mailTable,
+          item: { pk: event.id, sk: 'mail', lines: event.data.lines },
+          when: 'absent',
         },
       ],
     });
@@ -303,22 +302,19 @@ export const resynced = deltaProjection({
   onGap: { fillOrResync: async ({ lastSequence }) => ({ writes: [], lastSequence }) },
 });
 export const rebuilt = () => rebuildProjections([catalogueRows, totals], backend);
-export const ownSdk = (event: EventOf<typeof exportJob>) => ({
-  TransactItems: [transactItem(inboxWrite('mine', event, { table: 'mine' }), onAws())],
+export const ownSdk = async (event: EventOf<typeof exportJob>) => ({
+  TransactItems: await transactItems(inboxWrite('mine', event, { table: 'mine' }), onAws()),
 });
 
-export async function placeOrder() {
-  const commit = await backend.store.commit([
-    ...(await jobs.submitWrites(exportJob, { key: 'o-1', input: { dataset: 'cars' } })),
-    {
-      kind: 'update',
-      table: 'orders',
-      key: { pk: 'o-1' },
-      set: { state: 'exporting' },
-      when: [{ kind: 'equals', field: 'state', value: 'new', guard: 'order is new' }],
-    },
-  ]);
-  return commit.kind === 'refused' ? commit.row : commit.kind;
+export function placeOrder() {
+  const key = { pk: 'o-1', sk: 'order' };
+  return transactItems(
+    [
+      { submit: exportJob, key: 'o-1', input: { dataset: 'cars' } },
+      { update: mailTable, key, set: { state: 'exporting' }, when: { state: { eq: 'new' } } },
+    ],
+    backend,
+  );
 }
 
 export async function aStaleWorkerChangesNothing() {

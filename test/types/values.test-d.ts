@@ -3,16 +3,18 @@ import { z } from 'zod';
 import {
   type Attempt,
   defineJob,
+  defineTable,
   deltaProjection,
   done,
   type Json,
   permanent,
+  type Schema,
   snapshotProjection,
   transient,
   unavailable,
-  type Write,
 } from '../../lib/index.ts';
 import type { LocalQueue } from '../../lib/local/index.ts';
+import type { Write } from '../../lib/tables/writes.ts';
 import { copyJob } from '../support/copy-job.ts';
 
 interface Order {
@@ -39,11 +41,16 @@ declare const order: Order;
 declare const totals: Totals;
 declare const dated: Dated;
 declare const secret: Secret;
-declare const job: Attempt<unknown>;
+declare const job: Attempt<unknown, typeof own>;
 declare const queue: LocalQueue;
 
 const key = { pk: 'a', sk: 'a' };
-const row = { table: 'own', key, when: [] };
+declare const schemaOf: <T>() => Schema<{ pk: string; sk: string } & T, unknown>;
+const keys = { name: 'own', partitionKey: 'pk', sortKey: 'sk' } as const;
+type Stored = Order &
+  Totals & { order?: Order; orders?: Order[]; big?: bigint; bytes?: Uint8Array; value?: Json };
+const own = defineTable({ ...keys, item: schemaOf<Stored>() });
+const row = { update: own, key };
 const projection = { name: 'list', events: copyJob, table: 'own' };
 
 const basics = { name: 'a', input: z.null() };
@@ -73,14 +80,13 @@ it('accepts an interface wherever it accepts a value', async () => {
 });
 
 it('accepts an interface in writes', async () => {
-  const saved: Write = { ...row, kind: 'update', set: { order }, append: { orders: [order] } };
-  done({ writes: [saved, { ...row, kind: 'put', fields: order }] });
+  const saved: Write<typeof own> = { ...row, set: { order }, append: { orders: [order] } };
+  done({ writes: [saved, { put: own, item: { ...key, ...order, ...totals } }] });
   job.complete({
     writes: [
-      { ...row, kind: 'update', set: order, add: totals, append: { orders: [order] } },
-      { ...row, kind: 'put', fields: { order, big: 1n, bytes: new Uint8Array() } },
-      { ...row, kind: 'check', when: [{ kind: 'present', guard: 'there' }] },
-      ...(await job.next(copyJob, {} as never)),
+      { ...row, set: order, add: totals, append: { orders: [order] } },
+      { ...row, set: { order, big: 1n, bytes: new Uint8Array() } },
+      { check: own, key, when: 'exists' },
     ],
   });
 });
@@ -92,9 +98,9 @@ it('accepts the values of generic helpers', async () => {
     await job.progress(value);
     await queue.send({ id });
     permanent('a', 'b', { facts: { id } });
-    done({ writes: [{ ...row, kind: 'put', fields: { value } }] });
+    done({ writes: [{ ...row, set: { value } }] });
     snapshotProjection({ ...projection, change: () => ({ kind: 'put', key, fields: { id } }) });
-    return job.complete({ output: value, writes: [{ ...row, kind: 'update', set: { id } }] });
+    return job.complete({ output: value, writes: [{ ...row, set: { id } }] });
   }
   const define = <T extends Json>(input: z.ZodType<T, T>) =>
     defineJob({ name: 'a', input, run: async ({ input }) => input });
@@ -133,9 +139,9 @@ it('refuses a type that can’t be stored, even inside an interface', async () =
   // @ts-expect-error a Date
   permanent('a', 'b', { facts: dated });
   // @ts-expect-error a Date
-  done({ writes: [{ ...row, kind: 'update', set: dated }] });
+  defineTable({ ...keys, item: schemaOf<Dated>() });
   // @ts-expect-error a Date
-  job.complete({ writes: [{ ...row, kind: 'update', append: { list: [dated] } }] });
+  job.complete({ writes: [{ ...row, append: { orders: [dated] } }] });
   // @ts-expect-error a Date
   snapshotProjection({ ...projection, change: () => ({ kind: 'put', key, fields: dated }) });
 });
@@ -144,7 +150,7 @@ it('refuses what the check at run time refuses', async () => {
   // @ts-expect-error an error
   defineJob({ ...basics, run: async () => ({ error: new Error() }) });
   // @ts-expect-error an error
-  done({ writes: [{ ...row, kind: 'put', fields: { error: new Error() } }] });
+  defineTable({ ...keys, item: schemaOf<{ error: Error }>() });
   // @ts-expect-error a response
   defineJob({ ...basics, run: async () => new Response() });
   // @ts-expect-error a URL
@@ -162,16 +168,16 @@ it('refuses what the check at run time refuses', async () => {
 });
 
 it('refuses a wrong write that is declared as one', () => {
-  expectTypeOf<Write[]>([
+  expectTypeOf<Write<typeof own>[]>([
     // @ts-expect-error a Date
-    { ...row, kind: 'update', set: { at: new Date() } },
+    { ...row, set: { value: new Date() } },
     // @ts-expect-error a Map
-    { ...row, kind: 'update', set: { nested: { ids: new Map() } } },
+    { ...row, set: { value: { ids: new Map() } } },
     // @ts-expect-error a text can't be added
-    { ...row, kind: 'update', add: { total: '1' } },
+    { ...row, add: { cents: '1' } },
   ]);
   // @ts-expect-error a misspelled field
-  done({ writes: [{ ...row, kind: 'update', sett: { a: 1 } }] });
+  done({ writes: [{ ...row, sett: { a: 1 } }] });
 });
 
 it('gives the output of the schema to the functions of the input', () => {

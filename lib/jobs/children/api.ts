@@ -1,31 +1,33 @@
 import type { Cursor } from '../../core/cursor.ts';
+import type { InUses } from '../../tables/uses.ts';
+import type { InputOf } from '../../tables/writes.ts';
 import type { Job, JobRequest } from '../define-job.ts';
 import type { JobView } from '../job-view.ts';
 
 /**
- * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. Name other kinds of
- * jobs in `nextJobs`.
+ * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. List other kinds of
+ * jobs in `uses`.
  *
  * All requests are checked before the first job is created, but a key that is taken shows only when its turn comes.
  * Like any step, these throw a mistake in a request as a
- * Failure: `next-job-unlisted`, `too-many-children` above 100,000, `job-key-conflict`, and those of `jobs.submit`.
+ * Failure: `not-in-uses`, `too-many-children` above 100,000, `job-key-conflict`, and those of `jobs.submit`.
  */
-export interface ChildSteps {
+export interface ChildSteps<in Used = never> {
   /**
    * Submits jobs, and doesn't wait for them. They may join this job's own group, and are not cancelled with it. A job
    * that exists already with the same key and input stays as it is.
    */
-  submit<In>(
+  submit<J extends Job>(
     name: string,
-    job: Job<string, In>,
-    requests: ChildRequest<NoInfer<In>> | readonly ChildRequest<NoInfer<In>>[],
+    job: InUses<J, Used>,
+    requests: ChildRequest<InputOf<J>> | readonly ChildRequest<InputOf<J>>[],
   ): Promise<void>;
   /** Starts one child as {@link all} does, and returns its output. @throws Failure `child-failed` */
-  call<In, Data>(
+  call<J extends Job>(
     name: string,
-    job: Job<string, In, Data>,
-    request: ChildRequest<NoInfer<In>>,
-  ): Promise<Data>;
+    job: InUses<J, Used>,
+    request: ChildRequest<InputOf<J>>,
+  ): Promise<ChildOutput<J>>;
   /**
    * Starts children, and returns when all of them have ended. Meanwhile this job is `waiting`: it keeps its group's
    * turn, and frees its worker and the slot of its limit. Cancelling it cancels the children.
@@ -35,13 +37,15 @@ export interface ChildSteps {
    * @throws Failure `child-failed` once all have ended, if one failed or was cancelled and `allowFailures` is not set.
    * `child-in-parent-group` for a child that would wait for the turn of this job or of one of its ancestors.
    */
-  all<In, Data>(
+  all<J extends Job>(
     name: string,
-    job: Job<string, In, Data>,
-    requests: readonly ChildRequest<NoInfer<In>>[],
+    job: InUses<J, Used>,
+    requests: readonly ChildRequest<InputOf<J>>[],
     settings?: { readonly allowFailures?: boolean },
-  ): Promise<Children<Data>>;
+  ): Promise<Children<ChildOutput<J>>>;
 }
+
+type ChildOutput<J> = J extends Job<string, unknown, infer Output> ? Output : never;
 
 /** A job that another job starts. */
 export interface ChildRequest<In> extends Omit<JobRequest<In>, 'key'> {

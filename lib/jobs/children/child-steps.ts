@@ -3,12 +3,12 @@ import { type Failure, permanent, unavailable } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { isPlainData } from '../../core/values.ts';
+import { requireUse } from '../../tables/uses.ts';
 import type { AttemptState } from '../attempt.ts';
 import type { Job, JobDefinition } from '../define-job.ts';
-import { getDefinition } from '../get-definition.ts';
+import { getDefinition, getUser } from '../get-definition.ts';
 import { createJobView, type JobView } from '../job-view.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
-import { requireNextJob } from '../next-jobs.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import type { ChildRequest, Children, ChildSteps } from './api.ts';
 import { type Batch, countBatches, readBatches, toStepKey } from './batches.ts';
@@ -31,7 +31,7 @@ export function createChildSteps(
   function start(name: string, job: Job, requests: Requests, isAwaited: boolean): Promise<void> {
     checkKeyText(name, 'step-name-invalid', 'the name of a step');
     const kind = getDefinition(job);
-    requireNextJob(definition, kind.name);
+    requireUse(getUser(definition), kind);
     if (Array.isArray(requests)) return startChildren(attempt, { name, kind, requests, isAwaited });
     throw permanent(
       'request-invalid',

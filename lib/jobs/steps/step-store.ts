@@ -207,6 +207,6 @@ function serializeValue(name: string, value: unknown): string {
 function rowFullFailure(name: string): Failure {
   return permanent(
     'too-many-steps',
-    `the steps and waits of a job may take ${sizeLimits.steps} bytes, which leaves no room for "${name}": continue in another job with job.next(…)`,
+    `the steps and waits of a job may take ${sizeLimits.steps} bytes, which leaves no room for "${name}": continue in another job with job.submit(…)`,
   );
 }

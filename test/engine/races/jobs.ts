@@ -41,7 +41,7 @@ export const parent = defineJob({
   name: 'parent',
   input: v.object({ count: v.number(), child: v.optional(input, {}) }),
   retention: days(30),
-  nextJobs: [plain.name],
+  uses: [plain],
   async run(job) {
     const { count, child } = job.input;
     const requests = Array.from({ length: count }, (_, i) => ({ key: `c${i}`, input: child }));

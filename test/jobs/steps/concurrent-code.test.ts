@@ -1,7 +1,7 @@
-import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { defineJob, hours, permanent, seconds } from '../../../lib/index.ts';
+import { hours, permanent, seconds } from '../../../lib/index.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
+import { own } from '../../support/tables.ts';
 import { type Code, submitSteps } from './helpers.ts';
 
 const timeout = hours(1);
@@ -10,20 +10,20 @@ const one = () => 1;
 const declineOnce = () =>
   vi.fn(async () => 'ok').mockRejectedValueOnce(permanent('declined', 'no money'));
 
-const largeJob = defineJob({ name: 'large', input: v.string(), run: async () => {} });
-
-/** Makes writes take time, as they do on AWS. */
+/** Makes requests take time, as they do on AWS. */
 function slowDown({ store, bucket, clock }: TestBackend): void {
   const commit = store.commit.bind(store);
+  const read = store.read.bind(store);
   const create = bucket.create.bind(bucket);
   store.commit = (...args) => clock.sleep(seconds(0.1)).then(() => commit(...args));
+  store.read = (...args) => clock.sleep(seconds(0.1)).then(() => read(...args));
   bucket.create = (...args) => clock.sleep(seconds(0.1)).then(() => create(...args));
 }
 
 describe.each<[string, Code]>([
   ['job.progress', (job) => job.progress(1)],
   ['job.writeFile', (job) => job.writeFile('draft', 'text', text)],
-  ['job.next', (job) => job.next(largeJob, { key: 'b', input: 'x'.repeat(20_000) })],
+  ['job.tables.get', (job) => job.tables.get(own, { pk: 'a', sk: 'a' })],
 ])('%s between steps', (_, request) => {
   it('is not cut off by a wait that the job awaits later', async () => {
     const ask = vi.fn(one);

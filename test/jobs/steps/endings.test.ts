@@ -1,7 +1,5 @@
-import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
-  defineJob,
   type Failure,
   hours,
   permanent,
@@ -10,6 +8,7 @@ import {
   unavailable,
 } from '../../../lib/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
+import { own } from '../../support/tables.ts';
 import { advanceClock } from '../helpers.ts';
 import { type Code, submitSteps } from './helpers.ts';
 
@@ -130,12 +129,11 @@ describe('jobs.readStep', () => {
 });
 
 describe('a promise that the job drops', () => {
-  const other = defineJob({ name: 'large', input: v.null(), run: async () => {} });
   const calls: [string, Code][] = [
     ['progress', (job) => job.progress(1)],
     ['write', (job) => job.writeFile('file', 'text', text)],
     ['write with a wrong name', (job) => job.writeFile('', 'text', text)],
-    ['next', (job) => job.next(other, { key: 'b', input: null })],
+    ['commit', (job) => job.commit('b', [])],
     ['step', (job) => job.step('b', () => 1)],
     ['sleep', (job) => job.sleep('b', hours(1))],
     ['waitFor', (job) => job.waitFor('vote', { timeout: hours(1) })],
@@ -193,7 +191,7 @@ describe('a promise that the job drops', () => {
   it.each<[string, Code]>([
     ['job.writeFile', async (job) => void job.writeFile('', 'text', text)],
     ['job.writeFile in a step', (job) => job.step('a', () => void job.writeFile('', 'text', text))],
-    ['job.next', async (job) => void job.next(other, { key: '', input: null })],
+    ['job.commit', async (job) => void job.commit('b', [{ delete: own, key: {} as never }])],
   ])('fails the job with the error of %s', async (_, code) => {
     expect(await (await submitSteps(code)).deliver()).toMatchObject({
       failure: { code: expect.stringMatching(/(name|key)-invalid/) },

@@ -1,26 +1,21 @@
 import * as v from 'valibot';
-import {
-  type Attempt,
-  createJobs,
-  type Duration,
-  defineJob,
-  type Write,
-} from '../../../lib/index.ts';
+import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/early-send.ts';
 import { getDefinition } from '../../../lib/jobs/get-definition.ts';
 import { createJobId } from '../../../lib/jobs/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
 import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';
-import type { CommitResult } from '../../../lib/ports/store.ts';
+import type { CommitResult, Write } from '../../../lib/ports/store.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
 import { advanceUntilSettled } from '../../support/count-job.ts';
+import { own } from '../../support/tables.ts';
 import { advanceClock, deliverLastCommand, endWait, getFailedIds } from '../helpers.ts';
 
 const notifications = { vote: v.string(), other: v.string() };
 
 /** The code of a job. */
-export type Code = (job: Attempt<null, never, typeof notifications>) => Promise<unknown>;
+export type Code = (job: Attempt<null, typeof own, typeof notifications>) => Promise<unknown>;
 
 interface Settings extends AttemptSettings {
   readonly codeVersion?: number;
@@ -29,7 +24,7 @@ interface Settings extends AttemptSettings {
 export const stepsJob = (code: Code, settings: Settings = {}) =>
   defineJob({
     name: 'steps',
-    nextJobs: ['large'],
+    uses: [own],
     input: v.null(),
     notifications,
     ...settings,

@@ -45,7 +45,7 @@ describe('the values of steps', () => {
     });
 
     expect(await deliver()).toMatchObject({
-      failure: { code: 'too-many-steps', message: expect.stringContaining('job.next') },
+      failure: { code: 'too-many-steps', message: expect.stringContaining('job.submit') },
     });
     expect(step.mock.calls.length).toBeGreaterThanOrEqual(200);
     expect(listRecords(row(), 'step')).toHaveLength(step.mock.calls.length);

@@ -14,6 +14,7 @@ import {
   type SimulationResult,
   simulate,
 } from '../../../lib/local/index.ts';
+import { own } from '../../support/tables.ts';
 
 /** An external system. It accepts every charge, unless the caller passes an idempotency key. */
 class Bank {
@@ -156,8 +157,7 @@ describe('a simulation', () => {
 
   it('runs the consumers, queues and tables of the user', async () => {
     const pay = definePayJob(() => {});
-    const write = (pk: string) =>
-      ({ table: 'own', key: { pk, sk: 'row' }, when: [], kind: 'update', add: { n: 1 } }) as const;
+    const write = (pk: string) => ({ update: own, key: { pk, sk: 'row' }, add: { n: 1 } }) as const;
     const result = await simulate({
       jobs: [pay],
       seeds: 50,
@@ -167,13 +167,18 @@ describe('a simulation', () => {
           name: 'books',
           inbox: { table: 'own' },
           events: pay,
+          uses: [own],
           handle: async () => done({ writes: [write('paid')] }),
         }),
       ],
       handlers: {
         'orders.fifo': (backend: Backend) =>
           fifoHandler(
-            { parse: JSON.parse, handle: async () => done({ writes: [write('ordered')] }) },
+            {
+              parse: JSON.parse,
+              uses: [own],
+              handle: async () => done({ writes: [write('ordered')] }),
+            },
             backend,
           ),
       },

@@ -1,7 +1,8 @@
-import type { Condition, Write } from '../../../lib/index.ts';
+import type { Condition, Write } from '../../../lib/ports/store.ts';
+import { definePlainTable } from '../../support/tables.ts';
 
 /** The table to which the scenario's jobs and message handlers write. */
-export const appTable = 'app';
+export const appTable = definePlainTable('app');
 
 /** The scenario has a simulated bug that makes some messages and jobs fail. This row stores whether it is fixed. */
 export const bugKey = { pk: 'bug', sk: 'row' } as const;
@@ -9,12 +10,11 @@ export const bugKey = { pk: 'bug', sk: 'row' } as const;
 export type BugStatus = 'fixed' | 'open';
 
 /** Makes DynamoDB refuse a transaction unless the bug is fixed. */
-export const bugIsFixedCheck: Write = {
-  kind: 'check',
-  table: appTable,
+export const bugIsFixedCheck = {
+  check: appTable,
   key: bugKey,
-  when: [{ kind: 'equals', field: 'status', value: 'fixed', guard: 'bug-fixed' }],
-};
+  when: { status: { eq: 'fixed' } },
+} as const;
 
 /** The version keeps a request that arrives late from undoing a newer one. */
 export function buildBugStatusWrite(status: BugStatus, version: number): Write {
@@ -24,7 +24,7 @@ export function buildBugStatusWrite(status: BugStatus, version: number): Write {
   ];
   return {
     kind: 'put',
-    table: appTable,
+    table: appTable.name,
     key: bugKey,
     when: [{ kind: 'any', alternatives, guard: 'bug-newer' }],
     fields: { status, version },

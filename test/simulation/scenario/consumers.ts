@@ -4,14 +4,14 @@ import {
   done,
   type EventOf,
   snapshotProjection,
-  type Write,
 } from '../../../lib/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import { definePlainTable } from '../../support/tables.ts';
 import { type JobName, jobs } from './jobs.ts';
 
 type TaskEvent = EventOf<(typeof jobs)[JobName]>;
 
-export const consumerTable = 'consumers';
+const consumerTable = definePlainTable('consumers');
 
 const allJobs = [jobs.task, jobs.other, jobs.ordered] as const;
 
@@ -59,13 +59,14 @@ function defineLogger(name: LoggerName) {
     name,
     inbox: { table: consumerTable },
     events: jobsByLogger[name],
+    uses: [consumerTable],
     handle: async (event) => done({ writes: [buildLogWrite(name, event)] }),
   });
 }
 
-function buildLogWrite(logger: LoggerName, { id, job }: TaskEvent): Write {
+function buildLogWrite(logger: LoggerName, { id, job }: TaskEvent) {
   const key = rowKey(logger, job.id);
-  return { kind: 'update', table: consumerTable, key, when: [], append: { events: [id] } };
+  return { update: consumerTable, key, append: { events: [id] } };
 }
 
 const rowKey = (prefix: string, id: string) => ({ pk: `${prefix}#${id}`, sk: 'row' });
@@ -86,7 +87,7 @@ function checkLatestEvents(local: SimulatedEnvironment): string[] {
   const events = readEvents(local, [jobs.task, jobs.ordered]);
   const latestByJob = new Map(events.map(({ job, id }) => [job.id, id]));
   return [...latestByJob].flatMap(([jobId, expected]) => {
-    const actual = local.row(consumerTable, rowKey('latest', jobId))?.['id'];
+    const actual = local.row(consumerTable.name, rowKey('latest', jobId))?.['id'];
     if (actual === expected) return [];
     return [`the snapshot of job ${jobId} shows event ${actual}, but the latest is ${expected}`];
   });
@@ -96,7 +97,8 @@ function checkLatestEvents(local: SimulatedEnvironment): string[] {
 function checkLogs(local: SimulatedEnvironment, logger: LoggerName): string[] {
   const events = readEvents(local, jobsByLogger[logger]);
   return [...new Set(events.map(({ job }) => job.id))].flatMap((jobId) => {
-    const log = (local.row(consumerTable, rowKey(logger, jobId))?.['events'] ?? []) as string[];
+    const log = (local.row(consumerTable.name, rowKey(logger, jobId))?.['events'] ??
+      []) as string[];
     const published = events.filter(({ job }) => job.id === jobId).map(({ id }) => id);
     if (log.toSorted().join() === published.toSorted().join()) return [];
     return [`${logger} processed the events [${log}], but [${published}] were published`];
@@ -121,7 +123,7 @@ function checkTotals(local: SimulatedEnvironment): string[] {
     const status = getStatus(event);
     const groupEvents = events.filter(({ job }) => job.groupId === groupId);
     const expected = groupEvents.filter((other) => getStatus(other) === status).length;
-    const total = Number(local.row(consumerTable, rowKey('totals', groupId))?.[status] ?? 0);
+    const total = Number(local.row(consumerTable.name, rowKey('totals', groupId))?.[status] ?? 0);
     if (total >= expected - skippedCount && total <= expected + unpublishedCount) return [];
     return [`the total "${status}" of group ${groupId} is ${total}, but should be ${expected}`];
   });

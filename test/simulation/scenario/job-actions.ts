@@ -1,7 +1,7 @@
 import { assertNever } from '../../../lib/core/assert-never.ts';
 import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration } from '../../../lib/core/time.ts';
-import { hours, type Job, minutes, type Write } from '../../../lib/index.ts';
+import { hours, type Job, minutes } from '../../../lib/index.ts';
 import { claimJob } from '../../../lib/jobs/claim.ts';
 import { createEngine } from '../../../lib/jobs/early-send.ts';
 import { eraseJob } from '../../../lib/jobs/erase.ts';
@@ -11,6 +11,7 @@ import { getIncarnationPrefix } from '../../../lib/jobs/row-format.ts';
 import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';
 import { findRecord } from '../../../lib/jobs/steps/records.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { Write } from '../../../lib/ports/store.ts';
 import { commitWithRetry } from '../../../lib/queue/commit.ts';
 import type { JobAction } from './actions.ts';
 import { jobs } from './jobs.ts';

@@ -4,17 +4,18 @@ import { assertNever } from '../../../lib/core/assert-never.ts';
 import {
   type Attempt,
   days,
+  declareJob,
   defineJob,
   type Job,
   type JobSettings,
   minutes,
   permanent,
   seconds,
-  type Write,
 } from '../../../lib/index.ts';
 import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { Usable } from '../../../lib/tables/uses.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';
 
@@ -57,6 +58,12 @@ type TaskOptions = Pick<
 >;
 
 export type JobName = 'task' | 'other' | 'ordered' | 'limited' | 'held' | 'child';
+
+/** The jobs start each other, so they can't list each other's definitions. */
+const uses: readonly Usable[] = [
+  appTable,
+  ...['task', 'ordered', 'child'].map((name) => declareJob({ name, input: v.unknown() })),
+];
 
 /** All run the same code. They differ in their group and limit, and in the consumers that select their events. */
 function defineTasks(common: TaskOptions): { readonly [Name in JobName]: Task<Name> } {
@@ -104,7 +111,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
       behaviour: v.picklist([...behaviours, ...rareBehaviours]),
       group: v.string(),
     }),
-    nextJobs: ['task', 'ordered', 'child'].filter((next) => next !== name),
+    uses,
     notifications,
     ...options,
     retry: { maxAttempts: 2 },
@@ -115,7 +122,7 @@ function defineTask<Name extends string>(name: Name, options: TaskOptions): Task
 const plainText = { contentType: 'text/plain' };
 
 async function runTask(
-  job: Attempt<TaskInput, never, typeof notifications>,
+  job: Attempt<TaskInput, Usable, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const { generation, input } = job;
   await job.progress({ generation });
@@ -135,7 +142,7 @@ async function runTask(
     case 'no-result':
       return { generation };
     case 'with-writes': {
-      const writes = [buildCounterWrite(job.idempotencyKey), bugIsFixedCheck];
+      const writes = [buildCounterWrite(job.idempotencyKey), bugIsFixedCheck] as const;
       return job.complete({ output: { generation }, writes });
     }
     case 'long':
@@ -165,7 +172,7 @@ async function runTask(
 
 /** The children share a limit with some of their parents. Their keys are known, so that operators can act on them. */
 async function runChildren(
-  job: Attempt<TaskInput, never, typeof notifications>,
+  job: Attempt<TaskInput, Usable, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const requests = (['no-result', 'retry-later', 'fail'] as const).map((behaviour, index) => ({
     key: `${job.id.split('-')[0]}-${job.key}-${index}`,
@@ -182,7 +189,7 @@ async function runChildren(
 
 /** Starts more children than fit into one batch. */
 async function runManyChildren(
-  job: Attempt<TaskInput, never, typeof notifications>,
+  job: Attempt<TaskInput, Usable, typeof notifications>,
 ): Promise<JobAnswer<TaskData>> {
   const requests = Array(21).fill({ input: { behaviour: 'no-result', group: 'A' } });
   const { succeeded } = await job.all('parts', jobs.task, requests);
@@ -197,9 +204,9 @@ async function completeWithResult(job: Attempt<TaskInput>, text = `generation ${
   return job.complete({ file: result, output: { generation: job.generation } });
 }
 
-function buildCounterWrite(idempotencyKey: string): Write {
+function buildCounterWrite(idempotencyKey: string) {
   const key = counterKey(idempotencyKey);
-  return { kind: 'update', table: appTable, key, when: [], add: { count: 1 } };
+  return { update: appTable, key, add: { count: 1 } };
 }
 
 const counterKey = (idempotencyKey: string) => ({ pk: `counter#${idempotencyKey}`, sk: 'row' });
@@ -222,7 +229,7 @@ const allowedFailureCodes = [
   // The key of a deleted parent can be used again while its children are still there.
   'job-key-conflict',
   'timed-out',
-  'user-write-refused',
+  'condition-failed',
   'crashed-too-often',
   'interrupted-too-often',
 ];
@@ -234,7 +241,7 @@ function checkFailureCode(job: JobRow): readonly string[] {
 
 /** The writes of `complete({ writes })` must be committed once if the job succeeds, and never otherwise. */
 function checkCounter(local: SimulatedEnvironment, job: JobRow): readonly string[] {
-  const row = local.row(appTable, counterKey(`${job.id}:${job.incarnation}`));
+  const row = local.row(appTable.name, counterKey(`${job.id}:${job.incarnation}`));
   const count = Number(row?.['count'] ?? 0);
   const expected = job.status === 'succeeded' && job.input?.includes('with-writes') ? 1 : 0;
   if (count === expected) return [];

@@ -16,7 +16,6 @@ import {
   permanent,
   retryLater,
   unavailable,
-  type Write,
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
@@ -59,7 +58,7 @@ export function createQueues(
       method === 'handle'
         ? { handle: (message) => handleMessage(backend, queue, message) }
         : { handleBatch: (messages) => handleBatch(backend, queue, messages) };
-    return fifoHandler<Body>({ parse, poison, ...code }, backend);
+    return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
     'parking.fifo': createFactory('parking.fifo', 'park'),
@@ -94,7 +93,7 @@ async function handleMessage(
   if (body.isDeferred && body.number % 2 === 1 && addDuration(sentAt, minutes(2)) > clock.now())
     throw unavailable('partner-down', 'the partner is down');
 
-  const bug = await store.read(appTable, bugKey);
+  const bug = await store.read(appTable.name, bugKey);
   const logWrite = buildLogWrite(queue, groupId, {
     number: body.number,
     time: clock.now(),
@@ -108,9 +107,9 @@ async function handleMessage(
   return done({ writes: [logWrite] });
 }
 
-function buildLogWrite(queue: QueueName, group: string, entry: LogEntry): Write {
+function buildLogWrite(queue: QueueName, group: string, entry: LogEntry) {
   const key = logKey(queue, group);
-  return { kind: 'update', table: appTable, key, when: [], append: { entries: [{ ...entry }] } };
+  return { update: appTable, key, append: { entries: [{ ...entry }] } };
 }
 
 const logKey = (queue: QueueName, group: string) => ({ pk: `log#${queue}#${group}`, sk: 'row' });
@@ -161,7 +160,7 @@ function readGroupHistories(
 ): readonly GroupHistory[] {
   const firstMessages = sent.filter(({ number }) => number === 0);
   return firstMessages.map(({ queue, group }) => {
-    const log = local.row(appTable, logKey(queue, group))?.['entries'] ?? [];
+    const log = local.row(appTable.name, logKey(queue, group))?.['entries'] ?? [];
     const deadLetters = local.queue(queue).deadLetters();
     return {
       name: `group ${group} of ${queue}`,

@@ -11,8 +11,8 @@ import { isContentionFailure } from '../../../lib/ports/store.ts';
 import { commitWithRetry } from '../../../lib/queue/commit.ts';
 import { groupKey } from '../../../lib/queue/parked-group.ts';
 import type { Action, SendAction } from './actions.ts';
-import { appTable, type BugStatus, buildBugStatusWrite } from './app-table.ts';
-import { checkConsumers, consumers, consumerTable } from './consumers.ts';
+import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
+import { checkConsumers, consumers } from './consumers.ts';
 import { checkDrops, countDrops, forgeRelease } from './drops.ts';
 import { performJobAction } from './job-actions.ts';
 import { checkJobs, expiringJobs, jobs, scheduledTask } from './jobs.ts';
@@ -39,7 +39,6 @@ export const scenario: Scenario<Action> = {
       actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle',
     ),
     ...findReceiveLimit(actions),
-    tables: [consumerTable, appTable],
   }),
   faults: allFaults,
   hasClientFaults: true,

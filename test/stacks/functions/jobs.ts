@@ -28,7 +28,6 @@ export const archive = defineJob({
 export const copy = defineJob({
   name: 'copy',
   input,
-  nextJobs: ['archive'],
   uses: [archive],
   limit,
   async run(job) {

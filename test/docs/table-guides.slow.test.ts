@@ -1,0 +1,29 @@
+import { describe, expect, it } from 'vitest';
+import type { Job, Table } from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { fakeServer, loadExample } from './examples.ts';
+
+describe('"Read and write your tables"', () => {
+  const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
+  const { payOut } = loadExample<{ payOut: Job }>('pay-out.ts');
+  const { totalCents } = loadExample<{ totalCents: Job }>('total-cents.ts');
+  const ada = { ownerId: 'ada' };
+
+  loadExample('pay-out.test.ts');
+
+  it('withdraws once, although the worker crashes and the bank fails', async () => {
+    const requests = fakeServer(503);
+    await using local = await startLocal({ jobs: [payOut, totalCents] });
+    await local.tables.commit([{ put: wallets, item: { ...ada, cents: 500 } }]);
+    local.faults.crash({ at: 'save', when: 'after' });
+
+    await local.jobs.submit(payOut, { key: 'a', input: { ...ada, cents: 100 } });
+    await local.runUntilIdle();
+    await local.jobs.submit(totalCents, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(requests).toHaveLength(2);
+    expect(await local.tables.get(wallets, ada)).toEqual({ ...ada, cents: 400, paidOut: 100 });
+    expect(local.events(totalCents)).toMatchObject([{ data: { total: 400 } }]);
+  });
+});

@@ -1,0 +1,85 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { defineJob, defineTable, minutes } from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { createMemoryStore } from '../../lib/local/memory-store.ts';
+import { createTables } from '../../lib/tables/reader.ts';
+import { tablesContract } from '../contract/tables.contract.ts';
+import { createTestBackend } from '../support/backend.ts';
+import { accounts, ada, setBalance } from './helpers.ts';
+
+tablesContract('memory', async (tables) => createMemoryStore(createTestBackend().stream, tables));
+
+describe('job.tables', () => {
+  it('reads inside and between steps, also while a wait is open', async () => {
+    const report = defineJob({
+      name: 'report',
+      input: z.null(),
+      uses: [accounts.readOnly],
+      async run(job) {
+        const all = await job.step('all', () => job.tables.scan(accounts).toArray());
+        const [now] = await Promise.all([
+          job.tables.get(accounts, ada),
+          job.sleep('pause', minutes(1)),
+        ]);
+        return [all[0]?.balance ?? null, now?.balance ?? null];
+      },
+    });
+    await using local = await startLocal({ jobs: [report] });
+    await setBalance(local, 1);
+    await local.jobs.submit(report, { key: 'a', input: null });
+    await local.runUntilIdle();
+    await setBalance(local, 2);
+    await local.clock.advance(minutes(2));
+
+    expect(await local.jobs.get(report, 'a')).toMatchObject({ output: [1, 2] });
+  });
+});
+
+describe('a read', () => {
+  const entries = defineTable({
+    name: 'entries',
+    item: z.object({ id: z.string(), n: z.number(), secret: z.enum(['a']) }),
+    partitionKey: 'id',
+    sortKey: { name: 'n', type: 'number' },
+  });
+  const store = createMemoryStore(createTestBackend().stream, [entries]);
+  const tables = createTables({ store });
+
+  it('refuses a row that the schema refuses, without showing its values', async () => {
+    const key = { id: 'ada', n: 1 };
+    await store.commit([
+      { kind: 'put', table: 'entries', key, when: [], fields: { secret: 'hunter2' } },
+    ]);
+    const error = await tables.get(entries, key).catch((error) => error);
+
+    expect(error).toMatchObject({
+      code: 'item-invalid',
+      message: expect.stringContaining('secret: '),
+    });
+    expect(error.message).not.toContain('hunter2');
+  });
+
+  it.each<[string, () => unknown]>([
+    [
+      'must be { id: string, n: number }, got { id: string }',
+      () => tables.get(entries, ada as never),
+    ],
+    ['needs the result of defineTable, got string', () => tables.scan('entries' as never)],
+    ['got { id: undefined }', () => tables.query(entries, {} as never)],
+    ['unknown setting "secret"', () => tables.query(entries, { ...ada, secret: 'a' } as never)],
+    ['unknown setting "n.gt"', () => tables.query(entries, { ...ada, n: { gt: 1 } } as never)],
+    ['must be an object, got number', () => tables.query(entries, { ...ada, n: 1 } as never)],
+    [
+      'got { id: string, n: string }',
+      () => tables.query(entries, { ...ada, n: { gte: '1' } } as never),
+    ],
+    [
+      "can't use beginsWith",
+      () => tables.query(entries, { ...ada, n: { beginsWith: 1 } } as never),
+    ],
+    ['one argument too many', () => Reflect.apply(tables.scan, tables, [entries, { limit: 1 }])],
+  ])('reports a mistake: %s', async (message, read) => {
+    await expect(async () => read()).rejects.toThrow(message);
+  });
+});
