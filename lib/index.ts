@@ -8,18 +8,15 @@
  * @module lanekeeper
  */
 
-export {
-  type Answer,
-  type BatchPromise,
-  type Candidate,
-  type CompleteAnswer,
-  type DoneWithWritesAnswer,
-  done,
-  type HandlerPromise,
-  type MessageAnswer,
-  type PlainAnswer,
-  type RetryLaterAnswer,
-  retryLater,
+export type {
+  Answer,
+  BatchPromise,
+  Candidate,
+  CompleteAnswer,
+  DoneWithWritesAnswer,
+  HandlerPromise,
+  MessageAnswer,
+  RetryLaterAnswer,
 } from './batch/answers.ts';
 export type { HandlerContext } from './batch/handler-context.ts';
 export type { Handler, SqsHandler } from './batch/sqs-handler.ts';

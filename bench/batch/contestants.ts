@@ -1,4 +1,4 @@
-import { done, fifoHandler } from 'lanekeeper';
+import { fifoHandler } from 'lanekeeper';
 import { middyFifo, middyParallel } from '../peers/middy.ts';
 import { powertoolsFifo } from '../peers/powertools-fifo.ts';
 import { sqsConsumerBatch, sqsConsumerParallel } from '../peers/sqs-consumer.ts';
@@ -26,7 +26,6 @@ function createLanekeeperHandler(work: Work): BatchHandler {
     parse: JSON.parse,
     async handle({ body }) {
       await work(body);
-      return done();
     },
   });
 }

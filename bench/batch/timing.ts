@@ -1,6 +1,6 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
-import { done, fifoHandler, type Observer } from 'lanekeeper';
+import { fifoHandler, type Observer } from 'lanekeeper';
 import { tracingObserver } from 'lanekeeper/opentelemetry';
 import {
   combineObservers,
@@ -84,7 +84,7 @@ export async function measureTelemetry(shape: BatchShape) {
 
 async function measureWithObserver(shape: BatchShape, observe: Observer): Promise<number> {
   const event = createBatch(shape);
-  const handler = fifoHandler({ parse: String, observe, handle: async () => done() });
+  const handler = fifoHandler({ parse: String, observe, handle: async () => {} });
   const samples: number[] = [];
   for (let run = 0; run < telemetryWarmUpRuns + telemetryRuns; run++)
     samples.push(await measureDuration(() => handler(event, context)));

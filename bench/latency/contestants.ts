@@ -8,7 +8,6 @@ import {
   createJobs,
   defineConsumer,
   defineJob,
-  done,
   type JobRequest,
   minutes,
   type Observer,
@@ -67,7 +66,6 @@ export async function startLanekeeper(
       events: ping,
       async handle({ job }) {
         timeline.end('consume', job.key);
-        return done();
       },
     }),
     backend,

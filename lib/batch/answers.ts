@@ -1,32 +1,32 @@
 import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import type { brand } from '../core/ids.ts';
+import { type brand } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
-import type { Usable } from '../tables/uses.ts';
-import type { Writes } from '../tables/writes.ts';
-import type { Outcome } from './run-batch.ts';
+import { type Outcome } from './run-batch.ts';
 
-/** The return value of a handler without a backend: `done()`. */
-export type PlainAnswer = Answer<'done'>;
+/** What the `done` and `retryLater` of a handler's context return. */
+export type MessageAnswer = DoneWithWritesAnswer | RetryLaterAnswer;
 
-/** The return value of a handler with a backend: `done()`, `done({ writes })` or `retryLater(…)`. */
-export type MessageAnswer = PlainAnswer | DoneWithWritesAnswer | RetryLaterAnswer;
+/** How the user's code has answered for one message. The kind `done` stands for a handler that returned nothing. */
+export type CheckedAnswer = Answer<'done'> | MessageAnswer;
 
 /** The promise of a handler. If it resolves to nothing, the message is done. */
+export type HandlerPromise<A = never> = Promise<OrNothing<A>>;
+
 // biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would refuse a function that returns `Promise<void>`.
-export type HandlerPromise<A> = Promise<A | void>;
+export type OrNothing<A> = A | void;
 
 /**
- * The promise of `handleBatch`. If it resolves to nothing or `done()`, all messages are done. With
+ * The promise of `handleBatch`. If it resolves to nothing, all messages are done. With
  * `retryLater(…)`, all of them wait.
  *
- * A list has one result per message, in order: an answer, or the error that `handle` would throw. It may end at the
- * first error or `retryLater`. Later results of the same group or key are ignored, and their messages are passed to
+ * A list has one result per message, in order: `undefined`, an answer, or the error that `handle` would throw. It may
+ * end at the first error or `retryLater`. Later results of the same group or key are ignored, and their messages are passed to
  * `handleBatch` again. A shorter list of nothing but errors doesn't show which messages failed, so each runs alone.
  */
-export type BatchPromise<A> = HandlerPromise<
-  Exclude<A, DoneWithWritesAnswer> | readonly (A | Error)[]
+export type BatchPromise<A = never> = HandlerPromise<
+  Exclude<A, DoneWithWritesAnswer> | readonly OrNothing<A | Error>[]
 >;
 
 /** What a job's `run` may return: its output, `job.complete(…)` or `job.retryLater(…)`. */
@@ -40,18 +40,18 @@ export type OutputOf<Returned> =
       ? never
       : Returned;
 
-/** A return value of your code. Only functions such as {@link done} create one, so no other value is taken for it. */
+/** A return value of your code. Only methods such as `retryLater` create one, so no other value is taken for it. */
 export interface Answer<Kind extends string> {
   readonly kind: Kind;
   readonly [brand]: 'answer';
 }
 
-/** The return value of {@link done} with `writes`. */
+/** The return value of `done({ writes })`. */
 export interface DoneWithWritesAnswer extends Answer<'done-with-writes'> {
   readonly writes: readonly unknown[];
 }
 
-/** The return value of {@link retryLater}. */
+/** The return value of `retryLater`. */
 export interface RetryLaterAnswer extends Answer<'retry-later'> {
   readonly after: Duration;
   readonly reason?: string;
@@ -72,38 +72,23 @@ export interface Candidate {
   readonly [brand]: 'candidate';
 }
 
-/**
- * Says that the message is processed, so SQS deletes it. Returning nothing has the same effect.
- *
- * With a backend, you can pass up to 97 `writes`. They are committed in one transaction with the message's inbox entry,
- * so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and is retried.
- */
-export function done(): PlainAnswer;
-export function done<const T extends readonly unknown[]>(settings: {
-  readonly writes: Writes<T, Usable>;
-}): DoneWithWritesAnswer;
-export function done(settings?: {
-  readonly writes: readonly unknown[];
-}): PlainAnswer | DoneWithWritesAnswer {
-  if (settings === undefined) return createAnswer<PlainAnswer>({ kind: 'done' });
+/** Creates the answer of `context.done`. @throws Failure `setting-unknown` or `setting-invalid` */
+export function done(settings: { readonly writes: readonly unknown[] }): DoneWithWritesAnswer {
   checkRequestFields('done', settings, { writes: true });
   const { writes } = settings;
   return createAnswer<DoneWithWritesAnswer>({ kind: 'done-with-writes', writes });
 }
 
-/**
- * Makes SQS redeliver the message after a delay. Its group waits behind it, and no failure is counted.
- *
- * SQS counts its limit of 12 hours from the receive, so a delay near that limit ends up to 30 minutes early.
- *
- * @throws Failure `retry-too-late` if `after` is more than 12 hours, and `setting-invalid` if it is not a duration
- */
-export function retryLater(settings: {
+/** The argument of `retryLater`. */
+export interface RetryLaterSettings {
   /** How long the message waits, at most 12 hours. */
   readonly after: Duration;
   /** Why it waits. @default none */
   readonly reason?: string;
-}): RetryLaterAnswer {
+}
+
+/** Creates the answer of `context.retryLater` and `job.retryLater`. @throws Failure `retry-too-late` or `setting-invalid` */
+export function retryLater(settings: RetryLaterSettings): RetryLaterAnswer {
   if (typeof settings?.after !== 'number' || Number.isNaN(settings.after))
     throw settingFailure(
       `retryLater needs a delay such as { after: seconds(30) }, but after is ${describeType(settings?.after)}`,
@@ -133,6 +118,9 @@ function createAnswer<A extends Answer<string>>(fields: object): A {
   return Object.freeze(Object.defineProperty(fields, answerMark, { value: true })) as A;
 }
 
+/** Stands for a handler that has returned nothing. */
+export const plainDone: Answer<'done'> = createAnswer({ kind: 'done' });
+
 /**
  * Turns the answer of a handler without a backend into an outcome. It has no delay, because setting one needs a
  * backend.
@@ -141,21 +129,24 @@ function createAnswer<A extends Answer<string>>(fields: object): A {
  */
 export function decidePlainOutcome(
   allowedKinds: readonly ('done' | 'retry-later')[],
-  answer: unknown = done(),
+  answer: unknown = plainDone,
 ): Outcome {
-  if (!isAnswer<PlainAnswer | RetryLaterAnswer>(answer, allowedKinds))
-    throw invalidAnswerFailure('a handler without a backend must return nothing or done()', answer);
+  if (!isAnswer<CheckedAnswer>(answer, allowedKinds))
+    throw invalidAnswerFailure('a handler without a backend must return nothing', answer);
   return answer.kind === 'done' ? { kind: 'done' } : { kind: 'deferred' };
 }
 
-/** Checks what the user's code returned. Nothing means `done()`. @throws Failure `no-answer` if it is not an answer */
-export function requireAnswer(answer: unknown = done()): MessageAnswer {
+/** Checks what the user's code returned. @throws Failure `no-answer` if it is not an answer */
+export function requireAnswer(answer: unknown = plainDone): CheckedAnswer {
   if (isMessageAnswer(answer)) return answer;
-  throw invalidAnswerFailure('a handler must return nothing, done() or retryLater(…)', answer);
+  throw invalidAnswerFailure(
+    'a handler must return nothing, done({ writes }) or retryLater(…)',
+    answer,
+  );
 }
 
 /** How `handleBatch` ended for one message. */
-export type BatchResult = MessageAnswer | { readonly kind: 'threw'; readonly error: unknown };
+export type BatchResult = CheckedAnswer | { readonly kind: 'threw'; readonly error: unknown };
 
 /** Checks what `handleBatch` returned for `count` messages. @throws Failure `no-answer` */
 export function requireBatchResults(returned: unknown, count: number): readonly BatchResult[] {
@@ -165,7 +156,13 @@ export function requireBatchResults(returned: unknown, count: number): readonly 
     void Promise.allSettled(returned);
     throw permanent('no-answer', 'handleBatch returned an array of promises. Await them first');
   }
-  const results = Array.from(returned, requireBatchResult);
+  // `Array(count)` has gaps until it is filled, and a message that was forgotten must not pass for done.
+  if (Object.keys(returned).length < returned.length)
+    throw permanent(
+      'no-answer',
+      'handleBatch returned an array with gaps. Set each of its results',
+    );
+  const results = returned.map((result) => requireBatchResult(result));
   const lastKind = results.at(-1)?.kind;
   // A list of nothing but errors may have been filtered, and then its positions would blame the wrong messages.
   const mayEndEarly =
@@ -174,16 +171,16 @@ export function requireBatchResults(returned: unknown, count: number): readonly 
   if (results.length === count || (results.length < count && mayEndEarly)) return results;
   throw permanent(
     'no-answer',
-    `handleBatch must return one result per message (${count}), got ${results.length}. The list may end early only with an error or retryLater(…), and needs done() for each success before that`,
+    `handleBatch must return one result per message (${count}), got ${results.length}. The list may end early only with an error or retryLater(…), and needs undefined for each success before that`,
   );
 }
 
 /** Applies one result to all messages. If this throws for several, `handleBatch` is called again for each one alone. */
-function expandSingleResult(count: number, result: unknown = done()): readonly BatchResult[] {
+function expandSingleResult(count: number, result: unknown = plainDone): readonly BatchResult[] {
   if (isError(result)) throw result;
   if (!isMessageAnswer(result))
     throw invalidAnswerFailure(
-      'handleBatch must return nothing, done(), retryLater(…) or an array of results',
+      'handleBatch must return nothing, retryLater(…) or an array of results',
       result,
     );
   if (result.kind !== 'done-with-writes' || count === 1) return Array(count).fill(result);
@@ -194,11 +191,11 @@ function expandSingleResult(count: number, result: unknown = done()): readonly B
   );
 }
 
-function requireBatchResult(result: unknown): BatchResult {
+function requireBatchResult(result: unknown = plainDone): BatchResult {
   if (isMessageAnswer(result)) return result;
   if (isError(result)) return { kind: 'threw', error: result };
   throw invalidAnswerFailure(
-    'each result of handleBatch must be done(), retryLater(…) or an error',
+    'each result of handleBatch must be undefined, done({ writes }), retryLater(…) or an error',
     result,
   );
 }
@@ -207,8 +204,8 @@ function requireBatchResult(result: unknown): BatchResult {
 const isError = (value: unknown): boolean =>
   value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 
-const isMessageAnswer = (value: unknown): value is MessageAnswer =>
-  isAnswer<MessageAnswer>(value, ['done', 'done-with-writes', 'retry-later']);
+const isMessageAnswer = (value: unknown): value is CheckedAnswer =>
+  isAnswer<CheckedAnswer>(value, ['done', 'done-with-writes', 'retry-later']);
 
 /** Checks that a value is an answer of one of these kinds. An object with the same fields is not enough. */
 export function isAnswer<A extends Answer<string>>(

@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import { done } from '../batch/answers.ts';
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
 import { defineConsumer } from '../consumers/define-consumer.ts';
 import { deltaProjection } from '../consumers/delta-projection.ts';
@@ -128,7 +127,6 @@ function createChargeHandler(parser: AmountParser, poison: 'park' | 'dead-letter
         async handle({ body }, { signal }) {
           await backend.clock.sleep(seconds(2), signal);
           parser.parseCents(body.amount);
-          return done();
         },
       },
       backend,

@@ -1,4 +1,3 @@
-import { done } from '../batch/answers.ts';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
@@ -17,7 +16,7 @@ export function eventBusHandler(backend: Backend): SqsHandler {
       parse: (body) => body,
       async handle({ id, groupId, body }) {
         const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
-        if (result?.kind === 'sent') return done();
+        if (result?.kind === 'sent') return undefined;
         if (result?.kind === 'refused')
           throw permanent('event-refused', `the event bus rejected the event: ${result.reason}`);
         throw outageError(`the event bus is unavailable: ${result?.reason}`);

@@ -1,4 +1,4 @@
-import { done, type MessageAnswer } from '../batch/answers.ts';
+import { type CheckedAnswer, plainDone } from '../batch/answers.ts';
 import { classifyError } from '../batch/classify-error.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import type { Envelope } from '../core/cloud-event.ts';
@@ -56,7 +56,7 @@ async function projectEvent(
   consumer: ConsumerPolicy,
   envelope: Envelope,
   scope: InvocationScope,
-): Promise<MessageAnswer | NotProcessed> {
+): Promise<CheckedAnswer | NotProcessed> {
   // Invalid data throws here, before any projection has changed.
   if (consumer.source.selects(envelope.type)) await consumer.source.parse(envelope);
 
@@ -78,7 +78,7 @@ async function projectEvent(
     return { kind: 'skipped', outcome: { kind: 'done' } };
   }
   if (isDuplicate(results)) return { kind: 'skipped', outcome: { kind: 'done', duplicate: true } };
-  return done();
+  return plainDone;
 }
 
 /** Each projection commits on its own, so an error in one doesn't keep the event from the others. */

@@ -7,7 +7,7 @@ import {
 } from '../core/function-settings.ts';
 import { isName } from '../core/ids.ts';
 import type { SettingNames } from '../core/setting-names.ts';
-import type { Job } from '../jobs/define-job.ts';
+import type { DefinedJob } from '../jobs/declare-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
   isBuiltInTable,
@@ -18,7 +18,7 @@ import {
 import { checkUses, type Usable } from '../tables/uses.ts';
 
 /** What one function runs: a job, the jobs of a shared queue, a queue or a consumer. */
-export type Definition = Job | readonly Job[] | Queue | Consumer;
+export type Definition = DefinedJob | readonly DefinedJob[] | Queue | Consumer;
 
 /** The result of `defineQueue`. `In` is the JSON that a sender puts into a message. */
 export interface Queue<In = unknown> extends MessageDefinition {

@@ -1,4 +1,4 @@
-import { decidePlainOutcome, type PlainAnswer } from '../batch/answers.ts';
+import { decidePlainOutcome } from '../batch/answers.ts';
 import type { ClassifyError } from '../batch/classify-error.ts';
 import { type HandlerContext, hasTimeLeft } from '../batch/handler-context.ts';
 import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
@@ -37,7 +37,7 @@ import { findRequestId, ignoreReleaseMessage } from './release-request.ts';
 /** Options of {@link fifoHandler} without a backend: your code, how it gets its bodies, and how its batches run. */
 export type FifoHandlerSettings<Body> = BatchSettings &
   BodyParser<Body> &
-  MessageCode<Message<Body>, HandlerContext, PlainAnswer>;
+  MessageCode<Message<Body>, HandlerContext, never>;
 
 /** Options of `defineQueue`, and of {@link fifoHandler} with a backend. */
 export type QueueSettings<Body, Used = never> = BatchSettings &

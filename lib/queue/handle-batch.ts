@@ -5,7 +5,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import {
   type BatchResult,
-  type MessageAnswer,
+  type CheckedAnswer,
   requireBatchResults,
   retryLater,
 } from '../batch/answers.ts';
@@ -162,7 +162,7 @@ class GroupBatch {
   }
 
   /** Returns a message's answer or throws its error, as the user's `handle` would. */
-  async handle(message: Message<unknown>, context: MessageContext): Promise<MessageAnswer> {
+  async handle(message: Message<unknown>, context: MessageContext): Promise<CheckedAnswer> {
     const result =
       this.results.get(message.record)?.result ?? (await this.#callOrSplit(message, context));
     if (result.kind === 'threw') throw result.error;

@@ -1,4 +1,4 @@
-import type { MessageAnswer } from '../batch/answers.ts';
+import type { CheckedAnswer } from '../batch/answers.ts';
 import { classifyError } from '../batch/classify-error.ts';
 import { findOwnFailure, isOwnOutage } from '../batch/classify-own-error.ts';
 import {
@@ -37,7 +37,7 @@ import { releaseGroup } from './release-group.ts';
 import { findRequestId } from './release-request.ts';
 
 /** The user's code, as the steps in this folder call it. Each queue and each consumer has one. */
-export interface MessageHandler<Answer = MessageAnswer | NotProcessed> {
+export interface MessageHandler<Answer = CheckedAnswer | NotProcessed> {
   /** Parses the body. Returns `undefined` if the handler ignores the message, for example an event of another type. */
   parse(message: Message<string>, context: MessageContext): Promise<Message<unknown> | undefined>;
   handle(message: Message<unknown>, context: MessageContext): Promise<Answer>;

@@ -1,18 +1,58 @@
+import { type Job, type JobDefinition } from '../jobs/define-job.ts';
+import { type JobClient } from '../jobs/client.ts';
+import { requireUse } from '../tables/uses.ts';
+import { type Writes } from '../tables/writes.ts';
+import { AnswerTracker } from '../batch/answer-tracker.ts';
 import {
   type BatchPromise,
+  type DoneWithWritesAnswer,
+  done,
   type HandlerPromise,
   type MessageAnswer,
+  type OrNothing,
+  type RetryLaterAnswer,
+  type RetryLaterSettings,
   requireAnswer,
+  retryLater,
 } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import type { Backend } from '../ports/backend.ts';
+import { createTables, type Tables } from '../tables/reader.ts';
 import type { User } from '../tables/uses.ts';
 import type { BatchHandler } from './handle-batch.ts';
 import type { MessageHandler } from './process-message.ts';
 
-/** The second argument of a handler that has a backend. */
-export interface QueueContext<_Used = never> extends HandlerContext {}
+/**
+ * The second argument of a handler that has a backend.
+ *
+ * The results of `done` and `retryLater` include `void`, so that `noImplicitReturns` accepts a handler whose other
+ * branches return nothing.
+ */
+export interface QueueContext<in Used = never> extends HandlerContext {
+  /** Submits, reads and changes the jobs in `uses`. To submit one only if your writes are committed, use `done`. */
+  readonly jobs: JobClient<Used>;
+  /** Reads the tables in `uses`. */
+  readonly tables: Tables<Used>;
+  /**
+   * Return this to end the message with up to 97 writes. They are committed in one transaction with the message's inbox
+   * entry, so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and is retried.
+   *
+   * If the handler calls it and doesn't return the result, the message fails with `answer-not-returned`.
+   */
+  readonly done: <const T extends readonly unknown[]>(settings: {
+    readonly writes: Writes<T, Used>;
+  }) => OrNothing<DoneWithWritesAnswer>;
+  /**
+   * Return this to make SQS redeliver the message after a delay. Its group waits behind it, and no failure is counted.
+   * SQS counts its limit of 12 hours from the receive, so a delay near that limit ends up to 30 minutes early.
+   *
+   * If the handler calls it and doesn't return the result, the message fails with `answer-not-returned`.
+   *
+   * @throws Failure `retry-too-late` if `after` is more than 12 hours, and `setting-invalid` if it is not a duration
+   */
+  readonly retryLater: (settings: RetryLaterSettings) => OrNothing<RetryLaterAnswer>;
+}
 
 export interface UsesSetting<Used> {
   /**
@@ -47,12 +87,53 @@ export type MessageCode<Item, Context = QueueContext, Answer = MessageAnswer> =
 export function bindCode<Item, Used>(
   code: MessageCode<Item, QueueContext<Used>>,
   toItem: (message: Message<unknown>) => Item,
-  _backend: Backend,
-  _user: User,
+  backend: Backend,
+  user: User,
 ): Pick<MessageHandler, 'handle'> | Pick<BatchHandler, 'handleBatch'> {
+  const jobs = createJobClient(backend, user);
+  const tables = createTables(backend, user);
+  async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
+    const answers = new AnswerTracker();
+    const returned = await call({
+      signal: parent.signal,
+      remaining: parent.remaining,
+      context: parent.context,
+      jobs: jobs as JobClient<Used>,
+      tables: tables as Tables<Used>,
+      done: (settings) => answers.track('done({ writes })', done(settings)),
+      retryLater: (settings) => answers.track('retryLater(…)', retryLater(settings)),
+    });
+    answers.requireReturned(returned);
+    return returned;
+  }
   if (code.handleBatch)
-    return { handleBatch: (messages, context) => code.handleBatch(messages.map(toItem), context) };
+    return {
+      handleBatch: (messages, parent) =>
+        run(parent, (context) => code.handleBatch(messages.map(toItem), context)),
+    };
   return {
-    handle: async (message, context) => requireAnswer(await code.handle(toItem(message), context)),
+    handle: async (message, parent) =>
+      requireAnswer(await run(parent, (context) => code.handle(toItem(message), context))),
   };
+}
+
+/** The client comes from a job in `uses`, so that the bundle of a handler without jobs doesn't contain their code. */
+function createJobClient(backend: Backend, user: User): JobClient {
+  const job = user.uses.find(({ kind }) => kind === 'job') as JobDefinition | undefined;
+  if (job !== undefined) return job['~createClient'](backend, user);
+  // With no job in `uses`, this always throws.
+  const refuse = (used: Job) => requireUse(user, used);
+  const reject = async (used: Job) => refuse(used);
+  const methods: Record<keyof JobClient, (used: Job) => unknown> = {
+    submit: reject,
+    submitMany: reject,
+    get: reject,
+    wait: reject,
+    list: refuse,
+    readStep: reject,
+    notify: reject,
+    cancel: reject,
+    retry: reject,
+  };
+  return methods as JobClient;
 }

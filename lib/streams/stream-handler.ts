@@ -3,7 +3,6 @@ import {
   type BatchResult,
   decidePlainOutcome,
   type HandlerPromise,
-  type PlainAnswer,
   requireBatchResults,
 } from '../batch/answers.ts';
 import { classifyError } from '../batch/classify-error.ts';
@@ -44,7 +43,7 @@ export type StreamSettings<Source extends keyof StreamTypes, Body> = BatchSettin
         handle(
           message: StreamMessage<Body, StreamTypes[Source]['record'], StreamTypes[Source]['key']>,
           context: HandlerContext,
-        ): HandlerPromise<PlainAnswer>;
+        ): HandlerPromise;
         readonly handleBatch?: never;
       }
     | {
@@ -59,7 +58,7 @@ export type StreamSettings<Source extends keyof StreamTypes, Body> = BatchSettin
             StreamTypes[Source]['key']
           >[],
           context: HandlerContext,
-        ): BatchPromise<PlainAnswer>;
+        ): BatchPromise;
         readonly handle?: never;
       }
   );

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { done, fifoHandler } from '../../lib/index.ts';
+import { fifoHandler } from '../../lib/index.ts';
 
 const limits = {
   timeout: 60_000,
@@ -19,7 +19,7 @@ const prepareStart = (value: unknown, maxAttempts = 4) => {
   vi.stubEnv('AWS_REGION', 'eu-west-1');
   const retry = { maxAttempts };
   return () =>
-    fifoHandler({ parse: String, handle: async () => done(), retry, poison: 'block' }, onAws());
+    fifoHandler({ parse: String, handle: async () => {}, retry, poison: 'block' }, onAws());
 };
 
 describe('the limits of a function on AWS', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { done, fifoHandler, retryLater } from '../../lib/index.ts';
+import { retryLater } from '../../lib/batch/answers.ts';
+import { fifoHandler, minutes } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -21,7 +22,7 @@ describe('a handler', () => {
           parse,
           async handle({ id }) {
             if (id === 'A2') return Promise.reject(error);
-            return done();
+            return undefined;
           },
         },
         backend,
@@ -60,7 +61,7 @@ describe('a handler', () => {
     { value: [undefined], expectedText: 'got an array' },
     { value: { batchItemFailures: [] }, expectedText: 'got another object' },
     { value: { kind: 'done' }, expectedText: 'got another object' },
-    { value: { ...done() }, expectedText: 'got another object' },
+    { value: { ...retryLater({ after: minutes(1) }) }, expectedText: 'got another object' },
     { value: 'done', expectedText: 'got a string' },
     { value: null, expectedText: 'got null' },
   ])(
@@ -92,7 +93,7 @@ describe('a handler', () => {
   });
 
   it('responds in the format that Lambda expects', async () => {
-    const handler = fifoHandler({ parse, handle: async () => done() });
+    const handler = fifoHandler({ parse, handle: async () => {} });
 
     expect(await handler(sqsEvent('A1'), contextWithoutDeadline)).toEqual({
       batchItemFailures: [],
@@ -123,7 +124,7 @@ describe('a handler', () => {
       async () => Promise.reject(new Error('observer')),
     ];
     for (const observe of observers) {
-      const handler = fifoHandler({ parse, observe, handle: async () => done() });
+      const handler = fifoHandler({ parse, observe, handle: async () => {} });
 
       expect(failedIds(await handler(sqsEvent('A1', 'A2', 'B1'), contextWithoutDeadline))).toEqual(
         [],

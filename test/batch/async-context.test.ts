@@ -6,7 +6,6 @@ import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   defineJob,
-  done,
   fifoHandler,
   hours,
   type SqsHandler,
@@ -33,7 +32,6 @@ function watchTenants() {
 
 const createHandle = (note: Note) => async (message: { groupId: string }) => {
   note(message.groupId);
-  return done();
 };
 
 it.each<[string, (note: Note) => SqsHandler]>([

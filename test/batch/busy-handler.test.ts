@@ -2,14 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import {
-  createJobs,
-  defineJob,
-  done,
-  fifoHandler,
-  seconds,
-  streamHandler,
-} from '../../lib/index.ts';
+import { createJobs, defineJob, fifoHandler, seconds, streamHandler } from '../../lib/index.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
 import { withMargin } from '../support/margin.ts';
@@ -25,7 +18,6 @@ describe('a handler that blocks the event loop for 5 seconds per message', () =>
     observe: () => {},
     async handle() {
       vi.setSystemTime(Date.now() + 5_000);
-      return done();
     },
   };
 

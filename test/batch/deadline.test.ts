@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { planDeadline } from '../../lib/batch/run-batch.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import type { HandlerContext } from '../../lib/index.ts';
-import { done, fifoHandler, seconds } from '../../lib/index.ts';
+import { fifoHandler, seconds } from '../../lib/index.ts';
 import {
   advanceTo,
   contextWithoutDeadline,
@@ -72,7 +72,6 @@ function createSlowHandler(
         contexts.push(context);
         const duration = durations[id];
         await (duration === undefined ? forever() : backend.clock.sleep(ms(duration)));
-        return done();
       },
     },
     backend,
@@ -196,7 +195,6 @@ describe('a batch near its deadline', () => {
         },
         async handle() {
           started = true;
-          return done();
         },
       },
       new QueueBackend(clock),

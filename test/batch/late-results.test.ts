@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { done, fifoHandler } from '../../lib/index.ts';
+import { fifoHandler } from '../../lib/index.ts';
 import {
   advanceTo,
   contextWithTimeLeft,
@@ -35,7 +35,7 @@ describe('a handler that ends after the response', () => {
         parse,
         handle: ({ id }) =>
           new Promise((resolve, reject) => {
-            finishers[id] = () => (id === 'A1' ? resolve(done()) : reject(new Error('late')));
+            finishers[id] = () => (id === 'A1' ? resolve(undefined) : reject(new Error('late')));
           }),
       },
       backend,
@@ -66,7 +66,7 @@ describe('a handler that ends after the response', () => {
         parse,
         handle: ({ attempt }) => {
           attempts.push(attempt);
-          return attempt === 1 ? forever() : Promise.resolve(done());
+          return attempt === 1 ? forever() : Promise.resolve(undefined);
         },
       },
       backend,
@@ -110,7 +110,6 @@ describe('a message whose time is up before its handler starts', () => {
     const run: string[] = [];
     const handle = async ({ id }: { readonly id: string }) => {
       run.push(id);
-      return done();
     };
 
     const redelivery = { Records: [sqsRecord('A1', { receives: 2 })] };

@@ -2,14 +2,7 @@ import middy from '@middy/core';
 import { describe, expect, it } from 'vitest';
 import type { BatchSettings } from '../../lib/batch/options.ts';
 import { zero } from '../../lib/core/time.ts';
-import {
-  done,
-  fifoHandler,
-  hours,
-  permanent,
-  type RetrySettings,
-  seconds,
-} from '../../lib/index.ts';
+import { fifoHandler, hours, permanent, type RetrySettings, seconds } from '../../lib/index.ts';
 import {
   contextWithTimeLeft,
   failedIds,
@@ -18,7 +11,7 @@ import {
   sqsEvent,
 } from '../support/sqs-events.ts';
 
-const validSettings = { parse: String, handle: async () => done() };
+const validSettings = { parse: String, handle: async () => {} };
 
 describe('settings', () => {
   it.each<{ settings: BatchSettings; expectedText: string }>([
@@ -62,7 +55,7 @@ describe('settings', () => {
     ['both', { settings: { schema: {}, parse: String } }],
     ['none', { settings: {} }],
   ])('need exactly one of schema and parse, not %s', (_, { settings }) => {
-    const wrong = { ...settings, handle: async () => done() } as never;
+    const wrong = { ...settings, handle: async () => {} } as never;
 
     expect(() => fifoHandler(wrong)).toThrowError(
       expect.objectContaining({ code: 'setting-invalid' }),
@@ -113,7 +106,6 @@ describe('a handler in middy', () => {
       async handle({ id }, { context, remaining, signal }) {
         seen.push(Reflect.get(context, 'tenant'), remaining() > 0, signal.aborted);
         if (id === 'A1') throw permanent('no', 'no');
-        return done();
       },
     });
     const handler = middy(inner)

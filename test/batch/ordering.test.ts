@@ -1,6 +1,6 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { done, fifoHandler } from '../../lib/index.ts';
+import { fifoHandler } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -26,7 +26,6 @@ function createFailingHandler(...names: string[]) {
     async handle({ body: { name } }) {
       started.push(name);
       if (names.includes(name)) throw new Error(`${name} failed`);
-      return done();
     },
   });
   return { started, handler };
@@ -111,7 +110,6 @@ describe('a batch', () => {
       observe: silent,
       async handle() {
         if (fails) throw new Error('once');
-        return done();
       },
     });
 
@@ -142,7 +140,6 @@ describe('a batch', () => {
       allFailed: 'throw',
       async handle({ id }) {
         if (fails.includes(id)) throw new Error(id);
-        return done();
       },
     });
 
@@ -157,7 +154,7 @@ describe('a batch', () => {
   });
 
   it('does not throw if it is empty', async () => {
-    const handler = fifoHandler({ parse, allFailed: 'throw', handle: async () => done() });
+    const handler = fifoHandler({ parse, allFailed: 'throw', handle: async () => {} });
 
     expect(failedIds(await handler(sqsEvent(), contextWithoutDeadline))).toEqual([]);
   });
@@ -173,7 +170,6 @@ describe('a batch', () => {
         await new Promise<void>((_, reject) => {
           ends.push(() => reject(new Error(id)));
         });
-        return done();
       },
     });
 
@@ -188,7 +184,7 @@ describe('a batch', () => {
 
   it('fails a FIFO record without a group id, and no other record', async () => {
     const backend = new QueueBackend();
-    const handler = fifoHandler({ parse, handle: async () => done() }, backend);
+    const handler = fifoHandler({ parse, handle: async () => {} }, backend);
     const withoutGroup = ['X1', 'X2'].map((name) => sqsRecord(name, { group: null }));
     const Records = [...withoutGroup, sqsRecord('A1', { group: 'X1' })];
 
@@ -209,7 +205,6 @@ describe('a batch', () => {
       observe: silent,
       async handle({ id }) {
         if (id === 'A1') throw error;
-        return done();
       },
     });
 
@@ -229,7 +224,6 @@ describe('a batch', () => {
       observe: silent,
       async handle() {
         if (++count === fails) throw new Error('no');
-        return done();
       },
     });
     const twice = ['A1', 'B1'].map((name) => sqsRecord(name, { id: 'same', queue: standardQueue }));

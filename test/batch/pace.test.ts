@@ -4,7 +4,6 @@ import {
   type Backend,
   type Duration,
   defineJob,
-  done,
   fifoHandler,
   minutes,
   permanent,
@@ -28,7 +27,6 @@ async function startReports(settings: { concurrency?: number; poison?: 'park' } 
           if (body < 0 && !bug.isFixed) throw permanent('bug', 'it fails until the bug is fixed');
           starts.push({ group: groupId, invocation: context.awsRequestId });
           await backend.clock.sleep(seconds(Math.abs(body)));
-          return done();
         },
       },
       backend,

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
-import { done, fifoHandler, permanent, seconds, transient, unavailable } from '../../lib/index.ts';
+import { fifoHandler, permanent, seconds, transient, unavailable } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -23,7 +23,6 @@ async function deliver<Body>(parser: BodyParser<Body>, text: string) {
       poison: 'block',
       async handle({ body }) {
         bodies.push(body);
-        return done();
       },
     },
     backend,
@@ -194,7 +193,7 @@ describe('a body', () => {
     const handler = fifoHandler({
       schema: z.object({ name: z.string() }),
       observe: () => {},
-      handle: async () => done(),
+      handle: async () => {},
     });
     const Records = [sqsRecord('A1', { body: '{' }), sqsRecord('A2'), sqsRecord('B1')];
 

@@ -1,13 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  done,
-  fifoHandler,
-  type MessageAnswer,
-  minutes,
-  retryLater,
-  seconds,
-} from '../../lib/index.ts';
+import { retryLater } from '../../lib/batch/answers.ts';
+import { fifoHandler, type MessageAnswer, minutes, seconds } from '../../lib/index.ts';
 import {
   advanceTo,
   contextWithoutDeadline,
@@ -26,8 +20,8 @@ interface PlannedMessage {
   readonly end: End;
 }
 
-const ends: Record<End, () => MessageAnswer> = {
-  done,
+const ends: Record<End, () => MessageAnswer | undefined> = {
+  done: () => undefined,
   later: () => retryLater({ after: minutes(1) }),
   null: () => null as never,
   throw: () => {
@@ -224,7 +218,6 @@ describe('a group over many deliveries', () => {
             failuresById.set(id, failuresLeft - 1);
             if (failuresLeft > 0) throw new Error('not yet');
             succeeded.push(id);
-            return done();
           },
         });
 

@@ -1,6 +1,6 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { done, fifoHandler } from '../../lib/index.ts';
+import { fifoHandler } from '../../lib/index.ts';
 import { contextWithoutDeadline, sqsRecord, standardQueue } from '../support/sqs-events.ts';
 
 const parse = (text: string): unknown => JSON.parse(text);
@@ -27,7 +27,6 @@ describe('an event', () => {
       parse,
       async handle({ id }) {
         started.push(id);
-        return done();
       },
     });
 
@@ -46,7 +45,6 @@ describe('a message', () => {
       parse,
       async handle({ record: _, ...message }) {
         seen.push(message);
-        return done();
       },
     });
     const records = [

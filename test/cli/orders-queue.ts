@@ -2,7 +2,7 @@ import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
 import { onAws } from '../../lib/aws/index.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { done, fifoHandler, permanent } from '../../lib/index.ts';
+import { fifoHandler, permanent } from '../../lib/index.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { QueueSource } from '../aws/support/queue-source.ts';
 import { readQueueArn } from '../aws/support/queues.ts';
@@ -34,7 +34,6 @@ export async function createOrdersQueue(poison: PoisonPolicy) {
         records.push(record);
         if (poisonBodies.has(body)) throw permanent('bad', `${body} is bad`);
         processedBodies.push(body);
-        return done();
       },
     },
     backend,

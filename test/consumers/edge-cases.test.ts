@@ -4,7 +4,7 @@ import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { type Backend, defineConsumer, done, hours, snapshotProjection } from '../../lib/index.ts';
+import { type Backend, defineConsumer, hours, snapshotProjection } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import {
@@ -19,7 +19,7 @@ import {
 const job = createCopyJobRow('a');
 const [first] = getEnvelopes(job) as [Envelope];
 const defaults = { name: 'c', events: copyJob } as const;
-const handle = async () => done();
+const handle = async () => {};
 const key = { pk: 'a', sk: 'row' };
 
 async function startWithEvent(createHandler: HandlerFactory) {

@@ -4,7 +4,6 @@ import {
   defineConsumer,
   defineJob,
   deltaProjection,
-  done,
   minutes,
   snapshotProjection,
 } from '../../lib/index.ts';
@@ -51,7 +50,7 @@ const mailConsumer = defineConsumer({
   inbox: { table: mail },
   uses: [mail],
   events: countJob,
-  handle: async (event) =>
+  handle: async (event, { done }) =>
     done({
       writes: [
         {

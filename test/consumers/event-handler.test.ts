@@ -1,22 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { inboxWrite } from '../../lib/backend/index.ts';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
+import { type Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, done, minutes, retryLater } from '../../lib/index.ts';
+import { defineConsumer, minutes } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
-import {
-  copyJob,
-  createCopyJobRow,
-  deliverEvents,
-  getDeadLetterCodes,
-  getEnvelopes,
-  statesProjection,
-  storeJobs,
-  sumsProjection,
-} from '../support/copy-job.ts';
+import { copyJob, createCopyJobRow, deliverEvents, getDeadLetterCodes, getEnvelopes, statesProjection, storeJobs, sumsProjection } from '../support/copy-job.ts';
 import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
 import { own } from '../support/tables.ts';
 
@@ -40,7 +31,7 @@ function createCounter(
       events: copyJob,
       uses: [own],
       ...overrides,
-      async handle({ id, trace, replay }) {
+      async handle({ id, trace, replay }, { done }) {
         seen.push({ id, trace, replay });
         return done({ writes: [incrementCount] });
       },
@@ -127,7 +118,6 @@ describe('a consumer with a handle function', () => {
         events: copyJob,
         async handle() {
           runs += 1;
-          return done();
         },
       }),
       backend,
@@ -146,7 +136,7 @@ describe('a consumer with a handle function', () => {
         name: 'c',
         inbox: { table: 'own' },
         events: copyJob,
-        handle: async () => retryLater({ after: minutes(1) }),
+        handle: async (_, { retryLater }) => retryLater({ after: minutes(1) }),
       }),
       backend,
     );
@@ -283,7 +273,6 @@ describe('events that are selected by schemas', () => {
         events: { 'copy.succeeded': rows },
         async handle(event) {
           seen.push(event.data.rows);
-          return done();
         },
       }),
       backend,
@@ -383,13 +372,18 @@ describe('a consumer with projections', () => {
 });
 
 describe('creating a consumer', () => {
-  const defaults = { consumer: 'c', table: 'own', events: copyJob } as const;
-  const handle = async () => done();
+  const defaults = { name: 'c', events: copyJob } as const;
+  const handle = async () => {};
 
   it.each<[string, object, string]>([
     ['settings without handle or projections', { ...defaults }, 'setting-invalid'],
-    ['a # in the name', { ...defaults, consumer: 'a#b', handle }, 'setting-invalid'],
-    ['an unknown table', { ...defaults, table: 'none', handle }, 'table-unknown'],
+    ['a # in the name', { ...defaults, name: 'a#b', handle }, 'setting-invalid'],
+    ['an unknown table', { ...defaults, inbox: { table: 'none' }, handle }, 'table-unknown'],
+    [
+      'an inbox beside projections',
+      { ...defaults, inbox: {}, projections: [statesProjection()] },
+      'setting-invalid',
+    ],
     [
       'a projection with an unknown table',
       { ...defaults, projections: [statesProjection('none')] },

@@ -1,3 +1,4 @@
+import { type Queue } from '../../lib/index.ts';
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
 import type { Backend, Consumer, Job } from '../../lib/index.ts';
@@ -157,6 +158,21 @@ describe('"Write a result file"', () => {
     expect(await text(result.open())).toBe('the whole file');
     expect(await download('customer-7', 'may')).toMatchObject({ statusCode: 303 });
     expect(await download('customer-8', 'may')).toEqual({ statusCode: 404 });
+  });
+});
+
+describe('"Process a queue"', () => {
+  it('starts one job for an order that arrives twice', async () => {
+    fakeServer();
+    const { checkouts } = loadExample<{ checkouts: Queue }>('checkouts.ts');
+    await using local = await startLocal({ jobs: [invoice], queues: [checkouts] });
+
+    for (const group of ['a', 'b'])
+      await local.queue(checkouts).send({ ...order, orderId: 'order-1' }, { group });
+    await local.runUntilIdle();
+
+    expect(local.events(invoice)).toMatchObject([{ type: 'invoice.succeeded' }]);
+    expect(local.queue(checkouts).deadLetters()).toEqual([]);
   });
 });
 

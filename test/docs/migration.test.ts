@@ -2,7 +2,7 @@ import { processPartialResponse, SqsFifoPartialProcessorAsync } from '@aws-lambd
 import type { Context, SQSEvent, SQSRecord } from 'aws-lambda';
 import { Consumer } from 'sqs-consumer';
 import { describe, expect, it, vi } from 'vitest';
-import { done, fifoHandler } from '../../lib/index.ts';
+import { fifoHandler } from '../../lib/index.ts';
 
 /** Creates a FIFO batch. The first letter of each name is the group, so A1 belongs to group A. */
 const createBatch = (...names: readonly string[]): SQSEvent => ({
@@ -28,7 +28,6 @@ const libraries = {
       observe: () => {},
       handle: async ({ body }) => {
         await run(body);
-        return done();
       },
     });
     return handler(event, context);

@@ -41,7 +41,7 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import { combineObservers, correlationReplacer, getCorrelation, logObserver, metricsObserver } from 'lanekeeper/telemetry';
 import { tracingObserver } from 'lanekeeper/opentelemetry';
-const { complete, createJobs, defineJob, done, fail, fifoHandler, retryLater } = lk;
+const { createJobs, defineJob, fifoHandler } = lk;
 const { deltaProjection, defineConsumer, httpFailure, snapshotProjection, streamHandler } = lk;
 declare const createHandler: typeof import('lanekeeper/aws').createHandler;
 declare const backend: lk.Backend;

@@ -1,13 +1,12 @@
+import { type Consumer } from '../../lib/index.ts';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { readJobHistory } from '../../lib/cli/job-history.ts';
 import { formatHistory } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules, readSchedules } from '../../lib/cli/schedules.ts';
 import { days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { subscribeHandler } from '../support/consumers.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
@@ -119,10 +118,10 @@ describe('"Charge once, even after a crash"', () => {
 describe('"Clean up however the job ends"', () => {
   async function startShop(edit = (code: string) => code) {
     const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
-    const { cleanUp } = loadExample<{ cleanUp: HandlerFactory }>('clean-up.ts');
+    const { cleanUp } = loadExample<{ cleanUp: Consumer }>('clean-up.ts');
     const local = await startLocal({
       jobs: [purchase],
-      consumers: [subscribeHandler('clean-up', cleanUp)],
+      consumers: [cleanUp],
     });
     onTestFinished(() => local[Symbol.asyncDispose]());
     return { local, purchase };

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type Backend, defineJob, done, fifoHandler, minutes } from '../../lib/index.ts';
+import { type Backend, defineJob, fifoHandler, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 import { getFile } from '../support/job-file.ts';
@@ -25,7 +25,6 @@ describe('a worker that was frozen just before it completed', () => {
           parse: (text) => text,
           async handle(message) {
             consumed.push(message.body);
-            return done();
           },
         },
         backend,

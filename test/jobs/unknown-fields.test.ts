@@ -1,18 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs, days, done, minutes } from '../../lib/index.ts';
+import { createJobs, days, minutes } from '../../lib/index.ts';
 import { StoredFile } from '../../lib/jobs/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { prepareSubmission } from '../support/tables.ts';
-import {
-  define,
-  findFailure,
-  name,
-  put,
-  type Run,
-  runJob,
-  startQueue,
-  text,
-} from './user-values.ts';
+import { define, findFailure, name, put, type Run, runJob, startQueue, text } from './user-values.ts';
+import { done } from '../../lib/batch/answers.ts';
 
 const file = new StoredFile(createTestBackend(), {
   key: 'a',
@@ -73,7 +65,7 @@ describe('a field that a request does not have', () => {
     [
       'the send of a local queue',
       async () => {
-        await using local = await startQueue(async () => done());
+        await using local = await startQueue(async () => {});
         await local.queue('a.fifo').send(1, { group: 'A', ...extra });
       },
     ],

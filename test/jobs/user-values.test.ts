@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { done } from '../../lib/batch/answers.ts';
 import {
   createJobs,
   days,
   defineConsumer,
   defineJob,
-  done,
   isFailure,
   type Job,
   type JobRequest,
@@ -52,7 +52,7 @@ const places: Record<string, (value: never) => Promise<unknown>> = {
     return local.telemetry('message-dead-lettered')[0]?.failure;
   },
   async message(body) {
-    await using local = await startQueue(async () => done());
+    await using local = await startQueue(async () => {});
     return await local
       .queue('a.fifo')
       .send(body, { group: 'A' })

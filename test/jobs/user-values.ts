@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { JobAnswer } from '../../lib/batch/answers.ts';
+import type { HandlerPromise, JobAnswer } from '../../lib/batch/answers.ts';
 import {
   type Attempt,
   defineJob,
@@ -47,7 +47,7 @@ export const put = (fields: object): OwnWrite => ({
   item: { pk: 'a', sk: 'a', ...fields },
 });
 
-export async function startQueue(handle: () => Promise<MessageAnswer>) {
+export async function startQueue(handle: () => HandlerPromise<MessageAnswer>) {
   return startLocal({
     tables: ['own'],
     handlers: {

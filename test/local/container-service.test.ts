@@ -12,7 +12,6 @@ import {
   minutes,
   permanent,
   type QueueSettings,
-  retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
@@ -40,7 +39,7 @@ describe('a queue handler in a container', () => {
     const starts: string[] = [];
     const factory = (backend: Backend) => {
       const start = backend.clock.now();
-      const handle: Handle = async ({ body }) =>
+      const handle: Handle = async ({ body }, { retryLater }) =>
         starts.push(`${body.name} at ${backend.clock.now() - start}`) === 1
           ? retryLater({ after: minutes(10) })
           : undefined;

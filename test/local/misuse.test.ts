@@ -30,7 +30,7 @@ describe('a fault that could never trigger', () => {
   });
 });
 
-describe.each(['queues', 'consumers'])('an entry of %s that creates no handler', (setting) => {
+describe('an entry of handlers that creates no handler', () => {
   const handler = fifoHandler({ schema: v.string(), handle: async () => {} });
 
   it.each([
@@ -39,7 +39,7 @@ describe.each(['queues', 'consumers'])('an entry of %s that creates no handler',
     ['a function that returns nothing', () => {}],
     ['an async function', async () => handler],
   ])('is refused if it is %s', async (_, orders) => {
-    await expect(startLocal({ [setting]: { orders } })).rejects.toThrow(
+    await expect(startLocal({ handlers: { orders: orders as never } })).rejects.toThrow(
       /^queue "orders(\.fifo)?" needs a function that returns its handler, .* \(\) => handler$/,
     );
   });

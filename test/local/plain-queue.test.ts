@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { retryLater } from '../../lib/batch/answers.ts';
 import {
   type Backend,
   type Duration,
   defineJob,
-  done,
   fifoHandler,
   type HandlerContext,
   minutes,
-  retryLater,
   seconds,
   streamHandler,
 } from '../../lib/index.ts';
@@ -83,7 +82,7 @@ describe('fractions of a millisecond', () => {
 
   it.each([seconds(1 / 3), minutes(1 / 7), third])('work in a delay of %d ms', async (after) => {
     let runs = 0;
-    const handle = async () => (++runs === 1 ? retryLater({ after }) : done());
+    const handle = async () => (++runs === 1 ? retryLater({ after }) : undefined);
     await using local = await startLocal({
       handlers: { 'ticks.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
     });

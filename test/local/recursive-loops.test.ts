@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, done, fifoHandler, hours, seconds } from '../../lib/index.ts';
+import { type Backend, fifoHandler, hours, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { OutgoingMessage } from '../../lib/ports/sender.ts';
 
@@ -19,7 +19,6 @@ async function countDown(
           const arn = `arn:aws:sqs:local:000000000000:${queue}`;
           if (body > 1)
             await backend.sender.send(arn, [{ id, groupId, body: String(body - 1), ...flags }]);
-          return done();
         },
       },
       backend,

@@ -1,15 +1,7 @@
 import { setTimeout as realSleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  defineJob,
-  done,
-  fifoHandler,
-  hours,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 
@@ -40,7 +32,7 @@ const failingHandler = (backend: Backend) =>
   );
 
 const succeedingHandler = (backend: Backend) =>
-  fifoHandler({ parse: (text) => text, handle: async () => done() }, backend);
+  fifoHandler({ parse: (text) => text, handle: async () => {} }, backend);
 
 describe('runUntilIdle', () => {
   it('returns at once, without advancing the clock, if there is no work', async () => {

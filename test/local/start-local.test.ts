@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   type Backend,
   defineJob,
-  done,
   fifoHandler,
   minutes,
   permanent,
@@ -54,7 +53,6 @@ async function runWithFaults(seed: number) {
         parse: (text) => text,
         async handle(message) {
           bodies.push(message.body);
-          return done();
         },
       },
       backend,

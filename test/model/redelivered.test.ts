@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { done, streamHandler } from '../../lib/index.ts';
+import { streamHandler } from '../../lib/index.ts';
 import { dynamodbRecord, kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
 
@@ -54,7 +54,6 @@ function createConsumer(all: readonly ShardRecord[]) {
       await new Promise(setImmediate);
       if (more > 0) throw new Error('not yet');
       succeeded.push(name);
-      return done();
     },
   };
 }

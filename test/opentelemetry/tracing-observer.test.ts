@@ -9,7 +9,6 @@ import {
   createJobs,
   defineConsumer,
   defineJob,
-  done,
   fifoHandler,
   type Observer,
 } from '../../lib/index.ts';
@@ -34,7 +33,6 @@ async function startGreetJob(observe?: Observer) {
     events: greet,
     async handle(event) {
       traces.push(event.trace);
-      return done();
     },
   });
   const local = await startLocal({
@@ -148,7 +146,7 @@ describe('a message of a batch', () => {
     ],
   };
   const handler = (settings?: TracingSettings) =>
-    fifoHandler({ parse: String, observe: tracingObserver(settings), handle: async () => done() });
+    fifoHandler({ parse: String, observe: tracingObserver(settings), handle: async () => {} });
   const describeSpans = () =>
     sdk.spans().map((span) => ({
       id: span.attributes['messaging.message.id'],
@@ -231,7 +229,6 @@ describe('a message of a batch', () => {
       async handle() {
         await systemClock.sleep(milliseconds(1));
         seen.push(trace.getActiveSpan()?.spanContext().spanId);
-        return done();
       },
     });
 

@@ -3,14 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { addDuration, formatIsoTime, milliseconds } from '../../lib/core/time.ts';
-import {
-  type Backend,
-  defineConsumer,
-  defineJob,
-  done,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, defineConsumer, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
@@ -32,7 +25,6 @@ async function startWithJobs() {
       events: countJob,
       async handle(event) {
         handled.push(`${name} ${event.job.key}`);
-        return done();
       },
     });
   const local = await startLocal({

@@ -51,7 +51,7 @@ const exportSampleHandler = (name: string): string =>
 describe('the bundle', () => {
   it('of a queue handler contains no job code and no package', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { done, fifoHandler } from 'lanekeeper';",
+      "export { fifoHandler } from 'lanekeeper';",
     );
 
     expect(folders).toEqual(['batch', 'core', 'ports', 'queue', 'telemetry']);
@@ -61,7 +61,7 @@ describe('the bundle', () => {
 
   it('of a stream handler contains no code that needs a backend', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { done, streamHandler } from 'lanekeeper';",
+      "export { streamHandler } from 'lanekeeper';",
     );
 
     expect(folders).toEqual(['batch', 'core', 'streams', 'telemetry']);

@@ -1,18 +1,18 @@
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
+import { type Attempt, declareJob, type JobClient, defineJob, type Schema, seconds, snapshotProjection, defineQueue, type QueueContext } from 'lanekeeper';
+import ts from 'typescript';
 
 const userCode = `
-import { type Attempt, declareJob, type JobClient, defineJob, done, type Schema, seconds, snapshotProjection } from 'lanekeeper';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 
 export const succeed = (job: Attempt<unknown>) => job.complete({ output: { rows: 1 } });
 export const wait = (job: Attempt<unknown>) => job.retryLater({ after: seconds(5) });
-export const acknowledge = () => done();
-export const save = () => done({ writes: [] });
+export const save = ({ done }: QueueContext) => done({ writes: [] });
+export const queue = defineQueue({ name: 'q', schema: input, handle: async (_, context) => save(context) });
 export const job = defineJob({ name: 'export', input, run: async (job) => (job.input.id ? succeed(job) : wait(job)) });
 export const declared = declareJob({ name: 'declared', input, output: input });
 export const submit = (jobs: JobClient) => jobs.submit(declared, { key: 'a', input: { id: 'a' } });

@@ -80,9 +80,9 @@ describe('the package without the AWS SDK', () => {
     await project.install('--omit=peer', inject('tarball'), valibot);
     project.writeFile(
       'main.ts',
-      `import { done, fifoHandler } from 'lanekeeper';
+      `import { fifoHandler } from 'lanekeeper';
        import * as v from 'valibot';
-       const handler = fifoHandler({ schema: v.object({ id: v.string() }), handle: async () => done() });
+       const handler = fifoHandler({ schema: v.object({ id: v.string() }), handle: async () => {} });
        const Records = [{ messageId: 'a', body: '{"id":"1"}', eventSourceARN: 'arn:aws:sqs:eu-west-1:1:orders',
          attributes: { ApproximateReceiveCount: '1' } }];
        console.log(JSON.stringify(await handler({ Records } as never, {} as never)));`,

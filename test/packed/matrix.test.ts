@@ -108,7 +108,7 @@ function createFiles({
     },
     'functions/tsconfig.json': { extends: '../tsconfig.json' },
     'functions/orders.ts': `
-      import { done, fifoHandler } from 'lanekeeper';
+      import { fifoHandler } from 'lanekeeper';
       import * as z from 'zod';
       const { EOL } = require('os');
       export const handler = fifoHandler({
@@ -117,16 +117,15 @@ function createFiles({
           // @ts-expect-error: the type of the body follows from the schema
           body.price;
           if (body.stock === 0) throw new Error('out of stock' + EOL);
-          return done();
         },
       });`,
     // The CommonJS types of a package must fit its types as an ES module.
     'functions/required.cts':
       "import { minutes } from 'lanekeeper'; export const delay = minutes(1);",
     'functions/imported.mts': `
-      import { retryLater } from 'lanekeeper';
+      import type { QueueContext } from 'lanekeeper';
       import { delay } from './required.cjs';
-      export const answer = retryLater({ after: delay });`,
+      export const wait = ({ retryLater }: QueueContext) => retryLater({ after: delay });`,
     'test/download.test.ts': `
       ${usesJest ? '' : "import { expect, it } from 'vitest';"}
       import { defineJob } from 'lanekeeper';

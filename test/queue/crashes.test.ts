@@ -1,13 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  done,
-  fifoHandler,
-  hours,
-  minutes,
-  retryLater,
-  seconds,
-} from '../../lib/index.ts';
+import { retryLater } from '../../lib/batch/answers.ts';
+import { type Backend, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
 
@@ -32,7 +25,6 @@ async function startOrders(
           }
           await backend.clock.sleep(seconds(1));
           processed.add(body);
-          return done();
         },
       },
       backend,
@@ -136,7 +128,7 @@ it('does not take a message for poison if outages keep the end of some runs from
   async function handle() {
     runs += 1;
     if (runs % 2 === 1) local.faults.outage('dynamodb', seconds(10));
-    return runs < 20 ? retryLater({ after: minutes(1) }) : done();
+    return runs < 20 ? retryLater({ after: minutes(1) }) : undefined;
   }
   const createHandler = (backend: Backend) =>
     fifoHandler({ parse: String, retry: { maxAttempts: 1 }, handle }, backend);

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { done } from '../../lib/batch/answers.ts';
 import {
   type BatchPromise,
   type Duration,
-  done,
   fifoHandler,
   minutes,
-  type PlainAnswer,
   seconds,
 } from '../../lib/index.ts';
 import { releaseAttribute } from '../../lib/queue/release-request.ts';
@@ -17,7 +16,7 @@ import {
 } from '../support/sqs-events.ts';
 import { hang, TestWorker } from '../support/worker.ts';
 
-function createHandler(work: (names: string[]) => BatchPromise<PlainAnswer> = async () => {}) {
+function createHandler(work: (names: string[]) => BatchPromise = async () => {}) {
   const calls: string[] = [];
   const handler = fifoHandler({
     parse: (text) => text,
@@ -107,7 +106,7 @@ describe('handleBatch without a backend', () => {
 
   it('does not acknowledge writes that it cannot commit', async () => {
     // @ts-expect-error
-    const { handler } = createHandler(async () => [done(), done({ writes: [] })]);
+    const { handler } = createHandler(async () => [undefined, done({ writes: [] })]);
     const Records = ['A1', 'A2'].map(record);
     expect(failedIds(await handler({ Records }, contextWithoutDeadline))).toEqual(['A2']);
   });

@@ -1,14 +1,13 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
+import { done, retryLater } from '../../lib/batch/answers.ts';
 import {
   type Backend,
   type BatchPromise,
-  done,
   fifoHandler,
   type MessageAnswer,
   minutes,
   permanent,
-  retryLater,
   seconds,
   transient,
   unavailable,
@@ -83,8 +82,8 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
     expect(local.parsed.toSorted()).toEqual(['A1', 'A2', 'A3', 'B1', 'B2']);
   });
 
-  it('takes a single done() for all messages', async () => {
-    await using local = await start(async () => done(), inbox);
+  it('takes nothing as the success of all messages', async () => {
+    await using local = await start(async () => {}, inbox);
     await local.run('A1', 'A2', 'A3');
     await local.run('A3');
     expect(local.calls).toEqual(['A1 A2 A3']);
@@ -95,7 +94,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
     const times: number[] = [];
     await using local = await start(
       async (_, { clock }) =>
-        times.push(clock.now()) === 1 ? retryLater({ after: minutes(20) }) : done(),
+        times.push(clock.now()) === 1 ? retryLater({ after: minutes(20) }) : undefined,
       once,
     );
     await local.run('A1', 'A2');
@@ -114,7 +113,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
 
   it('treats a single error as if it were thrown', async () => {
     await using local = await start(async (names) =>
-      names.includes('A2') ? (permanent('bug', 'no') as never) : done(),
+      names.includes('A2') ? (permanent('bug', 'no') as never) : undefined,
     );
     await local.run('A1', 'A2', 'A3');
     expect(local.deadLetters()).toEqual(['A2 bug']);
@@ -122,7 +121,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
 
   it('retries the message with an error, while those behind it wait', async () => {
     await using local = await start(async (names) =>
-      names.map((name) => (name === 'A2' ? new Error('no') : done())),
+      names.map((name) => (name === 'A2' ? new Error('no') : undefined)),
     );
     await local.run('A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3', 'A2', 'A2', 'A2', 'A3']);
@@ -133,7 +132,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
     const times: number[] = [];
     await using local = await start(async (names, { clock }) => {
       times.push(clock.now());
-      return names.length > 1 ? [done(), retryLater({ after: minutes(20) })] : [done()];
+      return names.length > 1 ? [undefined, retryLater({ after: minutes(20) })] : [undefined];
     }, once);
     await local.run('A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3', 'A2', 'A3']);
@@ -184,7 +183,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
 
   it('parses a message again if its result was discarded', async () => {
     await using local = await start(async ([name]) =>
-      name === 'A1' ? [permanent('bug', 'no'), done(), done()] : undefined,
+      name === 'A1' ? [permanent('bug', 'no'), undefined, undefined] : undefined,
     );
     await local.run('A1', 'A2', 'A3');
     expect(local.parsed).toEqual(['A1', 'A2', 'A3', 'A2', 'A3']);
@@ -219,7 +218,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
   });
 
   it('asks again for the results behind a message that another worker has committed meanwhile', async () => {
-    const key = { pk: 'inbox#orders#A2', sk: 'inbox' };
+    const key = { pk: 'inbox#orders.fifo#A2', sk: 'inbox' };
     await using local = await start(async (_, { store }) => {
       await store.commit([{ kind: 'put', table: 'own', key, when: [], fields: {} }]);
     }, inbox);
@@ -229,7 +228,8 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
 
   it('parks a group from its poison message on, and releases it one by one', async () => {
     await using local = await start(
-      async (names) => (names[0] === 'A1' ? [done(), permanent('bug', 'no'), done()] : undefined),
+      async (names) =>
+        names[0] === 'A1' ? [undefined, permanent('bug', 'no'), undefined] : undefined,
       { poison: 'park' },
     );
     await local.run('A1', 'A2', 'A3');
@@ -278,10 +278,10 @@ describe('the results of handleBatch', () => {
     [{ kind: 'done' }, 'or an array of results, got another object'],
     [done({ writes: [] }), 'one done({ writes }) for 2 messages'],
     [[], 'one result per message (2), got 0'],
-    [[done()], 'one result per message (2), got 1'],
-    [[done(), done(), new Error('no')], 'one result per message (2), got 3'],
-    [Array(2), 'or an error, got undefined'],
-    [[done(), { kind: 'done' }], 'or an error, got another object'],
+    [[undefined], 'one result per message (2), got 1'],
+    [[undefined, undefined, new Error('no')], 'one result per message (2), got 3'],
+    [Array(2), 'an array with gaps'],
+    [[undefined, { kind: 'done' }], 'or an error, got another object'],
   ])('are refused if they are %j', async (results, text) => {
     await using local = await startOrders(async () => results as never, {}, 'lambda');
     await local.run('A1', 'A2');
@@ -289,7 +289,7 @@ describe('the results of handleBatch', () => {
   });
 
   it('are refused if they are promises, whose rejections do not end the process', async () => {
-    const handleBatch = async () => [done(), Promise.reject(new Error('no'))] as never;
+    const handleBatch = async () => [undefined, Promise.reject(new Error('no'))] as never;
     await using local = await startOrders(handleBatch, {}, 'lambda');
     await local.run('A1', 'A2');
     expect(local.telemetry('batch-split')[0]?.failure.message).toContain('an array of promises');

@@ -1,18 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
-import { done, fifoHandler, permanent } from '../../lib/index.ts';
+import { fifoHandler, permanent } from '../../lib/index.ts';
 import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
-import type { Inbox } from '../../lib/queue/options.ts';
+import { type Inbox } from '../../lib/queue/options.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
-import {
-  contextWithoutDeadline,
-  createTestClock,
-  failedIds,
-  QueueBackend,
-  sqsRecord,
-} from '../support/sqs-events.ts';
+import { contextWithoutDeadline, createTestClock, failedIds, QueueBackend, sqsRecord } from '../support/sqs-events.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 
 const mails = { consumer: 'mails', table: 'sent', id: 'j:i:2' };
@@ -65,9 +59,9 @@ async function deliverEach(
       poison: 'block',
       ...(options.inbox === undefined ? {} : { inbox: options.inbox }),
       uses: [own],
-      async handle({ id }) {
+      async handle({ id }, { done }) {
         runs.push(id);
-        return options.writes === undefined ? done() : done({ writes: options.writes });
+        return options.writes === undefined ? undefined : done({ writes: options.writes });
       },
     },
     backend,
@@ -119,7 +113,7 @@ describe('done with writes', () => {
         poison: 'block',
         retry: { classify: () => permanent('mine', 'all is poison') },
         uses: [own],
-        handle: async () => done({ writes: [buildAddWrite()] }),
+        handle: async (_, { done }) => done({ writes: [buildAddWrite()] }),
       },
       backend,
     );
@@ -153,7 +147,7 @@ describe('done with writes', () => {
   ])('applies the poison policy if the writes are invalid: %s', async (_, writes, code) => {
     const backend = new QueueBackend(createTestClock());
     const handler = fifoHandler(
-      { parse: String, uses: [own], handle: async () => done({ writes: writes() }) },
+      { parse: String, uses: [own], handle: async (_, { done }) => done({ writes: writes() }) },
       backend,
     );
 
@@ -212,7 +206,6 @@ describe('an inbox', () => {
         inbox: { table: 'own', id: ({ body }) => body.order },
         async handle({ body }) {
           runs.push(body.order);
-          return done();
         },
       },
       backend,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, done, fifoHandler, seconds } from '../../lib/index.ts';
+import { type Backend, fifoHandler, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 const reactions = ['throws its reason', 'throws another error', 'ignores it'] as const;
@@ -14,7 +14,6 @@ const createHandler = (reaction: (typeof reactions)[number]) => (backend: Backen
         await backend.clock.sleep(seconds(body), reaction === 'ignores it' ? undefined : signal);
         if (reaction === 'throws its reason') signal.throwIfAborted();
         if (signal.aborted) throw new Error('the request was aborted');
-        return done();
       },
     },
     backend,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, done, fifoHandler, minutes, seconds } from '../../lib/index.ts';
+import { type Backend, fifoHandler, minutes, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 interface Run {
@@ -20,7 +20,6 @@ function createRecordingHandler(
           runs.push({ id: body, attempt });
           await backend.clock.sleep(behaviour.duration as never);
           if (body === behaviour.fails) throw new Error('no');
-          return done();
         },
       },
       backend,

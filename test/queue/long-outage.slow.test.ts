@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { retryLater } from '../../lib/batch/answers.ts';
 import {
   type Backend,
   days,
@@ -6,7 +7,6 @@ import {
   hours,
   minutes,
   permanent,
-  retryLater,
   seconds,
   unavailable,
 } from '../../lib/index.ts';

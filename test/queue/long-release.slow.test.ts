@@ -1,12 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  type Duration,
-  done,
-  fifoHandler,
-  permanent,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, type Duration, fifoHandler, permanent, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createBodies, readGroupRow, sendAll } from './parking-queue.ts';
 
@@ -25,7 +18,6 @@ async function startParked(bodies: readonly string[], duration: Duration) {
           await backend.clock.sleep(duration, signal);
           signal.throwIfAborted();
           processed.push(body);
-          return done();
         },
       },
       backend,

@@ -5,7 +5,6 @@ import { milliseconds } from '../../lib/core/time.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Backend,
-  done,
   fifoHandler,
   hours,
   minutes,
@@ -50,7 +49,7 @@ describe('creating a fifoHandler', () => {
     const backend: Backend = Object.assign(new QueueBackend(), {
       functionLimits: { ...functionLimits, ...overrides },
     });
-    return () => fifoHandler({ parse: String, handle: async () => done(), ...settings }, backend);
+    return () => fifoHandler({ parse: String, handle: async () => {}, ...settings }, backend);
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([
@@ -107,7 +106,7 @@ describe('creating a fifoHandler', () => {
   });
 
   it('checks no limits if the backend has none', () => {
-    const settings = { parse: String, handle: async () => done(), retry: { maxDelay: hours(12) } };
+    const settings = { parse: String, handle: async () => {}, retry: { maxDelay: hours(12) } };
 
     expect(() => fifoHandler(settings, new QueueBackend())).not.toThrow();
   });

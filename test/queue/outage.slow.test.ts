@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Backend } from '../../lib/index.ts';
-import { done, fifoHandler, minutes, seconds } from '../../lib/index.ts';
-import type { Service } from '../../lib/local/faults.ts';
+import { type Backend, fifoHandler, minutes, seconds } from '../../lib/index.ts';
+import { type Service } from '../../lib/local/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { PoisonPolicy } from '../../lib/queue/options.ts';
+import { type PoisonPolicy } from '../../lib/queue/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 import { own } from '../support/tables.ts';
 
@@ -14,7 +13,7 @@ const createOrdersHandler = (poison: PoisonPolicy) => (backend: Backend) =>
       parse: (text) => String(JSON.parse(text)),
       poison,
       uses: [own],
-      async handle({ body, groupId: group }) {
+      async handle({ body, groupId: group }, { done }) {
         await backend.clock.sleep(seconds(1));
         const key = { pk: group, sk: 'list' };
         return done({

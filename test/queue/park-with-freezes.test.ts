@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, done, fifoHandler, minutes, permanent } from '../../lib/index.ts';
+import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { own } from '../support/tables.ts';
 
@@ -13,7 +13,7 @@ const createParkingHandler = (fails: { left: number }) => (backend: Backend) =>
       parse: (text) => String(JSON.parse(text)),
       poison: 'park',
       uses: [own],
-      async handle({ body, groupId: group }) {
+      async handle({ body, groupId: group }, { done }) {
         await backend.clock.sleep(1 as never);
         if (body === 'A0' && fails.left-- > 0) throw permanent('bad', 'bad');
         const key = { pk: group, sk: 'list' };

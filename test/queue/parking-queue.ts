@@ -1,11 +1,4 @@
-import {
-  type Backend,
-  done,
-  fifoHandler,
-  minutes,
-  permanent,
-  retryLater,
-} from '../../lib/index.ts';
+import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { type LocalEnvironment, type LocalSettings, startLocal } from '../../lib/local/index.ts';
 import { outageError } from '../../lib/queue/commit.ts';
 import { own } from '../support/tables.ts';
@@ -26,7 +19,7 @@ const createParkingHandler = (behaviour: Behaviour) => (backend: Backend) =>
       parse: (text) => String(JSON.parse(text)),
       poison: 'park',
       uses: [own],
-      async handle({ body, groupId: group }) {
+      async handle({ body, groupId: group }, { retryLater, done }) {
         behaviour.runs.push(body);
         await backend.clock.sleep((behaviour.duration ?? 1) as never);
         if (behaviour.bad.has(body)) throw permanent('bad', `${body.slice(0, 20)} is bad`);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
   type Backend,
-  done,
   fifoHandler,
   minutes,
   permanent,
@@ -41,7 +40,6 @@ const createRecordingHandler =
           await backend.clock.sleep((options.duration ?? 10) as never);
           const error = options.errorFor(body);
           if (error !== undefined) throw error;
-          return done();
         },
       },
       backend,

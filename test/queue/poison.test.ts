@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { maxParkedMessages } from '../../lib/core/resources.ts';
 import {
   type Backend,
-  done,
   fifoHandler,
   type MessageAnswer,
   minutes,
@@ -55,7 +54,7 @@ async function deliver(
       retry: { maxAttempts: 2 },
       async handle({ id, attempt }) {
         runs.push(`${id} ${attempt}`);
-        return id === 'A1' ? throwing(error)() : done();
+        return id === 'A1' ? throwing(error)() : undefined;
       },
     },
     backend,
@@ -254,7 +253,7 @@ describe('a fifoHandler', () => {
 });
 
 const handler = (settings: object, overrides: Partial<Backend> = {}) =>
-  fifoHandler({ parse: String, handle: async () => done(), ...settings }, {
+  fifoHandler({ parse: String, handle: async () => {}, ...settings }, {
     ...copyParts(new QueueBackend(createTestClock())),
     ...overrides,
   } as Backend);

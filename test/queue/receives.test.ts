@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { retryLater } from '../../lib/batch/answers.ts';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   type Duration,
-  done,
   fifoHandler,
   hours,
   minutes,
-  retryLater,
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
@@ -55,7 +54,7 @@ async function startVideos(videos: readonly Video[], settings: Settings = {}) {
     if (times.length <= failures) throw new Error('the encoder has failed');
     if (now < Math.min(...times) + readyAfter) return retryLater({ after: seconds(5) });
     processed.push(body);
-    return done();
+    return undefined;
   }
   const createHandler: HandlerFactory = (backend) => {
     const handle = ({ body }: { body: number }) => encode(backend, body);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { done, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
+import { fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import {
@@ -96,7 +96,6 @@ describe('a release message', () => {
       observe: backend.observe,
       async handle({ id }: { id: string }) {
         runs.push(id);
-        return done();
       },
     };
     const handler = missing === 'table' ? fifoHandler(settings, backend) : fifoHandler(settings);

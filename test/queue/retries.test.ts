@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { retryLater } from '../../lib/batch/answers.ts';
 import {
   days,
-  done,
   fifoHandler,
   hours,
   type MessageAnswer,
   minutes,
   permanent,
   type RetrySettings,
-  retryLater,
   seconds,
   transient,
 } from '../../lib/index.ts';
@@ -28,13 +27,13 @@ import {
 
 /** Delivers a batch with the policy `block`. The listed messages end as given, and all others are done. */
 async function deliver(
-  handlers: Record<string, () => MessageAnswer>,
+  handlers: Record<string, () => MessageAnswer | undefined>,
   event: Parameters<ReturnType<typeof fifoHandler>>[0],
   options: { backend?: QueueBackend; retry?: RetrySettings } = {},
 ) {
   const { backend = new QueueBackend(createTestClock()), retry = {} } = options;
   const handler = fifoHandler(
-    { parse: String, poison: 'block', retry, handle: async ({ id }) => (handlers[id] ?? done)() },
+    { parse: String, poison: 'block', retry, handle: async ({ id }) => handlers[id]?.() },
     backend,
   );
   return { backend, failed: failedIds(await handler(event, contextWithoutDeadline)) };

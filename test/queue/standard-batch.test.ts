@@ -1,15 +1,14 @@
 import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
+import { retryLater } from '../../lib/batch/answers.ts';
 import {
   type Backend,
   type BatchPromise,
-  done,
   fifoHandler,
   type HandlerContext,
   type MessageAnswer,
   minutes,
   permanent,
-  retryLater,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
@@ -50,7 +49,7 @@ describe('handleBatch for a large batch of a standard queue', () => {
 
   it('gets all messages in one call, and fails only those with an error', async () => {
     const { calls, failed } = invoke(async (names) =>
-      names.map((name) => (name === 'm3' || name === 'm70' ? new Error('no') : done())),
+      names.map((name) => (name === 'm3' || name === 'm70' ? new Error('no') : undefined)),
     );
 
     expect(await failed).toEqual(['m3', 'm70']);
@@ -94,7 +93,7 @@ describe.each(['lambda', 'container'] as const)(
 
     it('runs a failed message again, and no other', async () => {
       const result = await run(['a', 'b', 'c'], async (names) =>
-        names.map((name) => (name === 'b' && names.length > 1 ? new Error('no') : done())),
+        names.map((name) => (name === 'b' && names.length > 1 ? new Error('no') : undefined)),
       );
 
       expect(result).toEqual({ calls: ['a b c', 'b'], deadLetters: [] });
@@ -134,7 +133,7 @@ describe.each(['lambda', 'container'] as const)(
       const order: string[] = [];
       const answers = {
         a: retryLater({ after: minutes(9) }),
-        b: done(),
+        b: undefined,
         c: retryLater({ after: minutes(3) }),
       };
 
@@ -147,7 +146,7 @@ describe.each(['lambda', 'container'] as const)(
     });
 
     it('gets a message once, although the batch has it twice', async () => {
-      const inbox = { consumer: 'mails', table: 'own', id: ({ body }: { body: string }) => body };
+      const inbox = { table: 'own', id: ({ body }: { body: string }) => body };
 
       const result = await run(['a', 'b', 'a'], async () => {}, { inbox });
 

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, defineJob, done, fifoHandler } from '../../lib/index.ts';
+import { defineConsumer, defineJob, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   contextWithoutDeadline,
@@ -16,7 +16,7 @@ const job = defineJob({
   input: v.string(),
   run: async () => {},
 });
-const parking = { poison: 'park', handle: async () => done() } as const;
+const parking = { poison: 'park', handle: async () => {} } as const;
 const consumer = { name: 'audit', events: job };
 const refusal = {
   code: 'fifo-queue-needed',

@@ -5,12 +5,10 @@ import {
   days,
   defineConsumer,
   defineJob,
-  done,
   fifoHandler,
   hours,
   httpFailure,
   minutes,
-  retryLater,
   streamHandler,
   unavailable,
 } from '../../lib/index.ts';
@@ -38,13 +36,13 @@ async function startShop(settings: DeliverySettings<string> = {}, headers = {}) 
           {
             ...settings,
             schema: z.string(),
-            async handle({ body, attempt }) {
+            async handle({ body, attempt }, { retryLater }) {
               partner.attempts.add(attempt);
               const response = new Response(null, { status: partner.status, headers });
               if (!response.ok) throw httpFailure(response);
               if (response.status === 202) return retryLater({ after: hours(1) });
               partner.received.push(body);
-              return done();
+              return undefined;
             },
           },
           backend,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { done } from '../../lib/batch/answers.ts';
 import {
   type Backend,
   defineJob,
-  done,
   fifoHandler,
   type MessageAnswer,
   minutes,

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, done, type FifoHandlerSettings, fifoHandler } from '../../lib/index.ts';
+import { defineJob, type FifoHandlerSettings, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import {
   createContext,
@@ -16,7 +16,7 @@ describe('a mistake that types would have caught', () => {
   it.each([undefined, 'hello', 'arn:aws:sns:eu-west-1:1:topic.fifo'])(
     'is refused: a record with the queue ARN %j, which could silently lose its order',
     async (eventSourceARN) => {
-      const handler = fifoHandler({ parse: (text) => text, handle: async () => done() });
+      const handler = fifoHandler({ parse: (text) => text, handle: async () => {} });
       const record = { ...createRecord('A1'), eventSourceARN } as ReturnType<typeof createRecord>;
 
       await expect(
@@ -58,7 +58,7 @@ describe('a mistake that types would have caught', () => {
   });
 
   it('is refused: two local queues with the same name', async () => {
-    const createHandler = () => fifoHandler({ parse: (text) => text, handle: async () => done() });
+    const createHandler = () => fifoHandler({ parse: (text) => text, handle: async () => {} });
 
     const starting = startLocal({
       consumers: [subscribeHandler('orders', createHandler)],

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { done, fifoHandler, minutes, permanent, retryLater } from '../../lib/index.ts';
+import { retryLater } from '../../lib/batch/answers.ts';
+import { fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   contextWithTimeLeft,
@@ -20,7 +21,6 @@ describe('a handler without a backend', () => {
       parse: String,
       async handle({ id }) {
         if (id === 'A1') throw permanent('no-stock', 'nothing left', { facts: { shelf: 7 } });
-        return done();
       },
     });
     const Records = [
@@ -64,7 +64,7 @@ describe('a handler without a backend', () => {
     const handler = fifoHandler({
       parse: String,
       observe: () => {},
-      handle: ({ id }) => (id === 'A1' ? Promise.resolve(done()) : new Promise(() => {})),
+      handle: ({ id }) => (id === 'A1' ? Promise.resolve(undefined) : new Promise(() => {})),
     });
 
     const response = handler(sqsEvent('A1', 'A2', 'B1'), contextWithTimeLeft(10_000));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Backend, defineJob, done, fifoHandler, hours } from '../../lib/index.ts';
+import { type Backend, defineJob, fifoHandler, hours } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { definePlainTable, own } from '../support/tables.ts';
 
@@ -22,7 +22,7 @@ describe.each([
             parse: String,
             retry: { maxAttempts: 1 },
             uses: [own, undeployed],
-            async handle() {
+            async handle(_, { done }) {
               if (access === 'reads') await backend.store.read(write.update.name, write.key);
               return done({ writes: [write] });
             },

@@ -116,8 +116,8 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'publishes events again in order, with their ids and marked as replays',
   ],
   'result consumers/delta-projection blocked': blockedGapTest,
-  'result consumers/event-handler redeliver': blockedGapTest,
-  'result consumers/event-handler failed': blockedGapTest,
+  'result consumers/process-event redeliver': blockedGapTest,
+  'result consumers/process-event failed': blockedGapTest,
 
   // Its handlers and clients do not make these mistakes.
   'result jobs/telemetry progress-skipped': [

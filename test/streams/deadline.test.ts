@@ -2,12 +2,7 @@ import type { MSKEvent } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withClock } from '../../lib/batch/system-clock.ts';
-import {
-  done,
-  type HandlerContext,
-  type StreamMessage,
-  type TelemetryEvent,
-} from '../../lib/index.ts';
+import type { HandlerContext, StreamMessage, TelemetryEvent } from '../../lib/index.ts';
 import { streamHandler } from '../../lib/streams/stream-handler.ts';
 import { advanceTo, contextWithTimeLeft, createTestClock, ms } from '../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord } from './events.ts';
@@ -89,7 +84,7 @@ async function runPlan(all: readonly PlacedRecord[], concurrency: number) {
     await clock.sleep(ms(duration));
     log.push({ id, group, time: clock.now(), kind: end === 'done' ? 'done' : 'ended' });
     if (end === 'throw') throw new Error('no');
-    return (end === 'done' ? done() : null) as never;
+    return (end === 'done' ? undefined : null) as never;
   }
   const handler = streamHandler({
     parse: String,
@@ -169,7 +164,6 @@ describe('a stream batch that reaches its deadline', () => {
       async handle({ key }, context) {
         contexts.push(context);
         await clock.sleep(ms(key === 'slow' ? 60_000 : 100));
-        return done();
       },
       source: 'kafka',
       observe: ({ kind }) => void telemetry.push(kind),
@@ -205,7 +199,6 @@ describe('a stream batch that reaches its deadline', () => {
       },
       async handle() {
         hasRun = true;
-        return done();
       },
       source: 'kafka',
       observe: () => {},
@@ -222,7 +215,7 @@ describe('a stream batch that reaches its deadline', () => {
   it('is refused if its margin leaves no time', async () => {
     const handler = streamHandler({
       parse: String,
-      handle: async () => done(),
+      handle: async () => {},
       source: 'kafka',
       observe: () => {},
     });

@@ -1,12 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type BatchPromise,
-  done,
-  type PlainAnswer,
-  seconds,
-  streamHandler,
-  transient,
-} from '../../lib/index.ts';
+import { type BatchPromise, seconds, streamHandler, transient } from '../../lib/index.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord, kinesisEvent } from './events.ts';
 
@@ -14,7 +7,7 @@ const context = contextWithTimeLeft(60_000);
 const error = new Error('no');
 
 /** Returns the calls, and the record at which Lambda resumes. A name that ends in `?` can't be parsed. */
-async function run(names: string[], work: (names: string[]) => BatchPromise<PlainAnswer>) {
+async function run(names: string[], work: (names: string[]) => BatchPromise) {
   const calls: string[] = [];
   const handler = streamHandler({
     source: 'kinesis',
@@ -43,7 +36,12 @@ describe('handleBatch for a stream', () => {
   });
 
   it('resumes at the first record whose result is an error', async () => {
-    const result = await run(['A1', 'B1', 'A2', 'B2'], async () => [done(), done(), error, done()]);
+    const result = await run(['A1', 'B1', 'A2', 'B2'], async () => [
+      undefined,
+      undefined,
+      error,
+      undefined,
+    ]);
 
     expect(result).toEqual({ calls: ['A1 B1 A2 B2'], resumesAt: 'A2' });
   });
@@ -76,7 +74,8 @@ describe('handleBatch for a stream', () => {
       source: 'kafka',
       parse: String,
       observe: () => {},
-      handleBatch: async (records) => records.map(({ body }) => (body === 'bad' ? error : done())),
+      handleBatch: async (records) =>
+        records.map(({ body }) => (body === 'bad' ? error : undefined)),
     });
     const event = kafkaEvent(
       kafkaRecord(['orders', 0, 5], { key: 'a', value: 'good' }),

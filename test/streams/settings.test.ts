@@ -2,7 +2,7 @@ import middy from '@middy/core';
 import type { MSKEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { done, streamHandler } from '../../lib/index.ts';
+import { streamHandler } from '../../lib/index.ts';
 import { contextWithTimeLeft, sqsEvent } from '../support/sqs-events.ts';
 import {
   dynamodbEvent,
@@ -18,9 +18,9 @@ const anything = v.unknown();
 const silent = { observe: () => {} };
 
 const settings = {
-  kinesis: { ...silent, source: 'kinesis', parse: String, handle: async () => done() },
-  dynamodb: { ...silent, source: 'dynamodb', schema: anything, handle: async () => done() },
-  kafka: { ...silent, source: 'kafka', parse: String, handle: async () => done() },
+  kinesis: { ...silent, source: 'kinesis', parse: String, handle: async () => {} },
+  dynamodb: { ...silent, source: 'dynamodb', schema: anything, handle: async () => {} },
+  kafka: { ...silent, source: 'kafka', parse: String, handle: async () => {} },
 } as const;
 const createHandler = (source: keyof typeof settings) =>
   streamHandler(settings[source] as never) as (
@@ -132,7 +132,6 @@ describe('a stream handler in middy', () => {
       parse: String,
       async handle(_, { context: lambdaContext, remaining, signal }) {
         seen.push(Reflect.get(lambdaContext, 'tenant'), remaining() > 0, signal.aborted);
-        return done();
       },
     });
     const handler = middy(inner).before(({ context: lambdaContext }) => {

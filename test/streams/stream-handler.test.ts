@@ -1,8 +1,9 @@
 import type { KinesisStreamEvent, SelfManagedKafkaEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { done, retryLater } from '../../lib/batch/answers.ts';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
-import { done, retryLater, seconds, streamHandler, type TelemetryEvent } from '../../lib/index.ts';
+import { seconds, streamHandler, type TelemetryEvent } from '../../lib/index.ts';
 import { toLogEntry } from '../../lib/telemetry/index.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 import {
@@ -29,7 +30,6 @@ function createKinesisHandler(...names: readonly string[]) {
     async handle({ body }) {
       started.push(body);
       if (names.includes(body)) throw new Error('no');
-      return done();
     },
   });
   return { started, telemetry, handler };
@@ -47,7 +47,6 @@ describe('a Kinesis handler', () => {
       schema: v.object({ page: v.string() }),
       async handle(message) {
         seen.push(message);
-        return done();
       },
     });
     const record = kinesisRecord('A1', 1, '{"page":"ü"}');
@@ -92,7 +91,7 @@ describe('a Kinesis handler', () => {
       observe() {
         throw new Error('the log is full');
       },
-      handle: async () => done(),
+      handle: async () => {},
     });
 
     expect(await handler(kinesisEvent('A1', 'B1'), context)).toEqual({ batchItemFailures: [] });
@@ -107,7 +106,6 @@ describe('a Kinesis handler', () => {
       observe: (event) => void telemetry.push(event),
       async handle({ body }) {
         started.push(body.n);
-        return done();
       },
     });
     const Records = ['{"n":1}', '{', '{"n":"2"}', '{"n":3}'].map((data, i) =>
@@ -147,7 +145,7 @@ describe('a Kinesis handler', () => {
     ['null', null],
     ['retryLater', retryLater({ after: seconds(1) })],
     ['writes', done({ writes: [] })],
-  ])('fails a record if its handler returns %s instead of done()', async (_, answer) => {
+  ])('fails a record if its handler returns %s instead of nothing', async (_, answer) => {
     const handler = streamHandler({
       ...silent,
       source: 'kinesis',
@@ -172,7 +170,6 @@ describe('a DynamoDB Streams handler', () => {
       schema: anything,
       async handle({ id, key, body, sentAt }) {
         all.push({ id, key, body, sentAt });
-        return done();
       },
     });
     expect(await handler({ Records: records }, context)).toEqual({ batchItemFailures: [] });
@@ -215,7 +212,7 @@ describe('a DynamoDB Streams handler', () => {
       ...silent,
       source: 'dynamodb',
       schema: v.object({ new: v.object({ name: v.picklist(['A1', 'B1']) }) }),
-      handle: async () => done(),
+      handle: async () => {},
     });
 
     expect(await handler(event, context)).toEqual({
@@ -235,7 +232,6 @@ describe('a Kafka handler', () => {
       async handle({ id, key, body }) {
         seen.push({ id, key, body });
         if (names.includes(body)) throw new Error('no');
-        return done();
       },
     });
     return { seen, handler };

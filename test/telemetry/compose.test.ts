@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { done, fifoHandler, type Observer } from '../../lib/index.ts';
+import { fifoHandler, type Observer } from '../../lib/index.ts';
 import { tracingObserver } from '../../lib/opentelemetry/index.ts';
 import { combineObservers, getCorrelation, logObserver } from '../../lib/telemetry/index.ts';
 import { contextWithTimeLeft, sqsRecord } from '../support/sqs-events.ts';
@@ -24,7 +24,6 @@ const handleMessage = (observe: Observer, handle: () => void = () => {}) =>
     observe,
     async handle() {
       handle();
-      return done();
     },
   })({ Records: [sqsRecord('A1')] }, contextWithTimeLeft(60_000));
 

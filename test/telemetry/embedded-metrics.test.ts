@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { metricNames, type TelemetryEvent } from '../../lib/core/telemetry-event.ts';
 import { seconds } from '../../lib/core/time.ts';
-import { done, fifoHandler, permanent } from '../../lib/index.ts';
+import { fifoHandler, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
@@ -141,7 +141,7 @@ describe('a monitored function', () => {
 
   it('writes metrics without a backend, if it is given the observer of one', async () => {
     const missing = Object.assign(new Error('no such key'), { name: 'NoSuchKey' });
-    const handle = vi.fn(async () => done()).mockRejectedValueOnce(missing);
+    const handle = vi.fn(async () => {}).mockRejectedValueOnce(missing);
     await using local = await startLocal({
       handlers: {
         'orders.fifo': () => fifoHandler({ parse: String, handle, observe: onAws().observe }),

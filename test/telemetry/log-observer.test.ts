@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
+import { defineJob, fifoHandler, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
@@ -66,7 +66,6 @@ describe('logObserver', () => {
   it('logs bodies only for failed messages, and only if bodies is set', async () => {
     const handle = async ({ body }: { readonly body: string }) => {
       if (body === 'bad') throw permanent('no-total', 'total is missing');
-      return done();
     };
     const event = {
       Records: [sqsRecord('A1', { body: 'bad' }), sqsRecord('B1', { body: 'good' })],
@@ -95,7 +94,6 @@ describe('an untrusted message', () => {
       observe: logObserver(createLogger()),
       async handle() {
         handle();
-        return done();
       },
     });
     await handler({ Records: [sqsRecord('A1', { body })] }, contextWithTimeLeft(60_000));
@@ -132,7 +130,6 @@ describe("a line that the user's code logs", () => {
           (i === 1 ? child : log).info(`about ${message.id}`);
           await systemClock.sleep(milliseconds(Number(message.body)));
         }
-        return done();
       },
     });
 
@@ -156,7 +153,7 @@ describe("a line that the user's code logs", () => {
     const handler = fifoHandler({
       parse: String,
       observe: logObserver(createLogger()),
-      handle: async () => done(),
+      handle: async () => {},
     });
 
     await handler({ Records: [sqsRecord('A1')] }, contextWithTimeLeft(60_000));

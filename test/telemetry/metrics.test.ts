@@ -2,7 +2,7 @@ import { Metrics } from '@aws-lambda-powertools/metrics';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { metricNames } from '../../lib/core/telemetry-event.ts';
-import { createJobs, defineJob, done, fifoHandler, permanent } from '../../lib/index.ts';
+import { createJobs, defineJob, fifoHandler, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
 import { metricsObserver } from '../../lib/telemetry/index.ts';
@@ -62,7 +62,6 @@ describe('a metric', () => {
       async handle({ id }) {
         expect(lines()).toEqual([]);
         if (id.startsWith('C')) throw permanent('no-total', 'total is missing');
-        return done();
       },
     });
 
@@ -84,7 +83,7 @@ describe('a metric', () => {
 
   it('keeps its dimension when it has more than 100 values', async () => {
     const observe = metricsObserver(createMetrics());
-    const handler = fifoHandler({ parse: String, observe, handle: async () => done() });
+    const handler = fifoHandler({ parse: String, observe, handle: async () => {} });
 
     await handler(
       { Records: Array.from({ length: 250 }, (_, i) => sqsRecord(`A${i}`)) },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs, done, fifoHandler } from '../../lib/index.ts';
+import { createJobs, fifoHandler } from '../../lib/index.ts';
 import { redrivenReason } from '../../lib/queue/dead-letter.ts';
 import {
   createContext,
@@ -15,7 +15,7 @@ import {
 } from '../support/count-job.ts';
 
 /** Processes one record, and returns the kinds of its telemetry events. */
-async function processRecord(record: ReturnType<typeof createRecord>, handle = async () => done()) {
+async function processRecord(record: ReturnType<typeof createRecord>, handle = async () => {}) {
   const backend = createTestBackend();
   await fifoHandler({ parse: String, handle }, backend)(
     createSqsEvent(record),

@@ -1,8 +1,10 @@
 import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { defineTable, deltaProjection, done, snapshotProjection } from '../../lib/index.ts';
-import type { KeyOf } from '../../lib/tables/define-table.ts';
+import { defineTable, deltaProjection, snapshotProjection, type QueueContext } from '../../lib/index.ts';
+import { type KeyOf } from '../../lib/tables/define-table.ts';
 import { copyJob } from '../support/copy-job.ts';
+
+declare const done: QueueContext['done'];
 
 const orders = defineTable({
   name: 'orders',

@@ -21,13 +21,11 @@ import {
   defineConsumer,
   defineJob,
   deltaProjection,
-  done,
   type EventOf,
   fifoHandler,
   isFailure,
   minutes,
   permanent,
-  retryLater,
   seconds,
   snapshotProjection,
   streamHandler,
@@ -124,7 +122,6 @@ export const plain = fifoHandler({
   schema: Order,
   async handle(order) {
     expectTypeOf(order.body.total).toBeNumber();
-    return done();
   },
 });
 plain satisfies SQSHandler;
@@ -153,7 +150,7 @@ export const orders = (own: Backend) =>
             retryAfter: minutes(1),
           });
         await ship(order.body, { idempotencyKey: order.id, signal: context.signal });
-        return order.body.total > 10 ? done() : retryLater({ after: seconds(30) });
+        return order.body.total > 10 ? undefined : context.retryLater({ after: seconds(30) });
       },
     },
     own,
@@ -164,7 +161,6 @@ export const lines = fifoHandler({
   concurrency: 50,
   async handle(message) {
     expectTypeOf(message.body).toEqualTypeOf<string[]>();
-    return done();
   },
 });
 
@@ -175,7 +171,6 @@ export const clicks = streamHandler({
     expectTypeOf(click.body.page).toBeString();
     expectTypeOf(click.key).toBeString();
     void click.record.kinesis.data;
-    return done();
   },
 });
 clicks satisfies KinesisStreamHandler;
@@ -186,7 +181,6 @@ export const rows = streamHandler({
   async handle({ body, record }) {
     expectTypeOf(body.new).toEqualTypeOf<Order | undefined>();
     void record.dynamodb?.Keys;
-    return done();
   },
 });
 rows satisfies DynamoDBStreamHandler;
@@ -198,7 +192,6 @@ export const topic = streamHandler({
     expectTypeOf(body).toEqualTypeOf<string[]>();
     expectTypeOf(key).toEqualTypeOf<string | undefined>();
     expectTypeOf(record.offset).toBeNumber();
-    return done();
   },
 });
 export const firstFailedPartition = async (
@@ -266,8 +259,8 @@ export const mail = defineConsumer({
   uses: [mailTable],
   inbox: { table: 'mail' },
   events: [exportJob, importJob],
-  async handle(event) {
-    if (event.type !== 'import.succeeded') return done();
+  async handle(event, { done }) {
+    if (event.type !== 'import.succeeded') return undefined;
     return done({
       writes: [
         {
@@ -289,9 +282,9 @@ export const foreign = defineConsumer({
       z.object({ count: z.number() }).transform((old) => ({ rows: old.count })),
     ]),
   },
-  async handle(event) {
+  async handle(event, { retryLater }) {
     const rows: number = event.data.rows;
-    return rows > 0 ? done() : retryLater({ after: seconds(30) });
+    return rows > 0 ? undefined : retryLater({ after: seconds(30) });
   },
 });
 export const resynced = deltaProjection({

@@ -2,8 +2,10 @@ import type { Context, DynamoDBStreamEvent } from 'aws-lambda';
 import { it } from 'vitest';
 import { z } from 'zod';
 import { createHandler } from '../../lib/aws/index.ts';
-import { type Backend, createJobs, defineConsumer, defineJob, deltaProjection, done, type Failure, fifoHandler, permanent, retryLater, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
+import { type Backend, createJobs, defineConsumer, defineJob, deltaProjection, type Failure, fifoHandler, permanent, type QueueContext, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+
+declare const retryLater: QueueContext['retryLater'];
 
 declare const backend: Backend;
 declare const failure: Failure;
@@ -24,7 +26,7 @@ const jobs = createJobs(backend);
 // None of these statements may compile. The type check fails as soon as one does.
 it('rejects durations without a unit', () => {
   // @ts-expect-error a bare number has no unit
-  fifoHandler({ schema: Order, margin: 2000, async handle() { return done(); } });
+  fifoHandler({ schema: Order, margin: 2000, async handle() { } });
   // @ts-expect-error arithmetic loses the unit
   retryLater({ after: seconds(5) * 2 });
   // @ts-expect-error an Instant is not a Duration
@@ -35,13 +37,13 @@ it('rejects durations without a unit', () => {
 
 it('rejects wrong ways to parse and read bodies', () => {
   // @ts-expect-error schema and parser together
-  fifoHandler({ schema: Order, parse: (text: string) => ({ id: text }), async handle() { return done(); } });
+  fifoHandler({ schema: Order, parse: (text: string) => ({ id: text }), async handle() { } });
   // @ts-expect-error neither schema nor parser
-  fifoHandler({ async handle() { return done(); } });
+  fifoHandler({ async handle() { } });
   // @ts-expect-error unwrap works only with a schema
-  fifoHandler({ parse: (text) => text, unwrap: 'sns', async handle() { return done(); } });
+  fifoHandler({ parse: (text) => text, unwrap: 'sns', async handle() { } });
   // @ts-expect-error a misspelt field of the body
-  fifoHandler({ schema: Order, async handle(order) { return order.body.idd ? done() : done(); } });
+  fifoHandler({ schema: Order, async handle(order) { return order.body.idd ? undefined : undefined; } });
 });
 
 it('rejects missing and wrong answers', () => {
@@ -54,9 +56,9 @@ it('rejects missing and wrong answers', () => {
   // @ts-expect-error only done() creates this answer
   fifoHandler({ schema: Order, async handle() { return { kind: 'done' }; } });
   // @ts-expect-error a handler must return a promise
-  fifoHandler({ schema: Order, handle() { return done(); } });
+  fifoHandler({ schema: Order, handle() { } });
   // @ts-expect-error retryLater needs a backend
-  fifoHandler({ schema: Order, async handle() { return retryLater({ after: seconds(5) }); } });
+  fifoHandler({ schema: Order, async handle(_, { retryLater }) { return retryLater({ after: seconds(5) }); } });
   // @ts-expect-error a message has no job to complete
   fifoHandler({ schema: Order, async handle(_, context) { context.complete({}); } });
 });
@@ -91,7 +93,7 @@ it('rejects wrong uses of the job client', () => {
 
 it('rejects wrong arguments of handlers', () => {
   // @ts-expect-error retry settings need a backend
-  fifoHandler({ schema: Order, retry: { maxAttempts: 3 }, async handle() { return done(); } });
+  fifoHandler({ schema: Order, retry: { maxAttempts: 3 }, async handle() { } });
   // @ts-expect-error maxAttempts belongs in retry
   defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => {} });
   // @ts-expect-error retry is a setting of the job
@@ -105,7 +107,7 @@ it('rejects wrong arguments of handlers', () => {
 });
 
 it('rejects wrong uses of the local environment', async () => {
-  const handler = () => fifoHandler({ schema: Order, async handle() { return done(); } });
+  const handler = () => fifoHandler({ schema: Order, async handle() { } });
   await using real = await startLocal({ jobs: [shipJob], clock: 'real', handlers: { 'orders.fifo': handler } });
   // @ts-expect-error a real clock can't be moved
   await real.clock.advance(seconds(1));
@@ -117,43 +119,43 @@ it('rejects wrong uses of the local environment', async () => {
 
 it('rejects options that a stream does not support', () => {
   // @ts-expect-error a source that has no order
-  streamHandler({ source: 'sns', schema: Order, async handle() { return done(); } });
+  streamHandler({ source: 'sns', schema: Order, async handle() { } });
   // @ts-expect-error a table's rows are not text, so parse is not supported
-  streamHandler({ source: 'dynamodb', parse: (text: string) => text, async handle() { return done(); } });
+  streamHandler({ source: 'dynamodb', parse: (text: string) => text, async handle() { } });
   // @ts-expect-error a table's rows are never wrapped
-  streamHandler({ source: 'dynamodb', schema: Order, unwrap: 'sns', async handle() { return done(); } });
+  streamHandler({ source: 'dynamodb', schema: Order, unwrap: 'sns', async handle() { } });
   // @ts-expect-error a stream's record can't be deferred
-  streamHandler({ source: 'kinesis', schema: Order, async handle() { return retryLater({ after: seconds(5) }); } });
+  streamHandler({ source: 'kinesis', schema: Order, async handle(_, { retryLater }) { return retryLater({ after: seconds(5) }); } });
   // @ts-expect-error a stream handler can't commit writes
-  streamHandler({ source: 'kinesis', schema: Order, async handle() { return done({ writes: [] }); } });
+  streamHandler({ source: 'kinesis', schema: Order, async handle(_, { done }) { return done({ writes: [] }); } });
   // @ts-expect-error a Kafka record has no Kinesis fields
-  streamHandler({ source: 'kafka', schema: Order, async handle({ record }) { return record.kinesis ? done() : done(); } });
+  streamHandler({ source: 'kafka', schema: Order, async handle({ record }) { return record.kinesis ? undefined : undefined; } });
   // @ts-expect-error a Kafka record may have no key
-  streamHandler({ source: 'kafka', schema: Order, async handle({ key }) { return key.length > 0 ? done() : done(); } });
+  streamHandler({ source: 'kafka', schema: Order, async handle({ key }) { return key.length > 0 ? undefined : undefined; } });
 });
 
 it('rejects invalid poison and inbox settings', () => {
   // @ts-expect-error a policy without a backend
-  fifoHandler({ schema: Order, poison: 'dead-letter', async handle() { return done(); } });
+  fifoHandler({ schema: Order, poison: 'dead-letter', async handle() { } });
   // @ts-expect-error an inbox without a backend
-  fifoHandler({ schema: Order, inbox: { table: 'orders' }, async handle() { return done(); } });
+  fifoHandler({ schema: Order, inbox: { table: 'orders' }, async handle() { } });
   // @ts-expect-error writes without a backend
-  fifoHandler({ schema: Order, async handle() { return done({ writes: [] }); } });
+  fifoHandler({ schema: Order, async handle(_, { done }) { return done({ writes: [] }); } });
   // @ts-expect-error an unknown policy
-  fifoHandler({ schema: Order, poison: 'drop', async handle() { return done(); } }, backend);
+  fifoHandler({ schema: Order, poison: 'drop', async handle() { } }, backend);
   // @ts-expect-error an id made of a field that the body lacks
-  fifoHandler({ schema: Order, inbox: { table: 'orders', id: ({ body }) => body.idd }, async handle() { return done(); } }, backend);
+  fifoHandler({ schema: Order, inbox: { table: 'orders', id: ({ body }) => body.idd }, async handle() { } }, backend);
 });
 
 it('rejects invalid consumers and projections', () => {
   // @ts-expect-error handle and projections together
-  defineConsumer({ name: 'c', events: shipJob, projections: [], async handle() { return done(); } });
+  defineConsumer({ name: 'c', events: shipJob, projections: [], async handle() { } });
   // @ts-expect-error neither of them
   defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob });
   // @ts-expect-error a type that this job never has
-  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? done() : done(); } });
+  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? undefined : undefined; } });
   // @ts-expect-error data before the type is known
-  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.data.parcels ? done() : done(); } });
+  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.data.parcels ? undefined : undefined; } });
   // @ts-expect-error change must return skip explicitly
   snapshotProjection({ events: shipJob, name: 's', table: 't', change(event) { if (event.type === 'ship.failed') return { kind: 'skip' }; } });
   // @ts-expect-error an unknown value for onGap

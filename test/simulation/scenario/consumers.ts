@@ -1,11 +1,5 @@
-import {
-  defineConsumer,
-  deltaProjection,
-  done,
-  type EventOf,
-  snapshotProjection,
-} from '../../../lib/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import { defineConsumer, deltaProjection, type EventOf, snapshotProjection } from '../../../lib/index.ts';
+import { type SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { definePlainTable } from '../../support/tables.ts';
 import { type JobName, jobs } from './jobs.ts';
 
@@ -60,7 +54,7 @@ function defineLogger(name: LoggerName) {
     inbox: { table: consumerTable },
     events: jobsByLogger[name],
     uses: [consumerTable],
-    handle: async (event) => done({ writes: [buildLogWrite(name, event)] }),
+    handle: async (event, { done }) => done({ writes: [buildLogWrite(name, event)] }),
   });
 }
 

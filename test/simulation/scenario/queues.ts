@@ -1,27 +1,12 @@
-import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
-import {
-  addDuration,
-  elapsed,
-  type Instant,
-  milliseconds,
-  minutes,
-  seconds,
-} from '../../../lib/core/time.ts';
-import {
-  type Backend,
-  done,
-  fifoHandler,
-  type Message,
-  type MessageAnswer,
-  permanent,
-  retryLater,
-  unavailable,
-} from '../../../lib/index.ts';
+import { type HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
+import { addDuration, elapsed, type Instant, milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
+import { type Backend, fifoHandler, type Message, type MessageAnswer, permanent, unavailable, type QueueContext } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import type { PoisonPolicy } from '../../../lib/queue/options.ts';
-import type { MessageCode } from '../../../lib/queue/queue-context.ts';
+import { type SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import { type PoisonPolicy } from '../../../lib/queue/options.ts';
+import { type MessageCode } from '../../../lib/queue/queue-context.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
+import { type OrNothing } from '../../../lib/batch/answers.ts';
 
 export type QueueName = 'parking.fifo' | 'dead-lettering.fifo';
 
@@ -56,8 +41,10 @@ export function createQueues(
     const parse = (text: string) => JSON.parse(text) as Body;
     const code: MessageCode<Message<Body>> =
       method === 'handle'
-        ? { handle: (message) => handleMessage(backend, queue, message) }
-        : { handleBatch: (messages) => handleBatch(backend, queue, messages) };
+        ? { handle: (message, context) => handleMessage({ backend, queue, context }, message) }
+        : {
+            handleBatch: (messages, context) => handleBatch({ backend, queue, context }, messages),
+          };
     return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
@@ -66,12 +53,18 @@ export function createQueues(
   };
 }
 
+interface Call {
+  readonly backend: Backend;
+  readonly queue: QueueName;
+  readonly context: QueueContext;
+}
+
 /** The error of every second message ends the whole call. The others are returned, and the call goes on. */
-async function handleBatch(backend: Backend, queue: QueueName, messages: readonly Message<Body>[]) {
-  const results: (MessageAnswer | Error)[] = [];
+async function handleBatch(call: Call, messages: readonly Message<Body>[]) {
+  const results: OrNothing<MessageAnswer | Error>[] = [];
   for (const [index, message] of messages.entries()) {
     try {
-      results.push(await handleMessage(backend, queue, message, messages[index - 1]?.body.number));
+      results.push(await handleMessage(call, message, messages[index - 1]?.body.number));
     } catch (error) {
       if (message.body.number % 2 === 1) throw error;
       results.push(error as Error);
@@ -81,11 +74,10 @@ async function handleBatch(backend: Backend, queue: QueueName, messages: readonl
 }
 
 async function handleMessage(
-  backend: Backend,
-  queue: QueueName,
+  { backend, queue, context: { done, retryLater } }: Call,
   { attempt, body, groupId, sentAt }: Message<Body>,
   previous = -1,
-): Promise<MessageAnswer> {
+): Promise<OrNothing<MessageAnswer>> {
   const { clock, store } = backend;
   if (body.durationMs > 0) await clock.sleep(milliseconds(body.durationMs));
   if (body.isDeferred && addDuration(sentAt, seconds(5)) > clock.now())

@@ -1,5 +1,5 @@
 import { onAws } from '../../../lib/aws/index.ts';
-import { done, fifoHandler, permanent } from '../../../lib/index.ts';
+import { fifoHandler, permanent } from '../../../lib/index.ts';
 
 /** Parks the group of the first message, and accepts all messages from then on. */
 let hasFailed = false;
@@ -10,7 +10,7 @@ export const handler = fifoHandler(
     poison: 'park',
     inbox: true,
     async handle() {
-      if (hasFailed) return done();
+      if (hasFailed) return undefined;
       hasFailed = true;
       throw permanent('out-of-stock', 'the item is out of stock');
     },

@@ -1,0 +1,133 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { createProjectPlayground } from '../../lib/console/playground.ts';
+import { checkConfig, listDefinitions, listTables } from '../../lib/definitions/check-config.ts';
+import { createPlan } from '../../lib/dev/plan.ts';
+import {
+  type Config,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  defineTable,
+  deltaProjection,
+} from '../../lib/index.ts';
+import { simulate, startLocal } from '../../lib/local/index.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
+
+const item = z.object({ id: z.string(), other: z.string() });
+const sellers = defineTable({ name: 'sellers', item, partitionKey: 'id' });
+const otherSellers = defineTable({ name: 'sellers', item, partitionKey: 'other' });
+
+const job = (name: string, settings: object = {}) =>
+  defineJob({ name, input: z.string(), async run() {}, ...settings });
+const queue = (name: string, uses: readonly Usable[] = []) =>
+  defineQueue({ name, parse: String, uses, async handle() {} });
+const payout = job('payout');
+
+describe('a config is refused', () => {
+  it.each<[string, Config, string]>([
+    [
+      'two jobs with one name',
+      { jobs: [payout, job('payout')] },
+      'job "payout" and job "payout" have the same name. Rename one of them',
+    ],
+    [
+      'a job and a queue with one name',
+      { jobs: [payout], queues: [queue('payout')] },
+      'job "payout" and queue "payout" have the same name',
+    ],
+    ['a job that is listed twice', { jobs: [payout, payout] }, 'lists job "payout" twice'],
+    [
+      'a queue with the name of a shared queue',
+      { jobs: [job('a', { sharedQueue: 'small' })], queues: [queue('small')] },
+      'queue "small" has the name of a sharedQueue',
+    ],
+    [
+      'a job that a job uses, but that is not listed',
+      { jobs: [job('parent', { uses: [payout] })] },
+      'job "parent" uses job "payout", so nothing would run what it submits. Add "payout" to the jobs',
+    ],
+    [
+      'a job that a queue uses, but that is not listed',
+      { queues: [queue('webhooks', [payout])] },
+      'queue "webhooks" uses job "payout"',
+    ],
+    [
+      'one table with different keys',
+      { queues: [queue('a', [sellers]), queue('b', [otherSellers.readOnly])] },
+      'table "sellers" has the keys { id: string } and the timeToLiveAttribute ttl in queue "a", but the keys { other: string }',
+    ],
+    [
+      'one limit with different settings',
+      { jobs: [1, 2].map((concurrency) => job(`j${concurrency}`, { limit: { name: 'bank', concurrency } })) },
+      'the limit "bank" has {"concurrency":1} in job "j1", but {"concurrency":2} in job "j2"',
+    ],
+    [
+      'one group with different values of onFailure',
+      { jobs: ['hold', 'continue'].map((onFailure) => job(onFailure, { group: { name: 'g', key: String, onFailure } })) },
+      `the group "g" has onFailure 'hold' in job "hold", but 'continue' in job "continue"`,
+    ],
+    [
+      'a queue among the jobs',
+      { jobs: [queue('a') as never] },
+      'jobs[0] must be the result of defineJob, got queue "a"',
+    ],
+    [
+      'a missing import',
+      { consumers: [undefined as never] },
+      'consumers[0] must be the result of defineConsumer, got undefined',
+    ],
+    [
+      'queues by name',
+      { queues: { a: queue('a') } as never },
+      'queues must be a list of what defineQueue returns, got object',
+    ],
+  ])('by every tool if it has %s', async (_, config, message) => {
+    await expect(startLocal(config)).rejects.toThrow(message);
+    await expect(simulate({ ...config, seeds: 1, async scenario() {} })).rejects.toThrow(message);
+    expect(() => createPlan(config)).toThrow(message);
+    expect(() => createProjectPlayground(config, 'shop')).toThrow(message);
+  });
+
+  it('with the files of its definitions, if the caller knows them', () => {
+    const config = { queues: [queue('webhooks', [payout])] };
+
+    expect(() => checkConfig(config, ({ name }) => `src/${name}.ts`)).toThrow(
+      /^src\/webhooks\.ts uses job "payout"/,
+    );
+  });
+});
+
+describe('the tables of a config', () => {
+  const listAccess = (config: Config) =>
+    listTables(listDefinitions(config)).map(({ name, access }) => `${name} ${access}`);
+
+  it('can be written if one definition needs that', () => {
+    const [reader, writer] = [queue('a', [sellers.readOnly]), queue('b', [sellers])];
+
+    expect(listAccess({ queues: [reader] })).toEqual(['sellers read']);
+    expect(listAccess({ queues: [reader, writer] })).toEqual(['sellers write']);
+    expect(listAccess({ queues: [writer, reader] })).toEqual(['sellers write']);
+  });
+
+  it('include those of inboxes and projections, but not the table messages', () => {
+    const sums = deltaProjection({
+      name: 'sums',
+      events: payout,
+      table: 'sums',
+      cursorTable: 'cursors',
+      change: () => ({ kind: 'skip' }),
+    });
+    const overview = defineConsumer({ name: 'overview', events: payout, projections: [sums] });
+    const queues = [{ table: sellers }, true as const].map((inbox, index) =>
+      defineQueue({ name: `q${index}`, parse: String, inbox, async handle() {} }),
+    );
+
+    expect(listAccess({ queues, consumers: [overview] })).toEqual([
+      'sellers write',
+      'sums write',
+      'cursors write',
+    ]);
+    expect(overview.fillsGaps).toBe(true);
+  });
+});

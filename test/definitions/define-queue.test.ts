@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { defineQueue, minutes, permanent, seconds } from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { createTestBackend } from '../support/backend.ts';
+
+const basics = { name: 'orders', schema: z.string(), async handle() {} };
+
+describe('a defined queue', () => {
+  it('runs from a config, and skips a message whose id its inbox has', async () => {
+    const seen: string[] = [];
+    const orders = defineQueue({
+      ...basics,
+      inbox: { id: ({ body }) => body },
+      handle: async ({ body }) => void seen.push(body),
+    });
+    await using local = await startLocal({ queues: [orders], wrap: 'unused.ts', entries: {} });
+
+    for (const body of ['a', 'b', 'a']) await local.queue(orders).send(body, { group: 'A' });
+    await local.runUntilIdle();
+
+    expect(seen).toEqual(['a', 'b']);
+  });
+
+  it('is a standard queue with fifo: false, whose messages need no group', async () => {
+    const handle = () => Promise.reject(permanent('no', 'no'));
+    const orders = defineQueue({ ...basics, fifo: false, handle });
+    await using local = await startLocal({ queues: [orders] });
+
+    await local.queue(orders).send('a');
+    await local.runUntilIdle();
+
+    expect(local.queue(orders).deadLetters()).toMatchObject([{ code: 'no' }]);
+  });
+
+  it.each(['lambda', 'container'] as const)('has its own timeout on %s', async (runOn) => {
+    const timesLeft: number[] = [];
+    const orders = defineQueue({
+      ...basics,
+      runOn,
+      timeout: minutes(5),
+      handle: async (_, { remaining }) => void timesLeft.push(remaining()),
+    });
+    await using local = await startLocal({ queues: [orders] });
+
+    await local.queue(orders).send('a', { group: 'A' });
+    await local.runUntilIdle();
+
+    expect(timesLeft).toEqual([minutes(5) - seconds(2)]);
+  });
+
+  it.each([
+    [{ name: 'orders.fifo' }, '1 to 64 letters, digits and dashes, got "orders.fifo"'],
+    [{ fifo: 'no' }, 'fifo of queue "orders" must be true or false, got "no"'],
+    [{ fifo: false, poison: 'park' }, "poison: 'park' needs a FIFO queue"],
+    [{ poison: 'drop' }, "poison must be 'dead-letter', 'park' or 'block'"],
+    [{ retry: { maxAttempts: 0 } }, 'retry.maxAttempts must be an integer of at least 1'],
+    [{ inbox: { consumer: 'orders' } }, 'unknown setting "inbox.consumer"'],
+    [{ timeout: minutes(31) }, "Shorten it, or set runOn: 'container'"],
+    [{ uses: [undefined] }, /^uses\[0\] of queue "orders" is undefined, .* declareJob/],
+    [{ schema: undefined }, 'exactly one of schema and parse'],
+  ])('is refused at once with %o', (settings, message) => {
+    expect(() => defineQueue({ ...basics, ...settings } as never)).toThrow(message);
+  });
+
+  it('shares its handler with no other definition', () => {
+    const both = [defineQueue(basics), defineQueue({ ...basics, name: 'other' })];
+
+    expect(() => createHandler(both as never, createTestBackend())).toThrow(
+      'only jobs can share a handler',
+    );
+  });
+});

@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import type { HandlerPromise } from '../../lib/batch/answers.ts';
+import {
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  defineTable,
+  type MessageAnswer,
+  minutes,
+  type QueueContext,
+} from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import type { Usable } from '../../lib/tables/uses.ts';
+
+const item = z.object({ id: z.string() });
+const sellers = defineTable({ name: 'sellers', item, partitionKey: 'id' });
+const payout = defineJob({ name: 'payout', input: z.string(), async run() {} });
+const other = defineJob({ name: 'other', input: z.string(), async run() {}, uses: [sellers] });
+
+type Context = QueueContext<typeof sellers | typeof payout>;
+type Work = (context: Context) => HandlerPromise<MessageAnswer>;
+
+const save = ({ done }: Context, id = 'ann') => done({ writes: [{ put: sellers, item: { id } }] });
+const submit: Work = async ({ jobs }) => void (await jobs.submit(payout, { key: 'a', input: '' }));
+const read: Work = async ({ tables }) => void (await tables.get(sellers, { id: 'ann' }));
+
+/** Runs one message. The cast stands for code that the compiler doesn't check. */
+async function runMessage(uses: readonly Usable[], work: Work) {
+  const orders = defineQueue({
+    name: 'orders',
+    parse: String,
+    uses,
+    handle: (_, context) => work(context as Context),
+  });
+  await using local = await startLocal({ jobs: [payout, other], queues: [orders] });
+  await local.queue(orders).send('', { group: 'A' });
+  await local.runUntilIdle();
+  return {
+    codes: local.queue(orders).deadLetters().map(({ code }) => code),
+    rows: await local.tables.scan(sellers).toArray(),
+    payouts: local.events(payout).length,
+  };
+}
+
+describe('the context of a queue', () => {
+  it('submits a job in uses', async () => {
+    expect(await runMessage([payout], submit)).toMatchObject({ codes: [], payouts: 1 });
+  });
+
+  it.each<[string, readonly Usable[], Work]>([
+    ['a job, if it uses nothing', [], submit],
+    ['a job, if it uses another one', [other], submit],
+    ['a read', [payout], read],
+    ['a write to a table that it may only read', [sellers.readOnly], async (context) => save(context)],
+  ])('refuses %s', async (_, uses, work) => {
+    expect(await runMessage(uses, work)).toEqual({ codes: ['not-in-uses'], rows: [], payouts: 0 });
+  });
+
+  it.each<[string, Work]>([
+    ['done', async (context) => void save(context)],
+    ['retryLater', async ({ retryLater }) => void retryLater({ after: minutes(1) })],
+  ])('fails the message if the result of %s is not returned', async (_, work) => {
+    expect(await runMessage([sellers], work)).toMatchObject({
+      codes: ['answer-not-returned'],
+      rows: [],
+    });
+  });
+
+  it('fails only the message whose answer handleBatch has not returned', async () => {
+    const orders = defineQueue({
+      name: 'orders',
+      schema: z.string(),
+      uses: [sellers, payout],
+      handleBatch: async (messages, context) =>
+        messages.map(({ body }) => (body === 'b' ? void save(context, body) : save(context, body))),
+    });
+    await using local = await startLocal({ jobs: [payout], queues: [orders] });
+
+    await Promise.all([...'abc'].map((id) => local.queue(orders).send(id, { group: 'A' })));
+    await local.runUntilIdle();
+
+    const rows = await local.tables.scan(sellers).toArray();
+    expect(rows.map(({ id }) => id).sort()).toEqual(['a', 'c']);
+    expect(local.queue(orders).deadLetters()).toMatchObject([
+      { body: '"b"', code: 'answer-not-returned' },
+    ]);
+  });
+});
+
+it('the context of a consumer reads its tables and jobs', async () => {
+  const seen: unknown[] = [];
+  const audit = defineConsumer({
+    name: 'audit',
+    events: payout,
+    uses: [sellers.readOnly, payout],
+    async handle({ job: { key } }, { jobs, tables }) {
+      seen.push((await jobs.get(payout, key))?.status, await tables.get(sellers, { id: key }));
+    },
+  });
+  await using local = await startLocal({ jobs: [payout], consumers: [audit] });
+  await local.tables.commit([{ put: sellers, item: { id: 'ann' } }]);
+
+  await local.jobs.submit(payout, { key: 'ann', input: '' });
+  await local.runUntilIdle();
+
+  expect(seen).toEqual(['succeeded', { id: 'ann' }]);
+});
