@@ -21,6 +21,7 @@ export type {
 export type { HandlerContext } from './batch/handler-context.ts';
 export type { Handler, SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
+export { type Config, defineConfig } from './config/config.ts';
 export { type ConsumerSettings, defineConsumer } from './consumers/define-consumer.ts';
 export { deltaProjection } from './consumers/delta-projection.ts';
 export type { Projection } from './consumers/projection.ts';
@@ -33,7 +34,6 @@ export type { Json } from './core/json.ts';
 export type { Schema } from './core/schema.ts';
 export type { TelemetryEvent } from './core/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
-export { type Config, defineConfig } from './definitions/config.ts';
 export type { Consumer, Definition, Queue } from './definitions/definition.ts';
 export type { ChildRequest, Children, ChildSteps } from './jobs/children/api.ts';
 export {

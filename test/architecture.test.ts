@@ -11,12 +11,14 @@ const layers = [
   'opentelemetry',
   'batch',
   'streams',
+  'tables',
+  'definitions',
   'queue',
   'jobs',
   'outbox',
   'timer',
   'consumers',
-  'config.ts',
+  'config',
   'index.ts',
   'backend',
   'aws',
@@ -28,6 +30,9 @@ const layers = [
   'console',
   'cli',
 ].map((name) => `lib/${name}`);
+
+/** `uses` lists jobs, so these parts may name the types of `lib/jobs`. They get its code from the jobs that they are given. */
+const usersOfJobTypes = ['lib/tables', 'lib/definitions', 'lib/queue'];
 
 /** The files that folders outside `lib/` may import by path. For everything else they use the package, as users do. */
 const allowedPaths: Readonly<Record<string, readonly string[]>> = {
@@ -106,6 +111,8 @@ describe('imports', () => {
   it.each([
     ['lib/batch/x.ts', "import { a } from '../queue/inbox.ts';"],
     ['lib/core/x.ts', "import type { a } from '../ports/store.ts';"],
+    ['lib/queue/x.ts', "import { a } from '../jobs/client.ts';"],
+    ['lib/batch/x.ts', "import type { a } from '../jobs/client.ts';"],
     ['lib/jobs/x.ts', "export { a } from '../index.ts';"],
     ['lib/jobs/x.ts', "type A = import('../outbox/relay.ts').A;"],
     ['lib/jobs/x.ts', "const a = await import('node:fs');"],
@@ -163,8 +170,9 @@ describe('mutable state at module level', () => {
 function findForbiddenImports(path: string, text: string): readonly string[] {
   const folder = [...layers, ...Object.keys(allowedPaths)].findLast((name) => isInside(path, name));
   if (folder === undefined) return [`${path} is in a folder that this test does not list`];
+  const jobTypes = /^import type \{[^}]*\} from '\.\.\/jobs\/.*$/gm;
   return ts
-    .preProcessFile(text)
+    .preProcessFile(usersOfJobTypes.includes(folder) ? text.replace(jobTypes, '') : text)
     .importedFiles.map(({ fileName }) => fileName)
     .filter((name) =>
       name.startsWith('.')

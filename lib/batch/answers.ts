@@ -1,9 +1,9 @@
 import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import { type brand } from '../core/ids.ts';
+import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
-import { type Outcome } from './run-batch.ts';
+import type { Outcome } from './run-batch.ts';
 
 /** What the `done` and `retryLater` of a handler's context return. */
 export type MessageAnswer = DoneWithWritesAnswer | RetryLaterAnswer;

@@ -1,6 +1,6 @@
+import { checkConfig } from '../config/check-config.ts';
+import type { Config } from '../config/config.ts';
 import type { Json } from '../core/json.ts';
-import { checkConfig } from '../definitions/check-config.ts';
-import type { Config } from '../definitions/config.ts';
 import { toQueueName } from '../definitions/definition.ts';
 import type { LocalSettings } from '../local/start-local.ts';
 import type { Tutorial } from './tutorial.ts';

@@ -1,8 +1,8 @@
+import { checkConfig, listDefinitions, listTables } from '../config/check-config.ts';
+import type { Config } from '../config/config.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
-import { checkConfig, listDefinitions, listTables } from '../definitions/check-config.ts';
-import type { Config } from '../definitions/config.ts';
 import { toQueueName } from '../definitions/definition.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { groupByQueue } from '../jobs/shared-queues.ts';

@@ -15,6 +15,7 @@ import {
   resolveLimit,
 } from './lines/settings.ts';
 import type { NotificationSchemas } from './steps/api.ts';
+import { submitter } from './submission-writes.ts';
 
 /**
  * Describes a job without its code. Callers that import only this don't load the job's libraries, and two jobs can use
@@ -109,8 +110,9 @@ export function createDeclaration(contract: Contract): Omit<JobDefinition, 'run'
     retry: resolveRetryPolicy(),
     codeVersion: 1,
     schedules: {},
-    // A handler gets its client from a job in its `uses`, so that a bundle without jobs doesn't contain that code.
+    // A handler gets these two from a job in its `uses`, so that a bundle without jobs doesn't contain their code.
     '~createClient': createClient,
+    '~submitter': submitter,
   };
   return Object.freeze(declaration) as unknown as JobDefinition;
 }

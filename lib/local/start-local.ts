@@ -1,12 +1,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
+import { type Config, configNames } from '../config/config.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, type Duration, hours, milliseconds } from '../core/time.ts';
-import { type Config, configNames } from '../definitions/config.ts';
 import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
 import { createJobs, type JobClient } from '../jobs/client.ts';
 import type { Job } from '../jobs/define-job.ts';

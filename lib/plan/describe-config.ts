@@ -1,15 +1,10 @@
 // The child process of inspect-config.ts runs this file, and reports the result as JSON.
 
+import { checkConfig, type Listed, listDefinitions, listTables } from '../config/check-config.ts';
+import { type Config, defineConfig } from '../config/config.ts';
 import { permanent } from '../core/failure.ts';
 import { canaryJobName } from '../core/resources.ts';
 import { max } from '../core/time.ts';
-import {
-  checkConfig,
-  type Listed,
-  listDefinitions,
-  listTables,
-} from '../definitions/check-config.ts';
-import { type Config, defineConfig } from '../definitions/config.ts';
 import { describeJobs, listLineNames } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';

@@ -1,7 +1,3 @@
-import { type Job, type JobDefinition } from '../jobs/define-job.ts';
-import { type JobClient } from '../jobs/client.ts';
-import { requireUse } from '../tables/uses.ts';
-import { type Writes } from '../tables/writes.ts';
 import { AnswerTracker } from '../batch/answer-tracker.ts';
 import {
   type BatchPromise,
@@ -17,9 +13,13 @@ import {
 } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
 import type { Message } from '../batch/sqs-messages.ts';
+import type { JobClient } from '../jobs/client.ts';
+import type { Job, JobDefinition } from '../jobs/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
 import type { User } from '../tables/uses.ts';
+import { requireUse } from '../tables/uses.ts';
+import type { Writes } from '../tables/writes.ts';
 import type { BatchHandler } from './handle-batch.ts';
 import type { MessageHandler } from './process-message.ts';
 

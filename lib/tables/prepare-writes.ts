@@ -6,12 +6,9 @@ import { permanent } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue } from '../core/values.ts';
-import type { Job, JobRequest } from '../jobs/define-job.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { type CheckedRequest, checkRequest, isOwnJob } from '../jobs/job-request.ts';
+import type { JobDefinition, JobRequest } from '../jobs/define-job.ts';
+import type { CheckedRequest } from '../jobs/job-request.ts';
 import type { JobRow } from '../jobs/job-row.ts';
-import { buildSubmissions } from '../jobs/lines/advance-line.ts';
-import { createDraft } from '../jobs/submit.ts';
 import type { Backend } from '../ports/backend.ts';
 import { checkWrites } from '../ports/check-writes.ts';
 import type { Row, Write } from '../ports/store.ts';
@@ -40,6 +37,16 @@ export interface WriteContext {
 export interface PreparedWrite {
   readonly index: number;
   readonly write: Write;
+}
+
+/** Each job carries this code, so that the bundle of a handler that submits no jobs doesn't contain it. */
+export interface Submitter {
+  check(job: JobDefinition, request: JobRequest<unknown>): Promise<CheckedRequest>;
+  /** @param requests - by their place in the user's list */
+  build(
+    context: WriteContext,
+    requests: ReadonlyMap<number, CheckedRequest>,
+  ): Promise<readonly PreparedWrite[]>;
 }
 
 /**
@@ -75,7 +82,9 @@ export async function prepareWrites(
       `${call} takes at most ${maxWrites} writes, got ${count}. A job with a group or a limit counts twice. Split them over several transactions`,
     );
   if (rowWrites.length > 0) checkWrites(rowWrites.map(({ write }) => write));
-  const submissions = await buildJobWrites(context, requests);
+  const [first] = requests.keys();
+  const submissions =
+    first === undefined ? [] : await getSubmitter(list[first].submit).build(context, requests);
   return [...rowWrites, ...submissions].sort((a, b) => a.index - b.index);
 }
 
@@ -143,23 +152,16 @@ async function convertItem(table: Table, subject: string, item: unknown) {
 function checkSubmission({ user }: WriteContext, subject: string, write: UncheckedWrite) {
   checkRequestFields<object>(subject, write, fieldNames.submit);
   const { submit, ...request } = write;
-  const job = getDefinition(submit as Job);
-  requireUse(user, job);
-  return checkRequest(job, request as unknown as JobRequest<unknown>);
+  const submitter = getSubmitter(submit);
+  requireUse(user, submit as JobDefinition);
+  return submitter.check(submit as JobDefinition, request as unknown as JobRequest<unknown>);
 }
 
-async function buildJobWrites(
-  { backend, scope, trace, job }: WriteContext,
-  requests: ReadonlyMap<number, CheckedRequest>,
-): Promise<readonly PreparedWrite[]> {
-  const others = [...requests].filter(([, request]) => !(job && isOwnJob(job, request)));
-  if (others.length === 0) return [];
-  const drafts = await Promise.all(
-    others.map(([, request]) => createDraft(backend, request, { trace, ...(scope && { scope }) })),
-  );
-  const { store, clock, random, observe } = backend;
-  const submissions = await buildSubmissions({ store, clock, random, observe, scope }, drafts);
-  return others.flatMap(([index], place) =>
-    (submissions[place]?.writes ?? []).map((write) => ({ index, write })),
+function getSubmitter(job: unknown): Submitter {
+  const submitter: Submitter | undefined = Object(job)['~submitter'];
+  if (submitter !== undefined) return submitter;
+  throw permanent(
+    'job-not-defined',
+    `submit needs the result of defineJob or declareJob, got ${typeof job}`,
   );
 }

@@ -1,13 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { inboxWrite } from '../../lib/backend/index.ts';
-import { type Envelope } from '../../lib/core/cloud-event.ts';
+import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { defineConsumer, minutes } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
-import { copyJob, createCopyJobRow, deliverEvents, getDeadLetterCodes, getEnvelopes, statesProjection, storeJobs, sumsProjection } from '../support/copy-job.ts';
+import {
+  copyJob,
+  createCopyJobRow,
+  deliverEvents,
+  getDeadLetterCodes,
+  getEnvelopes,
+  statesProjection,
+  storeJobs,
+  sumsProjection,
+} from '../support/copy-job.ts';
 import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
 import { own } from '../support/tables.ts';
 

@@ -2,11 +2,29 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { rebuildProjections, type Store } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, defineTable, deltaProjection, fifoHandler, snapshotProjection, type Table } from '../../lib/index.ts';
-import { type Condition, type Write } from '../../lib/ports/store.ts';
-import { type PrimaryKey, type TableReference } from '../../lib/ports/table.ts';
-import { createContext, createRecord, createSqsEvent, createTestBackend } from '../support/backend.ts';
-import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes, storeJobs } from '../support/copy-job.ts';
+import {
+  defineConsumer,
+  defineTable,
+  deltaProjection,
+  fifoHandler,
+  snapshotProjection,
+  type Table,
+} from '../../lib/index.ts';
+import type { Condition, Write } from '../../lib/ports/store.ts';
+import type { PrimaryKey, TableReference } from '../../lib/ports/table.ts';
+import {
+  createContext,
+  createRecord,
+  createSqsEvent,
+  createTestBackend,
+} from '../support/backend.ts';
+import {
+  copyJob,
+  createCopyJobRow,
+  deliverEvents,
+  getEnvelopes,
+  storeJobs,
+} from '../support/copy-job.ts';
 
 interface KeyCase {
   readonly table: Table;
@@ -158,7 +176,11 @@ export function keysContract(
       it("saves a message's writes once", async () => {
         const backend = createBackend();
         const handler = fifoHandler(
-          { parse: String, uses: [table], handle: async (_, { done }) => done({ writes: [count(7)] }) },
+          {
+            parse: String,
+            uses: [table],
+            handle: async (_, { done }) => done({ writes: [count(7)] }),
+          },
           backend,
         );
         const event = createSqsEvent(createRecord(`A-${table.name}`));

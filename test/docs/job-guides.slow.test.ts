@@ -1,7 +1,6 @@
-import { type Queue } from '../../lib/index.ts';
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
-import type { Backend, Consumer, Job } from '../../lib/index.ts';
+import type { Backend, Consumer, Job, Queue } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { getFile } from '../support/job-file.ts';
 import { connectionRefused, fakeServer, loadExample, repeat } from './examples.ts';

@@ -1,10 +1,9 @@
-import { type Consumer } from '../../lib/index.ts';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readJobHistory } from '../../lib/cli/job-history.ts';
 import { formatHistory } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules, readSchedules } from '../../lib/cli/schedules.ts';
-import { days, hours, type Job } from '../../lib/index.ts';
+import { type Consumer, days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';

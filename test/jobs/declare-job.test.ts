@@ -61,7 +61,9 @@ describe('a declared job', () => {
     const other = defineJob({ name: 'other', input: z.null(), run });
 
     await expect(startLocal({ jobs: [ping as never] })).rejects.toThrow('only the declaration');
-    expect(() => createHandler([other, ping], createTestBackend())).toThrow('is only declared');
+    expect(() => createHandler([other, ping as never], createTestBackend())).toThrow(
+      'is only declared',
+    );
   });
 
   it.each<[() => unknown, string]>([

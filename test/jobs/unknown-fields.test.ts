@@ -1,10 +1,19 @@
 import { describe, expect, it } from 'vitest';
+import { done } from '../../lib/batch/answers.ts';
 import { createJobs, days, minutes } from '../../lib/index.ts';
 import { StoredFile } from '../../lib/jobs/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { prepareSubmission } from '../support/tables.ts';
-import { define, findFailure, name, put, type Run, runJob, startQueue, text } from './user-values.ts';
-import { done } from '../../lib/batch/answers.ts';
+import {
+  define,
+  findFailure,
+  name,
+  put,
+  type Run,
+  runJob,
+  startQueue,
+  text,
+} from './user-values.ts';
 
 const file = new StoredFile(createTestBackend(), {
   key: 'a',

@@ -1,11 +1,11 @@
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { type Attempt, declareJob, type JobClient, defineJob, type Schema, seconds, snapshotProjection, defineQueue, type QueueContext } from 'lanekeeper';
 import ts from 'typescript';
+import { expect, it, onTestFinished } from 'vitest';
 
 const userCode = `
+import { type Attempt, declareJob, defineJob, defineQueue, type JobClient, type QueueContext, type Schema, seconds, snapshotProjection } from 'lanekeeper';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 

@@ -37,7 +37,10 @@ async function runMessage(uses: readonly Usable[], work: Work) {
   await local.queue(orders).send('', { group: 'A' });
   await local.runUntilIdle();
   return {
-    codes: local.queue(orders).deadLetters().map(({ code }) => code),
+    codes: local
+      .queue(orders)
+      .deadLetters()
+      .map(({ code }) => code),
     rows: await local.tables.scan(sellers).toArray(),
     payouts: local.events(payout).length,
   };
@@ -52,7 +55,11 @@ describe('the context of a queue', () => {
     ['a job, if it uses nothing', [], submit],
     ['a job, if it uses another one', [other], submit],
     ['a read', [payout], read],
-    ['a write to a table that it may only read', [sellers.readOnly], async (context) => save(context)],
+    [
+      'a write to a table that it may only read',
+      [sellers.readOnly],
+      async (context) => save(context),
+    ],
   ])('refuses %s', async (_, uses, work) => {
     expect(await runMessage(uses, work)).toEqual({ codes: ['not-in-uses'], rows: [], payouts: 0 });
   });

@@ -3,10 +3,16 @@ import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
 import { fifoHandler, permanent } from '../../lib/index.ts';
 import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
-import { type Inbox } from '../../lib/queue/options.ts';
+import type { Inbox } from '../../lib/queue/options.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
-import { contextWithoutDeadline, createTestClock, failedIds, QueueBackend, sqsRecord } from '../support/sqs-events.ts';
+import {
+  contextWithoutDeadline,
+  createTestClock,
+  failedIds,
+  QueueBackend,
+  sqsRecord,
+} from '../support/sqs-events.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 
 const mails = { consumer: 'mails', table: 'sent', id: 'j:i:2' };

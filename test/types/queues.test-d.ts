@@ -92,9 +92,13 @@ it('a handler reaches only what it uses', () => {
 });
 
 it('a helper says what it needs, and takes every context that uses at least that', () => {
-  const read = ({ tables }: QueueContext<typeof sellers.readOnly>) => tables.scan(sellers).toArray();
+  const read = ({ tables }: QueueContext<typeof sellers.readOnly>) =>
+    tables.scan(sellers).toArray();
 
-  fifoHandler({ schema, uses: [sellers, payout], handle: async (_, context) => void (await read(context)) }, onAws());
+  fifoHandler(
+    { schema, uses: [sellers, payout], handle: async (_, context) => void (await read(context)) },
+    onAws(),
+  );
   defineQueue({
     name: 'helper',
     schema,
@@ -114,7 +118,8 @@ it('middy wraps a plain handler, a hand-written entry, or all functions', () => 
     }),
   );
   middy(createHandler(payout), { timeoutEarlyInMillis: 0 });
-  const wrap = (definition: Definition) => middy(createHandler(definition, onAws({ observe() {} })));
+  const wrap = (definition: Definition) =>
+    middy(createHandler(definition, onAws({ observe() {} })));
   void startWorker({ queues: { a: webhooks, b: [payout, statement], c: wrap(audit) } });
   defineConfig({ jobs: [payout, statement], consumers: [audit], wrap: 'src/wrap.ts' });
 });

@@ -1,10 +1,15 @@
 import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { defineTable, deltaProjection, snapshotProjection, type QueueContext } from '../../lib/index.ts';
-import { type KeyOf } from '../../lib/tables/define-table.ts';
+import {
+  defineTable,
+  deltaProjection,
+  type QueueContext,
+  snapshotProjection,
+} from '../../lib/index.ts';
+import type { KeyOf } from '../../lib/tables/define-table.ts';
 import { copyJob } from '../support/copy-job.ts';
 
-declare const done: QueueContext['done'];
+declare const done: QueueContext<typeof orders | typeof shop>['done'];
 
 const orders = defineTable({
   name: 'orders',

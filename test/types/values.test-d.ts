@@ -1,11 +1,23 @@
 import { expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { type Attempt, defineJob, defineTable, deltaProjection, type Json, permanent, type Schema, snapshotProjection, transient, unavailable, type QueueContext } from '../../lib/index.ts';
-import { type LocalQueue } from '../../lib/local/index.ts';
-import { type Write } from '../../lib/tables/writes.ts';
+import {
+  type Attempt,
+  defineJob,
+  defineTable,
+  deltaProjection,
+  type Json,
+  permanent,
+  type QueueContext,
+  type Schema,
+  snapshotProjection,
+  transient,
+  unavailable,
+} from '../../lib/index.ts';
+import type { LocalQueue } from '../../lib/local/index.ts';
+import type { Write } from '../../lib/tables/writes.ts';
 import { copyJob } from '../support/copy-job.ts';
 
-declare const done: QueueContext['done'];
+declare const done: QueueContext<typeof own>['done'];
 
 interface Order {
   id: string;

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
+import { checkConfig } from '../../config/check-config.ts';
+import { type Config, configNames } from '../../config/config.ts';
 import { permanent } from '../../core/failure.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
-import { checkConfig } from '../../definitions/check-config.ts';
-import { type Config, configNames } from '../../definitions/config.ts';
 import type { Random } from '../../ports/clock.ts';
 import type { Faults } from '../faults.ts';
 import type { LocalSettings } from '../start-local.ts';

@@ -1,7 +1,18 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, defineConsumer, defineJob, fifoHandler, type Job, minutes } from '../../../lib/index.ts';
-import { type SimulateSettings, type SimulationResult, simulate } from '../../../lib/local/index.ts';
+import {
+  type Backend,
+  defineConsumer,
+  defineJob,
+  fifoHandler,
+  type Job,
+  minutes,
+} from '../../../lib/index.ts';
+import {
+  type SimulateSettings,
+  type SimulationResult,
+  simulate,
+} from '../../../lib/local/index.ts';
 import { own } from '../../support/tables.ts';
 
 /** An external system. It accepts every charge, unless the caller passes an idempotency key. */
@@ -162,7 +173,11 @@ describe('a simulation', () => {
       handlers: {
         'orders.fifo': (backend: Backend) =>
           fifoHandler(
-{ parse: JSON.parse, uses: [own], handle: async (_, { done }) => done({ writes: [write('ordered')] }) },
+            {
+              parse: JSON.parse,
+              uses: [own],
+              handle: async (_, { done }) => done({ writes: [write('ordered')] }),
+            },
             backend,
           ),
       },

@@ -1,5 +1,10 @@
-import { defineConsumer, deltaProjection, type EventOf, snapshotProjection } from '../../../lib/index.ts';
-import { type SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import {
+  defineConsumer,
+  deltaProjection,
+  type EventOf,
+  snapshotProjection,
+} from '../../../lib/index.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { definePlainTable } from '../../support/tables.ts';
 import { type JobName, jobs } from './jobs.ts';
 

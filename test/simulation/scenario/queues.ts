@@ -1,12 +1,27 @@
-import { type HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
-import { addDuration, elapsed, type Instant, milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
-import { type Backend, fifoHandler, type Message, type MessageAnswer, permanent, unavailable, type QueueContext } from '../../../lib/index.ts';
+import type { OrNothing } from '../../../lib/batch/answers.ts';
+import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
+import {
+  addDuration,
+  elapsed,
+  type Instant,
+  milliseconds,
+  minutes,
+  seconds,
+} from '../../../lib/core/time.ts';
+import {
+  type Backend,
+  fifoHandler,
+  type Message,
+  type MessageAnswer,
+  permanent,
+  type QueueContext,
+  unavailable,
+} from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
-import { type SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import { type PoisonPolicy } from '../../../lib/queue/options.ts';
-import { type MessageCode } from '../../../lib/queue/queue-context.ts';
+import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { PoisonPolicy } from '../../../lib/queue/options.ts';
+import type { MessageCode } from '../../../lib/queue/queue-context.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
-import { type OrNothing } from '../../../lib/batch/answers.ts';
 
 export type QueueName = 'parking.fifo' | 'dead-lettering.fifo';
 
@@ -39,12 +54,11 @@ export function createQueues(
 ): Readonly<Record<QueueName, HandlerFactory>> {
   const createFactory = (queue: QueueName, poison: PoisonPolicy) => (backend: Backend) => {
     const parse = (text: string) => JSON.parse(text) as Body;
-    const code: MessageCode<Message<Body>> =
-      method === 'handle'
-        ? { handle: (message, context) => handleMessage({ backend, queue, context }, message) }
-        : {
-            handleBatch: (messages, context) => handleBatch({ backend, queue, context }, messages),
-          };
+    const code: MessageCode<Message<Body>, Call['context']> = method === 'handle'
+      ? { handle: (message, context) => handleMessage({ backend, queue, context }, message) }
+      : {
+          handleBatch: (messages, context) => handleBatch({ backend, queue, context }, messages),
+        };
     return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
@@ -56,7 +70,7 @@ export function createQueues(
 interface Call {
   readonly backend: Backend;
   readonly queue: QueueName;
-  readonly context: QueueContext;
+  readonly context: QueueContext<typeof appTable>;
 }
 
 /** The error of every second message ends the whole call. The others are returned, and the call goes on. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
 import { createProjectPlayground } from '../../lib/console/playground.ts';
-import { checkConfig, listDefinitions, listTables } from '../../lib/definitions/check-config.ts';
 import { createPlan } from '../../lib/dev/plan.ts';
 import {
   type Config,
@@ -59,12 +59,20 @@ describe('a config is refused', () => {
     ],
     [
       'one limit with different settings',
-      { jobs: [1, 2].map((concurrency) => job(`j${concurrency}`, { limit: { name: 'bank', concurrency } })) },
+      {
+        jobs: [1, 2].map((concurrency) =>
+          job(`j${concurrency}`, { limit: { name: 'bank', concurrency } }),
+        ),
+      },
       'the limit "bank" has {"concurrency":1} in job "j1", but {"concurrency":2} in job "j2"',
     ],
     [
       'one group with different values of onFailure',
-      { jobs: ['hold', 'continue'].map((onFailure) => job(onFailure, { group: { name: 'g', key: String, onFailure } })) },
+      {
+        jobs: ['hold', 'continue'].map((onFailure) =>
+          job(onFailure, { group: { name: 'g', key: String, onFailure } }),
+        ),
+      },
       `the group "g" has onFailure 'hold' in job "hold", but 'continue' in job "continue"`,
     ],
     [

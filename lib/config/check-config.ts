@@ -1,4 +1,5 @@
 import { permanent } from '../core/failure.ts';
+import type { Consumer, Queue } from '../definitions/definition.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
@@ -8,7 +9,6 @@ import { isTable } from '../tables/define-table.ts';
 import type { Usable } from '../tables/uses.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import type { Config } from './config.ts';
-import type { Consumer, Queue } from './definition.ts';
 
 /** One entry of the config's lists. */
 export type Listed = Job | Queue | Consumer;
