@@ -63,7 +63,7 @@ export interface JobState {
    * and so does an operator who retries the job or takes it from its worker. It is 0 until the first claim.
    */
   readonly generation: number;
-  /** Rises with every change of the job's state, but not with progress notes, steps, notifications or renewals. */
+  /** Rises with every change of the job's state and with `job.commit`, but not with progress notes, other steps, notifications or renewals. */
   readonly version: number;
   /** The version with which the job was last queued. Only the command with this version can run it. */
   readonly queuedVersion?: number;

@@ -13,6 +13,7 @@ import { buildRenewalWrite } from '../../lib/jobs/lease.ts';
 import { decideOperatorAction, type OperatorAction } from '../../lib/jobs/operator-actions.ts';
 import { buildProgressWrite } from '../../lib/jobs/progress.ts';
 import { buildExpiryWrite } from '../../lib/jobs/retention.ts';
+import { buildCommitWrite } from '../../lib/jobs/steps/commit-step.ts';
 import { decideNotification } from '../../lib/jobs/steps/notifications.ts';
 import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
 import { createWaitingEnding, decideWaitOutcome } from '../../lib/jobs/steps/waits.ts';
@@ -114,6 +115,7 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
     end({ kind: 'retry', cause: 'interruption', failure }),
     fenced,
   ],
+  ['a commit', runningJob(), () => buildCommitWrite(runningJob(), {}), fenced],
   [
     'a renewal',
     runningJob(),
@@ -252,6 +254,7 @@ describe('the relay', () => {
     expect(writes.map(([name]) => name).filter((name) => !invoking.includes(name))).toEqual([
       'a claim',
       'a takeover',
+      'a commit',
       'a renewal',
       'a progress note',
       'an operator’s request to cancel',

@@ -30,6 +30,20 @@ export const stepMutants: Mutants = {
     },
   ],
 
+  // A commit that is sent twice takes effect twice.
+  'commit-ignores-version': [
+    { file: 'lib/jobs/steps/commit-step.ts', find: ', versionIs(job.version)]', replace: ']' },
+  ],
+
+  // A commit throws `condition-failed` although an earlier send can still succeed.
+  'commit-throws-while-under-way': [
+    {
+      file: 'lib/jobs/steps/commit-step.ts',
+      find: " && (await raiseVersion(attempt, job, {}, [])).kind === 'committed'",
+      replace: '',
+    },
+  ],
+
   // A step that runs again gets a new idempotency key.
   'key-changes-with-attempt': [
     {

@@ -4,10 +4,12 @@ import { stepRules } from './step-rules.ts';
 
 /** Checks each change of a job against the {@link rowRules}. */
 export const rowChecker: Checker = {
-  checkJobChange({ before, after }) {
+  checkJobChange(change) {
+    const { after } = change;
+    const before = isCommit(change) ? { ...change.before, version: after.version } : change.before;
     const rule = Object.keys(rowRules).find((name) => !rowRules[name]?.({ before, after }));
     if (rule === undefined) return undefined;
-    return `job ${after.id} went from ${formatJobState(before)} to ${formatJobState(after)}, which violates the rule "${rule}"`;
+    return `job ${after.id} went from ${formatJobState(change.before)} to ${formatJobState(after)}, which violates the rule "${rule}"`;
   },
 };
 
@@ -85,6 +87,17 @@ export const rowRules: RowRules = {
 
   ...stepRules,
 };
+
+/** Whether the write is one of `job.commit`, which alone raises the version without a visible change. */
+function isCommit({ before, after }: RowTransition): boolean {
+  return (
+    after.status === 'running' &&
+    after.version === before.version + 1 &&
+    after.changedAt === before.changedAt &&
+    after.noteNumber === before.noteNumber &&
+    toVisibleState(after) === toVisibleState(before)
+  );
+}
 
 function isRetry({ before, after }: RowTransition): boolean {
   return before.status === 'failed' && !hasEnded(after) && after.generation > before.generation;

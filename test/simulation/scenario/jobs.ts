@@ -17,6 +17,7 @@ import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import type { Usable } from '../../../lib/tables/uses.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
+import { checkCommits, runCommits } from './commit-jobs.ts';
 import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';
 
 /** A job's input selects one of these for {@link runTask}. */
@@ -36,8 +37,8 @@ export const behaviours = [
   'submits',
 ] as const;
 
-/** No random action picks these, since they slow down all other jobs. `crashes` kills its process in every attempt. */
-const rareBehaviours = ['crashes', 'many-children'] as const;
+/** Only their own workloads pick these. `crashes` kills its process in every attempt. */
+const rareBehaviours = ['crashes', 'many-children', 'commits'] as const;
 
 export type Behaviour = (typeof behaviours)[number] | (typeof rareBehaviours)[number];
 
@@ -156,6 +157,8 @@ async function runTask(
       return runApproval(job);
     case 'two-waits':
       return runTwoWaits(job);
+    case 'commits':
+      return runCommits(job, jobs.ordered);
     case 'children':
       return runChildren(job);
     case 'many-children':
@@ -217,7 +220,7 @@ export function checkJobs(local: SimulatedEnvironment): readonly string[] {
   return [...new Set(ids)].flatMap((id) => {
     const job = local.row('jobs', jobRowKey(id)) as JobRow | undefined;
     if (job === undefined || job.erasedAt !== undefined) return [];
-    return [...checkFailureCode(job), ...checkCounter(local, job)];
+    return [...checkFailureCode(job), ...checkCounter(local, job), ...checkCommits(local, job)];
   });
 }
 

@@ -28,6 +28,55 @@ export function generateBusyJob(pick: Picker): Workload {
   };
 }
 
+export function generateCommits(pick: Picker): Workload {
+  return pick.boolean(0.5) ? generateTroubledCommit(pick) : generateLateCommit(pick);
+}
+
+/** A commit is repeated, lost, half visible or overtaken, while operators act on its job. */
+function generateTroubledCommit(pick: Picker): Workload {
+  const submit = { ...pick.submitAction('a', seconds(3)), behaviour: 'commits' } as const;
+  const call = { point: 'save', start: zero } as const;
+  const target: FaultTarget = {
+    at: 'save',
+    when: pick.oneOf(['before', 'after']),
+    nth: pick.oneOf([1, 2, 3]),
+  };
+  const trouble = pick.oneOf<PlannedFault>([
+    { kind: 'crash', target },
+    { kind: 'freeze', target, thawAt: seconds(pick.oneOf([5, 480])) },
+    { kind: 'splitTransaction', ...call, delay: seconds(pick.oneOf([0.4, 3])) },
+    { kind: 'conflict', ...call },
+  ]);
+  const repeat = pick.oneOf<PlannedFault>([
+    { kind: 'loseResponse', ...call },
+    { kind: 'arriveTwice', ...call, delay: seconds(2) },
+  ]);
+  return {
+    actions: [
+      { kind: 'fix-bug', wait: zero },
+      submit,
+      pick.jobAction(submit),
+      pick.jobAction(submit),
+    ],
+    faults: [repeat, trouble],
+  };
+}
+
+/** A commit is refused by its condition. Its first send is still under way, and arrives when the condition holds. */
+function generateLateCommit(pick: Picker): Workload {
+  const submit = { ...pick.submitAction('a', seconds(3)), behaviour: 'commits' } as const;
+  return {
+    actions: [
+      submit,
+      { kind: 'fix-bug', wait: seconds(pick.oneOf([1, 20])) },
+      pick.jobAction(submit),
+    ],
+    faults: [
+      { kind: 'arriveLate', point: 'save', start: zero, delay: seconds(pick.oneOf([5, 7])) },
+    ],
+  };
+}
+
 /** A notification overtakes the write that begins its wait, or the one that saves the timeout. */
 export function generateCloseNotification(pick: Picker, point: 'wait' | 'save'): Workload {
   const pause = seconds(pick.oneOf([45, 150]));

@@ -50,7 +50,7 @@ type Generator = (pick: Picker) => Workload;
  */
 const generators: readonly [weight: number, generator: Generator, ...mutants: string[]][] = [
   [
-    4,
+    3,
     (pick) => generateMix(pick, { jobShare: 1 }),
     'progress-raises-version',
     'event-in-second-write',
@@ -58,6 +58,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'caught-step-runs-again',
     'timer-skips-shards',
   ],
+  [1, steps.generateCommits, 'commit-ignores-version', 'commit-throws-while-under-way'],
   [1, (pick) => generateMix(pick, { jobShare: 0.5 })],
   [2, (pick) => generateMix(pick, { jobShare: 0 })],
   [2, generateBurst, 'rest-of-group-acknowledged'],
