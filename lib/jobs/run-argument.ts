@@ -11,6 +11,7 @@ import { getUser } from './get-definition.ts';
 import { ProgressWriter } from './progress.ts';
 import { checkCandidateName } from './result-objects.ts';
 import type { Steps } from './steps/api.ts';
+import { copyArgument } from './steps/copy-argument.ts';
 import type { StepRunner } from './steps/step-runner.ts';
 import { prepareJobWrites } from './user-writes.ts';
 
@@ -52,8 +53,7 @@ export function createRunArgument(
     retryLater: (settings) => attempt.answers.track('job.retryLater(…)', retryLater(settings)),
     step: steps.step.bind(steps) as Steps['step'],
     commit(name: string, list: unknown, ...rest: unknown[]) {
-      // The step begins later, and by then the code may have reused its list.
-      const writes = Array.isArray(list) ? [...list] : list;
+      const writes = copyArgument(list);
       const prepare = () => prepareJobWrites(attempt, definition, 'job.commit', writes);
       return steps.commit(name, prepare, rest) as Promise<void>;
     },

@@ -18,7 +18,6 @@ import {
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
  * import { defineTable } from 'lanekeeper';
- * import * as z from 'zod';
  *
  * export const sellers = defineTable({
  *   name: 'sellers',

@@ -2,13 +2,13 @@ import { type Cursor, createCursor } from '../../core/cursor.ts';
 import { type Failure, permanent, unavailable } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
-import { isPlainData } from '../../core/values.ts';
 import { requireUse } from '../../tables/uses.ts';
 import type { AttemptState } from '../attempt.ts';
 import type { Job, JobDefinition } from '../define-job.ts';
 import { getDefinition, getUser } from '../get-definition.ts';
 import { createJobView, type JobView } from '../job-view.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
+import { copyArgument } from '../steps/copy-argument.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import type { ChildRequest, Children, ChildSteps } from './api.ts';
 import { type Batch, countBatches, readBatches, toStepKey } from './batches.ts';
@@ -51,14 +51,14 @@ export function createChildSteps(
 
   const childSteps = {
     submit(name: string, job: Job, requests: ChildRequest<unknown> | Requests, ...rest: unknown[]) {
-      const copies = copyRequests([requests].flat());
+      const copies = copyArgument([requests].flat());
       return steps.step(name, () => {
         checkNoMoreArguments('job.submit', rest);
         return start(name, job, copies, false);
       });
     },
     call(name: string, job: Job, request: ChildRequest<unknown>, ...rest: unknown[]) {
-      const copies = copyRequests([request]);
+      const copies = copyArgument([request]);
       const begin = () => {
         checkNoMoreArguments('job.call', rest);
         return start(name, job, copies, true);
@@ -66,7 +66,7 @@ export function createChildSteps(
       return waitForChildren(name, begin, () => readOutput(attempt, name));
     },
     all(name: string, job: Job, requests: Requests, settings: { allowFailures?: boolean } = {}) {
-      const copies = copyRequests(requests);
+      const copies = copyArgument(requests);
       const begin = () => {
         checkRequestFields('job.all', settings, { allowFailures: true });
         return start(name, job, copies, true);
@@ -79,21 +79,6 @@ export function createChildSteps(
     },
   };
   return childSteps as ChildSteps;
-}
-
-/** A step begins after its call has returned, and the code may have reused its objects by then. */
-function copyRequests(requests: Requests): Requests {
-  function copy(value: unknown): unknown {
-    if (Array.isArray(value)) return value.map(copy);
-    if (typeof value !== 'object' || value === null || !isPlainData(value)) return value;
-    return Object.fromEntries(Object.entries(value).map(([field, each]) => [field, copy(each)]));
-  }
-  try {
-    return copy(requests) as Requests;
-  } catch {
-    // For example, an input contains itself. The check of the requests names the mistake.
-    return requests;
-  }
 }
 
 /**

@@ -16,7 +16,8 @@ function slowDown({ store, bucket, clock }: TestBackend): void {
   const read = store.read.bind(store);
   const create = bucket.create.bind(bucket);
   store.commit = (...args) => clock.sleep(seconds(0.1)).then(() => commit(...args));
-  store.read = (...args) => clock.sleep(seconds(0.1)).then(() => read(...args));
+  store.read = (table, key) =>
+    table === own.name ? clock.sleep(seconds(0.1)).then(() => read(table, key)) : read(table, key);
   bucket.create = (...args) => clock.sleep(seconds(0.1)).then(() => create(...args));
 }
 

@@ -127,6 +127,19 @@ describe('job.commit', () => {
     expect(await local.finish()).toMatchObject(paidOnce(0));
   });
 
+  it('commits its writes as they were at the call', async () => {
+    await using local = await start(async (job) => {
+      const add = { balance: -100, withdrawals: 1 };
+      const writes = [{ update: accounts, key: ada, add }];
+      const commit = job.commit('withdraw', writes);
+      add.balance = 0;
+      writes.length = 0;
+      return commit.then(() => 'paid');
+    }, 100);
+
+    expect(await local.finish()).toMatchObject(paidOnce(0));
+  });
+
   it('runs beside other commits and steps', async () => {
     await using local = await start(async (job) => {
       const names = ['a', 'b', 'c', 'd', 'e', 'f'];

@@ -1,0 +1,32 @@
+import { isSchema } from '../../core/schema.ts';
+import { isPlainData } from '../../core/values.ts';
+
+/**
+ * Copies the requests or writes of a step. The step begins later, and by then the code may have reused its objects.
+ *
+ * The table or job that a write names is kept as it is.
+ */
+export function copyArgument<Argument>(argument: Argument): Argument {
+  try {
+    return copy(argument) as Argument;
+  } catch {
+    // For example, an input contains itself. The step's own check names the mistake.
+    return argument;
+  }
+}
+
+function copy(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(copy);
+  if (typeof value !== 'object' || value === null || !isPlainData(value)) return value;
+  if (isDefinition(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([field, each]) => [field, copy(each)]));
+}
+
+/** The user's data may have a `kind` too, but only a table or a job has a schema. */
+const isDefinition = ({
+  item,
+  input,
+}: {
+  readonly item?: unknown;
+  readonly input?: unknown;
+}): boolean => isSchema(item) || isSchema(input);
