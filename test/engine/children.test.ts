@@ -197,7 +197,9 @@ describe('a parent', () => {
 
     it('waits for it, although the other children end first', async () => {
       const requests = [request('ada', 1), request('ada', 2)];
-      const parent = defineParent(async (job) => (await job.all('all', grouped, requests)).failed);
+      const parent = defineParent(async (job) => (await job.all('all', grouped, requests)).failed, {
+        uses: [grouped],
+      });
       await using local = await runParent(parent, grouped);
 
       await local.jobs.retry(grouped, 'ada-1');
@@ -207,7 +209,9 @@ describe('a parent', () => {
     });
 
     it('waits for it if both are retried at once', async () => {
-      const parent = defineParent((job) => job.call('one', grouped, request('ada', 1)));
+      const parent = defineParent((job) => job.call('one', grouped, request('ada', 1)), {
+        uses: [grouped],
+      });
       await using local = await runParent(parent, grouped);
 
       await local.jobs.retry(grouped, 'ada-1');
@@ -219,11 +223,13 @@ describe('a parent', () => {
 
     it('does not take it for failed in code that catches errors', async () => {
       const requests = [request('ada', 1), request('ada', 2)];
-      const parent = defineParent((job) =>
-        job.all('all', grouped, requests).then(
-          () => 'done',
-          () => 'compensated',
-        ),
+      const parent = defineParent(
+        (job) =>
+          job.all('all', grouped, requests).then(
+            () => 'done',
+            () => 'compensated',
+          ),
+        { uses: [grouped] },
       );
       await using local = await runParent(parent, grouped);
 
