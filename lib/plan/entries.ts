@@ -47,8 +47,9 @@ function chooseEntry(source: ConfigSource, inspection: Inspection, worker: Worke
 function writeWorkerEntry(
   source: ConfigSource,
   inspection: Inspection,
-  { name, definitions, runOn }: WorkerDescription,
+  worker: WorkerDescription,
 ): string {
+  const { name, definitions, runOn } = worker;
   const wrap = inspection.wrap && findFile(source, 'wrap', inspection.wrap);
   const { imports, variables } = formatImports(source, inspection, definitions);
   const handler = `createHandler(${variables.length > 1 ? `[${variables.join(', ')}]` : variables[0]})`;
@@ -56,13 +57,29 @@ function writeWorkerEntry(
     "import { startWorker } from 'lanekeeper/worker';",
     `await startWorker({ queues: { [process.env.${environmentVariables.queue}]: ${handler} } });`,
   ];
+  const forLambda = [...listPreloads(worker, inspection), `export const handler = ${handler};`];
   return writeEntry(source, name, [
     wrap
       ? `import createHandler from ${formatSpecifier(source.folder, wrap)};`
       : "import { createHandler } from 'lanekeeper/aws';",
     ...imports,
-    ...(runOn === 'container' ? forContainer : [`export const handler = ${handler};`]),
+    ...(runOn === 'container' ? forContainer : forLambda),
   ]);
+}
+
+/** These are exports, because esbuild drops a bare import of the SDK when it bundles the SDK too. */
+const loadSqs = "export { SQSClient } from '@aws-sdk/client-sqs';";
+const loadSns = "export { SNSClient } from '@aws-sdk/client-sns';";
+
+/**
+ * Loads the SDK clients through which a worker sends commands and events. Lambda gives a function a full core while it
+ * initializes, and afterwards only a share that depends on its memory. The client for DynamoDB is always loaded.
+ */
+function listPreloads({ name, usedJobs }: WorkerDescription, { description }: Inspection) {
+  const jobs = description.jobs.filter(({ worker }) => worker === name);
+  // A group's worker publishes the events of a job, and then passes the turn on.
+  if (jobs.some(({ group }) => group !== undefined)) return [loadSqs, loadSns];
+  return usedJobs.length > 0 || jobs.some(({ limit }) => limit !== undefined) ? [loadSqs] : [];
 }
 
 function writeSchedulesEntry(
@@ -75,6 +92,7 @@ function writeSchedulesEntry(
   return writeEntry(source, 'built-in.schedules', [
     `import { createSchedulesHandler } from ${formatSpecifier(source.folder, getBuiltInEntry('schedules'))};`,
     ...imports,
+    loadSqs,
     `export const handler = createSchedulesHandler([${variables.join(', ')}]);`,
   ]);
 }
