@@ -39,12 +39,13 @@ export function createSystemRandom(): Random {
  * Creates the backend that uses DynamoDB, S3, SQS, SNS and EventBridge. The SDK finds region and credentials as usual.
  *
  * Call it at module level, so that all invocations of an execution environment share the clients. Each part of the
- * backend is created on first use, so a function needs settings only for the parts that it uses. In a bundled
- * function it loads only the SDK for DynamoDB at the start, and that of any other service with the first request to it.
+ * backend is created on first use, so a function needs settings only for the parts that it uses, and a test can import
+ * its file without any. In a bundled function it loads only the SDK for DynamoDB at the start, and that of any other
+ * service with the first request to it.
  *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting
  * @example
- * export const handler = createHandler(exportJob);
+ * const jobs = createJobs(onAws());
  */
 export function onAws(settings: AwsSettings = {}): Backend {
   checkSettingNames('onAws', settings, {

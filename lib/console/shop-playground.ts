@@ -109,12 +109,7 @@ function defineRevenueConsumer(invoiceJob: ReturnType<typeof defineInvoiceJob>) 
       return { kind: 'add', key, add: { invoices: 1, cents: event.data.cents } };
     },
   });
-  return defineConsumer({
-    name: 'revenue',
-    events: invoiceJob,
-    projections: [totals],
-    timeout: seconds(10),
-  });
+  return defineConsumer({ name: 'revenue', events: invoiceJob, projections: [totals] });
 }
 
 /** Handles a payment or refund. It takes two seconds, and fails if it can't parse the amount. */

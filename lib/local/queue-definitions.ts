@@ -60,9 +60,9 @@ export function defineQueues(shared: SharedParts): readonly QueueDefinition[] {
     const role = definition.kind === 'consumer' ? 'consumer' : 'user';
     const factory: HandlerFactory = (backend) => createHandler(definition, backend);
     const runOn = settings.runOn ?? definition.runOn;
-    const own = { name: toQueueName(definition), timeout: definition.timeout };
+    const own = { name: toQueueName(definition), timeout: settings.timeout ?? definition.timeout };
     const queue = defineHandlerQueue(shared, { ...own, role, runOn }, factory);
-    definitions.push({ ...queue, invocationTimeout: definition.timeout });
+    definitions.push({ ...queue, invocationTimeout: own.timeout });
   }
   for (const [name, factory] of Object.entries(handlers)) {
     const runOn = settings.runOn ?? 'lambda';

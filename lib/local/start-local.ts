@@ -38,7 +38,7 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
   /** The tables of `handlers`. Those that a job, a queue or a consumer uses exist without this. @default none */
   readonly tables?: readonly TableReference[];
   /**
-   * With `'container'`, your handlers run as they do under `startWorker`. Jobs whose own `runOn` says so
+   * With `'container'`, your handlers run as they do under `startWorker`. Definitions whose own `runOn` says so
    * always do. @default 'lambda'
    */
   readonly runOn?: 'lambda' | 'container';
@@ -58,7 +58,7 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
   /**
    * The timeout of each function. The visibility timeout of its queue is six times as long.
    *
-   * @default a job's own `timeout`, or else minutes(1)
+   * @default the `timeout` of its definition, or else minutes(1)
    */
   readonly timeout?: Duration;
   /**

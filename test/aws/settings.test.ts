@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import * as z from 'zod';
 import { onAws } from '../../lib/aws/index.ts';
-import { fifoHandler } from '../../lib/index.ts';
+import { createJobs, defineJob, fifoHandler } from '../../lib/index.ts';
 
 const limits = {
   timeout: 60_000,
@@ -53,4 +54,13 @@ describe('the limits of a function on AWS', () => {
     );
     expect(prepareStart(value)).toThrow(message);
   });
+});
+
+it('a client needs its variables only at its first call, so that a test can import its file', async () => {
+  vi.stubEnv('LANEKEEPER_TABLES', '');
+  const job = defineJob({ name: 'greet', input: z.null(), async run() {} });
+
+  const jobs = createJobs(onAws());
+
+  await expect(jobs.get(job, 'a')).rejects.toThrow('LANEKEEPER_TABLES is not set');
 });

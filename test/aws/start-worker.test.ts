@@ -7,7 +7,7 @@ import { createReceiverClient, openReceiver } from '../../lib/aws/receiver.ts';
 import { setTaskProtection } from '../../lib/aws/task-protection.ts';
 import { findWorkerLink } from '../../lib/batch/worker-link.ts';
 import { zero } from '../../lib/core/time.ts';
-import { minutes, seconds } from '../../lib/index.ts';
+import { defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import type { QueueHandler } from '../../lib/worker/worker.ts';
 import { receiverContract } from '../contract/receiver.contract.ts';
@@ -75,6 +75,28 @@ describe('startWorker', () => {
     expect(tries).toEqual(bodies.flatMap((body) => [`${body} 1`, `${body} 2`]));
   });
 
+  it('runs a defined queue, with its timeout', async () => {
+    const url = await createQueueWith('A1');
+    const stop = new AbortController();
+    const timesLeft: number[] = [];
+    const orders = defineQueue({
+      name: 'orders',
+      parse: String,
+      poison: 'block',
+      timeout: hours(2),
+      runOn: 'container',
+      async handle(_, { remaining }) {
+        timesLeft.push(Math.round(remaining() / hours(1)));
+        stop.abort();
+      },
+    });
+
+    await startWorker({ queues: { [url]: orders }, signal: stop.signal });
+
+    expect(timesLeft).toEqual([2]);
+    expect(await countMessages(url)).toBe(0);
+  });
+
   it('processes a queue until its signal fires', async () => {
     const url = await createQueueWith('A1', 'A2', 'A3');
     const stop = new AbortController();
@@ -92,7 +114,7 @@ describe('startWorker', () => {
   it.each([
     [{}, 'got no queue'],
     [{ '': doNothing }, 'must be the URL of a queue, got ""'],
-    [{ 'https://queue': undefined as never }, 'must be a function, got undefined'],
+    [{ 'https://queue': undefined as never }, 'must be a function or a definition, got undefined'],
   ])('refuses the queues %o', async (queues, message) => {
     await expect(startWorker({ queues })).rejects.toThrow(message);
   });

@@ -17,7 +17,7 @@ it('says how jobs and messages have ended, and counts only successes as done', a
     }
     export default {
       jobs: [defineJob({ name: 'order', input: v.null(), run })],
-      handlers: { 'own.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
+      queues: [defineQueue({ name: 'own', parse: String, handle })],
     };`);
   const job = defineJob({ name: 'order', input: v.null(), run: async () => {} });
 

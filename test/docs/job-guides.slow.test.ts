@@ -160,7 +160,7 @@ describe('"Write a result file"', () => {
   });
 });
 
-describe('"Process a queue"', () => {
+describe('"Start jobs from a queue"', () => {
   it('starts one job for an order that arrives twice', async () => {
     fakeServer();
     const { checkouts } = loadExample<{ checkouts: Queue }>('checkouts.ts');

@@ -113,8 +113,8 @@ function formatError({ start, messageText }: ts.Diagnostic, snippet: Snippet): s
 const invalidSnippet: Snippet = {
   file: 'nowhere.md',
   line: 7,
-  code: "import { done } from 'lanekeeper';\nconst a: number = done();\n",
-  prefix: preamble.replace('done, ', ''),
+  code: "import { seconds } from 'lanekeeper';\nconst a: string = seconds(1);\n",
+  prefix: preamble,
 };
 
 describe('an example', () => {

@@ -52,8 +52,8 @@ it('rejects missing and wrong answers', () => {
   // @ts-expect-error a response that was not checked
   fifoHandler({ schema: Order, handle: () => fetch('https://example.com') });
   // @ts-expect-error done without calling it
-  fifoHandler({ schema: Order, async handle() { return done; } });
-  // @ts-expect-error only done() creates this answer
+  fifoHandler({ schema: Order, async handle(_, { done }) { return done; } }, backend);
+  // @ts-expect-error only the context creates answers
   fifoHandler({ schema: Order, async handle() { return { kind: 'done' }; } });
   // @ts-expect-error a handler must return a promise
   fifoHandler({ schema: Order, handle() { } });
