@@ -30,7 +30,7 @@ export function listAccessRules(names: Names, { functions }: Account): readonly 
   });
   return [
     ...Object.entries(names.targets).flatMap(([name, url]) => listTargetRules(names, name, url)),
-    ...listConsumerRules(names, 'OrdersWorker', 'orders', 'orders.fifo'),
+    ...listConsumerRules(names, 'OrdersWorker', 'orders.fifo', 'orders.fifo'),
     ...deadLetterRules,
     ...listSharedRules(names),
   ];

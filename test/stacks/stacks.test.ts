@@ -211,7 +211,7 @@ async function parkAndReleaseOrder(account: Account): Promise<void> {
     patiently,
   );
   await backend.sender.send('orders', [release]);
-  await vi.waitUntil(() => countRows(backend, 'inbox#orders#'), patiently);
+  await vi.waitUntil(() => countRows(backend, 'inbox#orders.fifo#'), patiently);
 }
 
 /** Gives the sweeper a job to delete, as if it had swept the job yesterday and the job's retention had ended. */
