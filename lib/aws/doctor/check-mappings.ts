@@ -55,7 +55,7 @@ export async function checkMappings(doctor: DoctorContext): Promise<DoctorReport
   const lambda = new LambdaClient(context.config);
   const ids = resolveMappings(context.settings);
   const mappings = Object.entries(ids).filter(([, id]) => id !== containerMapping);
-  const streamArn = await findJobsStreamArn(context);
+  const streamArn = hasJobs(context.settings) ? await findJobsStreamArn(context) : undefined;
   const findings: Finding[] = [];
   const sources = new Map<string, string>();
   let queueConcurrency = 0;
