@@ -2,7 +2,7 @@
 
 import { Duration, aws_lambda as lambda, aws_lambda_nodejs as nodejs, Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { readStackResources } from '../../lib/aws/stack-outputs.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
@@ -54,9 +54,11 @@ describe('a deployed config whose definitions use tables and each other', {
 
     const listSucceeded = (job: Job) =>
       createJobs(backend).list(job, { status: 'succeeded' }).toArray();
-    await expect.poll(() => listSucceeded(label), patiently).toHaveLength(3);
-    await expect.poll(() => listSucceeded(order), patiently).toHaveLength(1);
-    await expect.poll(() => listSucceeded(report), patiently).not.toEqual([]);
+    await vi.waitFor(async () => {
+      expect(await listSucceeded(label)).toHaveLength(3);
+      expect(await listSucceeded(order)).toHaveLength(1);
+      expect(await listSucceeded(report)).not.toEqual([]);
+    }, patiently);
   }, 600_000);
   afterAll(() => account.close());
 

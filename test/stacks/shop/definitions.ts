@@ -1,7 +1,16 @@
 // A service that does all that `uses` and `grantSubmit` allow.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { days, defineJob, defineQueue, defineTable, type JobClient } from '../../../lib/index.ts';
+import {
+  days,
+  defineJob,
+  defineQueue,
+  defineTable,
+  type JobClient,
+  minutes,
+  permanent,
+} from '../../../lib/index.ts';
 
 const item = v.object({ id: v.string(), count: v.number() });
 export const stock = defineTable({ name: 'stock', item, partitionKey: 'id' });
@@ -14,21 +23,29 @@ export const label = defineJob({
   limit: { name: 'printer', concurrency: 2 },
   notifications: { printed: v.null() },
   async run(job) {
+    if (job.input.text.startsWith('wrong')) throw permanent('text-wrong', 'correct the text');
     await job.waitFor('printed', { timeout: days(1) });
     const file = await job.writeFile('label.txt', job.input.order, { contentType: 'text/plain' });
     return job.complete({ file });
   },
 });
 
-/** The input is too long for the job's row. */
-export const requestLabel = (key: string) => ({
-  key,
-  input: { order: key, text: 'x'.repeat(20_000) },
+/** Both texts are too long for the job's row. */
+const createInput = (order: string, word: 'wrong' | 'right') => ({
+  order,
+  text: word.repeat(4_000),
 });
+
+/** Requests a label that fails, and one that waits. */
+export const requestLabels = (key: string) =>
+  [
+    { key, input: createInput(key, 'wrong') },
+    { key: `${key}-spare`, input: createInput(key, 'right') },
+  ] as const;
 
 type LabelClient = Pick<JobClient<typeof label>, 'cancel' | 'get' | 'list' | 'notify' | 'retry'>;
 
-/** Lists, cancels, retries and notifies a label that was submitted before. */
+/** Lists the labels of {@link requestLabels}, cancels the second, and makes the first succeed. */
 export async function operate(jobs: LabelClient, key: string): Promise<void> {
   const filters = [
     {},
@@ -38,27 +55,30 @@ export async function operate(jobs: LabelClient, key: string): Promise<void> {
     { status: 'failed' },
   ] as const;
   for (const filter of filters) await jobs.list(label, filter).toArray();
-  await jobs.cancel(label, key, { force: true });
-  await jobs.retry(label, key);
+  await jobs.cancel(label, `${key}-spare`, { force: true });
+  while ((await jobs.get(label, key))?.status !== 'failed') await sleep(200);
+  await jobs.retry(label, key, { input: createInput(key, 'right') });
   await jobs.notify(label, key, { name: 'printed', id: key, data: null });
-  await jobs.get(label, key);
 }
 
 export const order = defineJob({
   name: 'order',
   input: v.string(),
+  timeout: minutes(4),
   uses: [stock, prices.readOnly, label],
   async run(job) {
     const key = { id: job.input };
     await job.tables.get(prices, key);
     await job.tables.query(prices, key).toArray();
     await job.tables.scan(prices).toArray();
+    const [first, spare] = requestLabels('of-job');
     await job.commit('reserve', [
       { put: stock, item: { ...key, count: 1 } },
       { check: stock, key: { id: 'closed' }, when: 'absent' },
       { delete: stock, key: { id: 'old' } },
-      { submit: label, ...requestLabel('of-job') },
+      { submit: label, ...first },
     ]);
+    await job.submit('spare', label, spare);
     await job.step('operate', () => operate(job.jobs, 'of-job'));
     return job.complete({ writes: [{ update: stock, key, add: { count: 1 } }] });
   },
@@ -68,10 +88,11 @@ export const webhooks = defineQueue({
   name: 'webhooks',
   schema: v.string(),
   inbox: true,
+  timeout: minutes(4),
   uses: [stock, order, label],
   async handle({ body }, { jobs, tables, done }) {
     await tables.get(stock, { id: body });
-    await jobs.submit(label, requestLabel('of-queue'));
+    for (const request of requestLabels('of-queue')) await jobs.submit(label, request);
     await operate(jobs, 'of-queue');
     return done({
       writes: [
