@@ -69,7 +69,7 @@ describe('a deployed config whose definitions use tables and each other', {
       'Joborder',
       ['dynamodb:Scan', 'dynamodb:ConditionCheckItem', 'dynamodb:DeleteItem', 's3:PutObject'],
     ],
-    ['Queuewebhooks', ['dynamodb:Query', 's3:PutObject', 'sqs:SendMessage']],
+    ['Queuewebhooks', ['dynamodb:Query', 'dynamodb:UpdateItem', 's3:PutObject']],
     ['Api', ['dynamodb:Query', 'dynamodb:UpdateItem', 's3:GetObject']],
     ['Schedules', ['dynamodb:PutItem', 's3:PutObject']],
     ['Joblabel', ['s3:PutObject']],

@@ -94,10 +94,11 @@ export const webhooks = defineQueue({
     await tables.get(stock, { id: body });
     for (const request of requestLabels('of-queue')) await jobs.submit(label, request);
     await operate(jobs, 'of-queue');
+    await jobs.submit(order, { key: body, input: body });
     return done({
       writes: [
         { put: stock, item: { id: 'webhook', count: 1 } },
-        { submit: order, key: body, input: body },
+        { submit: label, key: 'of-write', input: createInput('of-write', 'right') },
       ],
     });
   },
