@@ -73,7 +73,7 @@ export type OnGap =
     };
 
 /** The effect of a job's events from the start of a gap up to and including `lastSequence`. */
-export interface ResyncResult {
+interface ResyncResult {
   /** At most 99 writes to the projection's table. They are committed in one transaction with the cursor. */
   readonly writes: readonly UserWrite<Table>[];
   readonly lastSequence: number;

@@ -95,7 +95,7 @@ export type Fields<Value = FieldValue | undefined> =
   | InterfaceValue;
 
 /** A value that a write stores. */
-export type FieldValue =
+type FieldValue =
   | RowValue
   | readonly FieldValue[]
   | { readonly [field: string]: FieldValue | undefined }
@@ -103,9 +103,9 @@ export type FieldValue =
 
 /**
  * An object whose type is an interface. TypeScript matches no interface with an index signature, so this type can only
- * rule out the built-in classes. `done`, `complete` and projections check the fields too, with {@link JsonableWrite}.
+ * rule out the built-in classes. Projections check the fields too, with {@link JsonableWrite}.
  */
-export type InterfaceValue = object & {
+type InterfaceValue = object & {
   readonly toJSON?: never;
   readonly arrayBuffer?: never;
   readonly [Symbol.toStringTag]?: never;
@@ -113,7 +113,7 @@ export type InterfaceValue = object & {
   readonly [Symbol.hasInstance]?: never;
 };
 
-/** Equals `W`, a write or a projection's change, if DynamoDB can store its values and it has no unknown field. */
+/** Equals `W`, a projection's change, if DynamoDB can store its values and it has no unknown field. */
 export type JsonableWrite<W> = {
   [K in keyof W]: K extends 'fields' | 'set' | 'add' | 'append'
     ? Jsonable<W[K], RowScalar>

@@ -22,7 +22,7 @@ export interface KeyAttribute {
 }
 
 /** The values for each type that a DynamoDB key can have. */
-export interface KeyTypes {
+interface KeyTypes {
   readonly string: string;
   readonly number: number | bigint;
   readonly binary: Uint8Array;
