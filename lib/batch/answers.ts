@@ -220,7 +220,7 @@ function hasAnswerMark(value: unknown): value is Answer<string> {
 }
 
 /** Shows only the type of a wrong return value, because its content may be personal data. */
-export function invalidAnswerFailure(expectation: string, value: unknown): Failure {
+function invalidAnswerFailure(expectation: string, value: unknown): Failure {
   return permanent('no-answer', `${expectation}, got ${describeType(value)}`);
 }
 
