@@ -9,13 +9,9 @@
  */
 
 export type {
-  Answer,
-  BatchPromise,
   Candidate,
   CompleteAnswer,
   DoneWithWritesAnswer,
-  HandlerPromise,
-  MessageAnswer,
   RetryLaterAnswer,
 } from './batch/answers.ts';
 export type { HandlerContext } from './batch/handler-context.ts';
@@ -35,7 +31,7 @@ export type { Schema } from './core/schema.ts';
 export type { TelemetryEvent } from './core/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
 export type { Consumer, Definition, Queue } from './definitions/definition.ts';
-export type { ChildRequest, Children, ChildSteps } from './jobs/children/api.ts';
+export type { Children } from './jobs/children/api.ts';
 export {
   createJobs,
   type JobClient,
@@ -55,21 +51,13 @@ export type { JobView } from './jobs/job-view.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
 export type { ResultFile } from './jobs/result-file.ts';
 export type { ScheduleSettings } from './jobs/schedule-settings.ts';
-export type {
-  NotificationRequest,
-  NotificationSchemas,
-  ReceivedNotification,
-  StepContext,
-  Steps,
-  StepView,
-  WaitSettings,
-} from './jobs/steps/api.ts';
+export type { ReceivedNotification, StepContext } from './jobs/steps/api.ts';
 export type { Backend, Observer } from './ports/backend.ts';
 export { defineQueue } from './queue/define-queue.ts';
-export { type FifoHandlerSettings, fifoHandler, type QueueSettings } from './queue/fifo-handler.ts';
+export { fifoHandler, type QueueSettings } from './queue/fifo-handler.ts';
 export type { RetrySettings } from './queue/options.ts';
 export type { QueueContext } from './queue/queue-context.ts';
-export type { StreamMessage } from './streams/records.ts';
+export type { KafkaBatchResponse, StreamMessage } from './streams/records.ts';
 export { type StreamSettings, streamHandler } from './streams/stream-handler.ts';
 export { defineTable, type Table } from './tables/define-table.ts';
 export type { Tables } from './tables/reader.ts';

@@ -14,6 +14,7 @@ export type CheckedAnswer = Answer<'done'> | MessageAnswer;
 /** The promise of a handler. If it resolves to nothing, the message is done. */
 export type HandlerPromise<A = never> = Promise<OrNothing<A>>;
 
+/** An answer, or no value, which means that the message is done. */
 // biome-ignore lint/suspicious/noConfusingVoidType: `undefined` would refuse a function that returns `Promise<void>`.
 export type OrNothing<A> = A | void;
 

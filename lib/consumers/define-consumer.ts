@@ -94,6 +94,7 @@ export type ConsumerSettings<S, Used = never> = DefinitionSettings &
     readonly onUnknownEvent?: 'ignore' | 'poison';
   } & (OwnCode<EventFrom<S>, Used> | Projections<EventFrom<S>>);
 
+/** The settings of a consumer that has its own code instead of projections. */
 type OwnCode<Event, Used> = MessageCode<Event, QueueContext<NoInfer<Used>>> &
   UsesSetting<Used> & {
     /** Where and for how long the processed events are recorded. @default 36 days in the table `messages` */

@@ -17,7 +17,7 @@ export const isSchema = (value: unknown): boolean =>
   typeof Object(value)['~standard']?.validate === 'function';
 
 /** The valid value, or the reasons why it is invalid. */
-export type SchemaResult<Out> =
+type SchemaResult<Out> =
   | { readonly value: Out; readonly issues?: undefined }
   | { readonly issues: readonly Issue[] };
 

@@ -169,7 +169,7 @@ export interface MessageFields {
 }
 
 /** Identifies the parked group of a {@link TelemetryEvent}. */
-export interface GroupFields {
+interface GroupFields {
   queue: string;
   groupId: string;
   parkedCount: number;
@@ -186,7 +186,7 @@ export interface JobFields {
 }
 
 /** Identifies a job's event, and the consumer or projection that received it. */
-export interface EventFields {
+interface EventFields {
   consumer: string;
   event: string;
   type: string;
@@ -194,7 +194,7 @@ export interface EventFields {
 }
 
 /** An event that a target did not accept, and the reason. */
-export interface UnpublishedEvent {
+interface UnpublishedEvent {
   target: string;
   event: string;
   failure: Failure;

@@ -14,7 +14,7 @@ export type Jsonable<T, Also = never> = NoInfer<Json | Checked<T, Also>>;
 /** In generic code, the compiler never resolves this type. So `Jsonable` accepts all `Json` without it. */
 type Checked<T, Also> = T extends Json | Also | undefined
   ? T
-  : T extends bigint | symbol | ((...args: never[]) => unknown) | { toJSON(): unknown }
+  : T extends bigint | symbol | ((...args: never[]) => unknown) | Record<'toJSON', () => unknown>
     ? NotJson
     : T extends readonly (infer Item)[]
       ? number extends T['length']
@@ -31,8 +31,10 @@ type Checked<T, Also> = T extends Json | Also | undefined
           : { [K in keyof T]: Checked<T[K], Also> }
         : T;
 
+/** The compiler shows this sentence for a value that JSON would change. */
 type NotJson = 'this does not survive JSON: use a string, a number, an array or a plain object';
 
+/** Checks an item of an array, where JSON would turn `undefined` into `null`. */
 type CheckedItem<T, Also> = unknown extends T
   ? T
   : undefined extends Exclude<T, Also>

@@ -151,6 +151,7 @@ export interface JobClient<in Used = Job> {
   ): Promise<ViewOf<J>>;
 }
 
+/** The options of `cancel` and `retry`. */
 interface ChangeSettings {
   /** Stored with the job, at most 4 KB. @default none */
   readonly reason?: string;
@@ -158,6 +159,7 @@ interface ChangeSettings {
   readonly force?: boolean;
 }
 
+/** The view of a job, with the type of its output. */
 type ViewOf<J extends Job> = JobView<TypesOf<J>['output']>;
 
 /**

@@ -173,6 +173,7 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   >;
 }
 
+/** The code of a job. The compiler refuses it if its output doesn't survive JSON. */
 type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
   (
     | ([OutputOf<Returned>] extends [Jsonable<OutputOf<Returned>>]

@@ -119,13 +119,13 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
 }
 
 /** A clock that stands still until you advance it. A job or handler can `sleep` on it, to act like slow work. */
-export interface ManualClock extends Clock {
+interface ManualClock extends Clock {
   /** Advances the time, and runs all work that becomes due on the way. */
   advance(duration: Duration): Promise<void>;
 }
 
 /** The result of `runUntilIdle`. `waiting` describes the work that was left at the timeout. */
-export type IdleResult =
+type IdleResult =
   | { readonly kind: 'idle' }
   | { readonly kind: 'stuck'; readonly waiting: readonly string[] };
 

@@ -48,7 +48,7 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
 }
 
 /** @throws Failure `package-missing` */
-export function loadEsbuild(file: string): typeof import('esbuild') {
+function loadEsbuild(file: string): typeof import('esbuild') {
   // In a monorepo, only the package of the stack may have it.
   const require = [file, import.meta.url].map((from) => createRequire(from)).find(hasEsbuild);
   if (require !== undefined) return require('esbuild');

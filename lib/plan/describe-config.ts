@@ -28,6 +28,8 @@ type Module = readonly [file: string, exports: Readonly<Record<string, unknown>>
 /**
  * Describes a config, and finds the first of the modules that exports each of its definitions. That is the module that
  * creates it, and not a barrel file, because each module comes after those that it imports.
+ *
+ * @public because only a generated script imports it
  */
 export function inspect(exported: unknown, modules: readonly Module[]): Inspection {
   if (typeof exported !== 'object' || exported === null)

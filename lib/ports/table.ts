@@ -43,6 +43,7 @@ export function isBuiltInTable(name: string): boolean {
 
 export type KeySchema = Pick<TableDefinition, 'partitionKey' | 'sortKey'>;
 
+/** A table's definition with its defaults filled in. */
 export type ResolvedTable = TableDefinition & { readonly timeToLiveAttribute: string };
 
 export const defaultKeySchema: KeySchema = {

@@ -5,7 +5,6 @@ import {
   done,
   type HandlerPromise,
   type MessageAnswer,
-  type OrNothing,
   type RetryLaterAnswer,
   type RetryLaterSettings,
   requireAnswer,
@@ -22,6 +21,11 @@ import { requireUse } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import type { BatchHandler } from './handle-batch.ts';
 import type { MessageHandler } from './process-message.ts';
+
+// Not imported from answers.ts: a project that emits declarations can inline only a type that no module exports.
+/** An answer. With `void`, the compiler accepts a handler whose other branches return nothing. */
+// biome-ignore lint/suspicious/noConfusingVoidType: `noImplicitReturns` needs it.
+type OrVoid<A> = A | void;
 
 /**
  * The second argument of a handler that has a backend.
@@ -42,7 +46,7 @@ export interface QueueContext<in Used = never> extends HandlerContext {
    */
   readonly done: <const T extends readonly unknown[]>(settings: {
     readonly writes: Writes<T, Used>;
-  }) => OrNothing<DoneWithWritesAnswer>;
+  }) => OrVoid<DoneWithWritesAnswer>;
   /**
    * Return this to make SQS redeliver the message after a delay. Its group waits behind it, and no failure is counted.
    * SQS counts its limit of 12 hours from the receive, so a delay near that limit ends up to 30 minutes early.
@@ -51,9 +55,10 @@ export interface QueueContext<in Used = never> extends HandlerContext {
    *
    * @throws Failure `retry-too-late` if `after` is more than 12 hours, and `setting-invalid` if it is not a duration
    */
-  readonly retryLater: (settings: RetryLaterSettings) => OrNothing<RetryLaterAnswer>;
+  readonly retryLater: (settings: RetryLaterSettings) => OrVoid<RetryLaterAnswer>;
 }
 
+/** The setting `uses` of a queue, a consumer or a handler with a backend. */
 export interface UsesSetting<Used> {
   /**
    * The tables that the code may read and write, and the jobs that it may reach. The compiler, the local runtime and

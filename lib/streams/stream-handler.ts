@@ -28,7 +28,7 @@ import {
 } from './records.ts';
 
 /** How the body of a record is parsed. A DynamoDB record is not text, so it takes only a `schema`. */
-export type StreamBodyParser<Source extends keyof StreamTypes, Body> = Source extends 'dynamodb'
+type StreamBodyParser<Source extends keyof StreamTypes, Body> = Source extends 'dynamodb'
   ? { readonly schema: Schema<unknown, Body>; readonly parse?: never; readonly unwrap?: never }
   : BodyParser<Body>;
 

@@ -74,6 +74,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
   readonly timeToLiveAttribute?: string;
 }
 
+/** A key attribute. A name alone means a string. */
 type KeySetting<Field, Stored> =
   | (Field & (Stored[Field & keyof Stored] extends string ? unknown : never))
   | { readonly name: Field; readonly type: 'number' | 'binary' };
@@ -103,6 +104,7 @@ export interface Table<
   };
 }
 
+/** One of the types that a table carries. */
 type TypeOf<T, Part extends 'stored' | 'item' | 'pk' | 'sk'> = T extends Table
   ? NonNullable<T['~types']>[Part]
   : never;

@@ -53,8 +53,10 @@ export type Write<T, Used = T> =
  */
 export type Writes<List, Used> = 0 extends 1 & List ? List : NoInfer<CheckedList<List, Used>>;
 
+/** Checks each write of a list against its own table or job. */
 type CheckedList<List, Used> = { readonly [Index in keyof List]: CheckedWrite<List[Index], Used> };
 
+/** The type that a write must have, given the table or the job that it names. */
 type CheckedWrite<Given, Used> = Given extends unknown
   ? Write<Given[keyof Given & ('put' | 'update' | 'delete' | 'check' | 'submit')], Used>
   : never;
@@ -71,16 +73,21 @@ export type Condition<Stored> =
   | Comparisons<Stored>
   | readonly Comparisons<Stored>[];
 
+/** Conditions on the fields of a row. All of them must hold. */
 type Comparisons<Stored> = { readonly [Field in keyof Stored]?: Comparison<Stored[Field]> };
 
+/** What a condition can ask of one field. */
 type Comparison<Value> = { readonly exists?: boolean } & {
   readonly [Operator in 'eq' | 'ne']?: Narrow<Value, Sortable | boolean | null>;
 } & { readonly [Operator in 'lt' | 'lte' | 'gt' | 'gte']?: Narrow<Value, Sortable> };
 
+/** The values that DynamoDB can put in order. */
 type Sortable = string | number | RowScalar;
 
+/** The part of a field's type that an operation supports. */
 type Narrow<Value, Allowed> = unknown extends Value ? Allowed : Extract<Value, Allowed>;
 
+/** The fields of a row that can hold a value of the type `Allowed`. */
 type FieldsOfType<Stored, Allowed> = Stored extends unknown
   ? {
       readonly [Field in keyof Stored as [Narrow<Stored[Field], Allowed>] extends [never]
@@ -89,6 +96,7 @@ type FieldsOfType<Stored, Allowed> = Stored extends unknown
     }
   : never;
 
+/** The name of a field that a row may lack. */
 type OptionalField<Stored> = Stored extends unknown
   ? keyof { [Field in keyof Stored as undefined extends Stored[Field] ? Field : never]: true } &
       string
@@ -97,12 +105,14 @@ type OptionalField<Stored> = Stored extends unknown
 /** What a submission of this job takes as its input. */
 export type InputOf<T> = T extends Job<string, infer In> ? In : never;
 
+/** The table if `uses` allows writing to it, and otherwise a sentence for the compiler to show. */
 type Writable<T, Used> = T extends Table
   ? T['name'] extends WritableName<Used>
     ? T
     : `add ${T['name']} to uses, without readOnly`
   : never;
 
+/** The names of the tables that `uses` lists without `readOnly`. */
 type WritableName<Used> = (Used & {
   readonly kind: 'table';
   readonly access: 'write';

@@ -18,8 +18,8 @@ const summary =
   'These types appear in the signatures of other modules. They are not exported, so you cannot import them.';
 
 export function load(app: Application): void {
-  // The priority puts this before TypeDoc's own listeners, which resolve links and sort.
-  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, addHelperTypes, 1_000);
+  // The low priority lets TypeDoc first remove what is marked as internal.
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, addHelperTypes, -1);
 }
 
 function addHelperTypes(context: Context): void {

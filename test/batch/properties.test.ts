@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { retryLater } from '../../lib/batch/answers.ts';
-import { fifoHandler, type MessageAnswer, minutes, seconds } from '../../lib/index.ts';
+import { type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
+import { fifoHandler, minutes, seconds } from '../../lib/index.ts';
 import {
   advanceTo,
   contextWithoutDeadline,

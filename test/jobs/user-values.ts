@@ -1,12 +1,6 @@
 import { z } from 'zod';
-import type { HandlerPromise, JobAnswer } from '../../lib/batch/answers.ts';
-import {
-  type Attempt,
-  defineJob,
-  fifoHandler,
-  type Job,
-  type MessageAnswer,
-} from '../../lib/index.ts';
+import type { HandlerPromise, JobAnswer, MessageAnswer } from '../../lib/batch/answers.ts';
+import { type Attempt, defineJob, fifoHandler, type Job } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 

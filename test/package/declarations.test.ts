@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const userCode = `
 import { type Attempt, declareJob, defineJob, defineQueue, type JobClient, type QueueContext, type Schema, seconds, snapshotProjection } from 'lanekeeper';
+import * as lk from 'lanekeeper';
 
 declare const input: Schema<{ id: string }, { id: string }>;
 
@@ -17,6 +18,15 @@ export const job = defineJob({ name: 'export', input, run: async (job) => (job.i
 export const declared = declareJob({ name: 'declared', input, output: input });
 export const submit = (jobs: JobClient) => jobs.submit(declared, { key: 'a', input: { id: 'a' } });
 export const board = snapshotProjection({ events: job, name: 'b', table: 'b', change: () => ({ kind: 'skip' }) });
+export const table = lk.defineTable({ name: 't', item: input, partitionKey: 'id' });
+export const consumer = lk.defineConsumer({ name: 'c', events: [job], uses: [table.readOnly], async handle() {} });
+export const config = lk.defineConfig({ jobs: [job], queues: [queue], consumers: [consumer] });
+export const fifo = lk.fifoHandler({ schema: input, async handle() {} });
+export const kinesis = lk.streamHandler({ source: 'kinesis', schema: input, async handle() {} });
+export const kafka = lk.streamHandler({ source: 'kafka', schema: input, async handle() {} });
+export const later = ({ retryLater }: QueueContext) => retryLater({ after: seconds(5) });
+export const notified = defineJob({ name: 'n', input, notifications: { paid: input }, run: (job) => job.waitFor('paid', { timeout: seconds(5) }) });
+export const failure = lk.permanent('code', 'message');
 `;
 
 // `cdk init` sets `declaration: true`. The compiler must then be able to import every type that it infers for an export.

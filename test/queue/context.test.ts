@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import type { HandlerPromise } from '../../lib/batch/answers.ts';
+import type { HandlerPromise, MessageAnswer } from '../../lib/batch/answers.ts';
 import {
   defineConsumer,
   defineJob,
   defineQueue,
   defineTable,
-  type MessageAnswer,
   minutes,
   type QueueContext,
 } from '../../lib/index.ts';

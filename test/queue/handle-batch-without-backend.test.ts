@@ -1,12 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { done } from '../../lib/batch/answers.ts';
-import {
-  type BatchPromise,
-  type Duration,
-  fifoHandler,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type BatchPromise, done } from '../../lib/batch/answers.ts';
+import { type Duration, fifoHandler, minutes, seconds } from '../../lib/index.ts';
 import { releaseAttribute } from '../../lib/queue/release-request.ts';
 import {
   contextWithoutDeadline,

@@ -1,11 +1,14 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { done, retryLater } from '../../lib/batch/answers.ts';
+import {
+  type BatchPromise,
+  done,
+  type MessageAnswer,
+  retryLater,
+} from '../../lib/batch/answers.ts';
 import {
   type Backend,
-  type BatchPromise,
   fifoHandler,
-  type MessageAnswer,
   minutes,
   permanent,
   seconds,

@@ -1,12 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { MessageAnswer } from '../../lib/batch/answers.ts';
 import { maxParkedMessages } from '../../lib/core/resources.ts';
-import {
-  type Backend,
-  fifoHandler,
-  type MessageAnswer,
-  minutes,
-  permanent,
-} from '../../lib/index.ts';
+import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import type { SendResult } from '../../lib/ports/sender.ts';
 import { failureCountKey } from '../../lib/queue/backoff.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { retryLater } from '../../lib/batch/answers.ts';
+import { type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
 import {
   days,
   fifoHandler,
   hours,
-  type MessageAnswer,
   minutes,
   permanent,
   type RetrySettings,

@@ -1,12 +1,10 @@
 import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { retryLater } from '../../lib/batch/answers.ts';
+import { type BatchPromise, type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
 import {
   type Backend,
-  type BatchPromise,
   fifoHandler,
   type HandlerContext,
-  type MessageAnswer,
   minutes,
   permanent,
 } from '../../lib/index.ts';

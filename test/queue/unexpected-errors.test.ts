@@ -1,14 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { done } from '../../lib/batch/answers.ts';
-import {
-  type Backend,
-  defineJob,
-  fifoHandler,
-  type MessageAnswer,
-  minutes,
-  permanent,
-} from '../../lib/index.ts';
+import { done, type MessageAnswer } from '../../lib/batch/answers.ts';
+import { type Backend, defineJob, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import {

@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, type FifoHandlerSettings, fifoHandler } from '../../lib/index.ts';
+import { defineJob, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import type { FifoHandlerSettings } from '../../lib/queue/fifo-handler.ts';
 import {
   createContext,
   createRecord,

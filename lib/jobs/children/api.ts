@@ -45,6 +45,7 @@ export interface ChildSteps<in Used = never> {
   ): Promise<Children<ChildOutput<J>>>;
 }
 
+/** The type of a job's output. */
 type ChildOutput<J> = J extends Job<string, unknown, infer Output> ? Output : never;
 
 /** A job that another job starts. */

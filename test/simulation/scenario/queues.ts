@@ -1,4 +1,4 @@
-import type { OrNothing } from '../../../lib/batch/answers.ts';
+import type { MessageAnswer, OrNothing } from '../../../lib/batch/answers.ts';
 import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
 import {
   addDuration,
@@ -12,7 +12,6 @@ import {
   type Backend,
   fifoHandler,
   type Message,
-  type MessageAnswer,
   permanent,
   type QueueContext,
   unavailable,
