@@ -15,7 +15,10 @@ const viewports = { desktop: { width: 1440, height: 900 }, phone: { width: 375, 
 
 /** All written pages, and one generated page of each kind. */
 const paths = [
-  ...globSync('**/*.html', { cwd: siteFolder, exclude: ['404.html', 'reference/api/lanekeeper'] }),
+  ...globSync('**/*.html', {
+    cwd: siteFolder,
+    exclude: ['404.html', 'reference/api/lanekeeper', 'reference/api/helper-types'],
+  }),
   ...[
     'index',
     'functions/fifoHandler',
