@@ -39,8 +39,8 @@ describe('the coverage check', () => {
 });
 
 describe('a mutant', () => {
-  it('is one of the 69 that docs/contributing/proofs.md mentions', () => {
-    expect(Object.keys(mutants)).toHaveLength(69);
+  it('is one of the 71 that docs/contributing/proofs.md mentions', () => {
+    expect(Object.keys(mutants)).toHaveLength(71);
   });
 
   it.each(Object.keys(mutants))('still applies to the code: %s', (name) => {
