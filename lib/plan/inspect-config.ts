@@ -44,6 +44,8 @@ export function inspectConfig(
     bundle({
       stdin: { contents: formatScript(source, modules), resolveDir: folder },
       outfile: script,
+      // This Node may be older than that of the functions.
+      target: `node${process.versions.node}`,
       banner: { js: defineCommonJsGlobals + formatPrelude(report) },
       sourcemap: 'inline',
       sourcesContent: false,

@@ -131,6 +131,13 @@ describe('the code of a config', () => {
     expect(lanekeeper.queue('pay').fifo).toBe(true);
   });
 
+  it('may have syntax that Node does not run', () => {
+    const code = 'const keep = (value) => value; @keep class Client {}';
+    const config = writeProject({ 'pay.ts': jobFile('pay', '', code), ...configFile(['pay']) });
+
+    expect(readProject(config).jobs).toHaveLength(1);
+  });
+
   it('may have a hand-written entry', () => {
     const config = writeProject({
       'pay.ts': jobFile('pay'),
