@@ -195,7 +195,7 @@ describe('a schedule', () => {
     ['is invalid', 'input-invalid', () => 7 as never],
     ['throws', 'handler-threw', () => JSON.parse('')],
     ['is too large', 'input-too-large', () => 'x'.repeat(7_000_000)],
-    ['has no group', 'handler-threw', () => 'no group'],
+    ['has no group', 'group-id-invalid', () => 'no group'],
   ])('reports a tick whose input %s, and submits the later ones on time', async (_, code, bad) => {
     const input = (tick: Date) => (tick.getUTCMinutes() === 2 ? bad() : 'good');
     const report = defineJob({
