@@ -45,8 +45,8 @@ async function createBundle(code: string): Promise<Bundle> {
 }
 
 /** The sample's functions also contain a schema, parsers, middy, Powertools and OpenTelemetry. */
-const exportSampleHandler = (name: string): string =>
-  `export { handler } from ${JSON.stringify(resolve(`functions/export/${name}.ts`))};`;
+const exportSampleFile = (name: string, exported: string): string =>
+  `export { ${exported} } from ${JSON.stringify(resolve(`functions/export/${name}.ts`))};`;
 
 describe('the bundle', () => {
   it('of a queue handler contains no job code and no package', async () => {
@@ -54,7 +54,7 @@ describe('the bundle', () => {
       "export { fifoHandler } from 'lanekeeper';",
     );
 
-    expect(folders).toEqual(['batch', 'core', 'ports', 'queue', 'telemetry']);
+    expect(folders).toEqual(['batch', 'core', 'ports', 'queue', 'tables', 'telemetry']);
     expect(packages).toEqual([]);
     expect(imports).toEqual(['node:crypto']);
   });
@@ -72,7 +72,7 @@ describe('the bundle', () => {
 
   it('of a job handler contains no package except canonicalize', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { complete, defineJob, fail } from 'lanekeeper';",
+      "export { defineJob } from 'lanekeeper';",
     );
 
     expect(folders).not.toContain('local');
@@ -82,7 +82,7 @@ describe('the bundle', () => {
 
   it('of a job handler on AWS imports the SDK at run time', async () => {
     const { folders, packages, imports } = await createBundle(
-      "export { complete, defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
+      "export { defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
     );
 
     expect(folders).not.toContain('local');
@@ -102,17 +102,17 @@ describe('the bundle', () => {
     expect(folders.filter((folder) => foreignFolders.includes(folder))).toEqual([]);
   });
 
-  it.each(['worker', 'api'])(
-    "of the sample's %s has its middleware, and nothing of lib/local",
-    async (name) => {
-      const { folders, packages } = await createBundle(exportSampleHandler(name));
+  it.each([
+    ['wrap', 'default'],
+    ['api', 'handler'],
+  ])("of the sample's %s has its middleware, and nothing of lib/local", async (name, exported) => {
+    const { folders, packages } = await createBundle(exportSampleFile(name, exported));
 
-      expect(folders).not.toContain('local');
-      expect(packages).toEqual(
-        expect.arrayContaining(['@aws-lambda-powertools/logger', '@middy/core']),
-      );
-    },
-  );
+    expect(folders).not.toContain('local');
+    expect(packages).toEqual(
+      expect.arrayContaining(['@aws-lambda-powertools/logger', '@middy/core']),
+    );
+  });
 
   it.each([
     ['telemetry', [], ['node:async_hooks']],
