@@ -170,12 +170,12 @@ function createConsumerHandler(
   const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent, name);
   const inbox = settings.projections ? undefined : { ...settings.inbox, table, id, consumer: name };
   if (inbox !== undefined) requireTable(table, owner, backend);
-  const user = { owner, uses: settings.uses ?? [] };
-  const policy = { ...resolveDeliveryPolicy(settings, backend, user), inbox };
+  const permissions = { owner, uses: settings.uses ?? [] };
+  const policy = { ...resolveDeliveryPolicy(settings, backend, permissions), inbox };
   const consumer = { ...resolved, policy };
   const handler =
     settings.projections === undefined
-      ? createCustomHandler(consumer, settings, user)
+      ? createCustomHandler(consumer, settings, permissions)
       : createProjectionHandler(consumer);
   return createSqsHandler(settings, policy.backend, (queue, batch) =>
     createMessageProcessor(policy, handler, queue, batch),

@@ -304,9 +304,9 @@ async function commitResync(
   const cursorWrite = buildCursorWrite(delta, { ...gap, lastSequence }, backend.clock.now());
   // The consumer's role may write to no other table. It can submit no job, so this part of a backend is enough.
   const table = { ...resolveTable(delta.table), kind: 'table', access: 'write' } as Usable;
-  const user = { owner: `onGap of projection "${delta.name}"`, uses: [table] };
+  const permissions = { owner: `onGap of projection "${delta.name}"`, uses: [table] };
   const prepared = await prepareWrites(
-    { backend: backend as Backend, call: 'onGap', maxWrites: 99, user },
+    { backend: backend as Backend, call: 'onGap', maxWrites: 99, permissions },
     writes,
   );
   const commit = await tryCommit(

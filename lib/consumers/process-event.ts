@@ -9,7 +9,7 @@ import type { BatchHandler } from '../queue/handle-batch.ts';
 import type { DeliveryPolicy } from '../queue/options.ts';
 import type { MessageHandler, NotProcessed } from '../queue/process-message.ts';
 import { bindCode, type MessageCode } from '../queue/queue-context.ts';
-import type { User } from '../tables/uses.ts';
+import type { Permissions } from '../tables/uses.ts';
 import { applyDelta } from './delta-projection.ts';
 import { type EventSource, parseEventBody } from './event-source.ts';
 import type { ProjectionContext, ProjectionDefinition, ProjectionResult } from './projection.ts';
@@ -28,7 +28,7 @@ export interface ConsumerPolicy {
 export function createCustomHandler(
   consumer: ConsumerPolicy,
   code: MessageCode<never>,
-  user: User,
+  permissions: Permissions,
 ): MessageHandler | BatchHandler {
   return {
     async parse(message: Message<string>) {
@@ -39,7 +39,7 @@ export function createCustomHandler(
       return undefined;
     },
     onDuplicate: ({ body }) => emitSkippedEvent(consumer, 'event-duplicate', body as JobEvent),
-    ...bindCode(code, ({ body }) => body as never, consumer.policy.backend, user),
+    ...bindCode(code, ({ body }) => body as never, consumer.policy.backend, permissions),
   };
 }
 

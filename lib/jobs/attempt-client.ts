@@ -2,7 +2,7 @@ import type { AttemptState } from './attempt.ts';
 import { createClient, type JobClient } from './client.ts';
 import type { Attempt, JobDefinition } from './define-job.ts';
 import type { Engine } from './engine.ts';
-import { getUser } from './get-definition.ts';
+import { getPermissions } from './get-definition.ts';
 import type { StepRunner } from './steps/step-runner.ts';
 
 /** Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error. */
@@ -12,7 +12,10 @@ export function createAttemptClient(
   definition: JobDefinition,
   engine: Engine,
 ): Attempt<unknown>['jobs'] {
-  const client = createClient(attempt.backend, getUser(definition), { ...engine, scope: attempt });
+  const client = createClient(attempt.backend, getPermissions(definition), {
+    ...engine,
+    scope: attempt,
+  });
   const guard =
     <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
     (...args: Arguments) =>

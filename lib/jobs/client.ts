@@ -14,7 +14,7 @@ import {
 } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Store } from '../ports/store.ts';
-import { type InUses, requireUse, type User } from '../tables/uses.ts';
+import { type InUses, type Permissions, requireUse } from '../tables/uses.ts';
 import { applyCorrection, prepareCorrection } from './correct-input.ts';
 import type { Job, JobRequest, TypesOf } from './define-job.ts';
 import { listLineNames } from './deployment.ts';
@@ -165,13 +165,17 @@ type ViewOf<J extends Job> = JobView<TypesOf<J>['output']>;
 /**
  * Creates a client. It uses the backend only when it is called, so a file that creates one can be imported anywhere.
  *
- * @param user - the code that gets the client. Jobs that are not in its `uses` are refused.
- * @param engine - that of a worker, which has one already
+ * @param permissions - those of the code that gets the client. Without them, it may use every job
+ * @param engine - a worker passes its own. Otherwise the first call creates one
  */
-export function createClient(backend: Backend, user?: User, engine?: Engine): JobClient {
+export function createClient(
+  backend: Backend,
+  permissions?: Permissions,
+  engine?: Engine,
+): JobClient {
   let ownEngine = engine;
   function prepare(job: Job): Engine {
-    if (user !== undefined) requireUse(user, job);
+    if (permissions !== undefined) requireUse(permissions, job);
     ownEngine ??= createEngine(backend);
     return ownEngine;
   }

@@ -15,7 +15,7 @@ import type { Jsonable } from '../core/values.ts';
 import type { Backend } from '../ports/backend.ts';
 import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../queue/options.ts';
 import type { Tables } from '../tables/reader.ts';
-import { checkUses, type Usable, type User } from '../tables/uses.ts';
+import { checkUses, type Permissions, type Usable } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import {
   checkCode,
@@ -312,7 +312,7 @@ export type JobDefinition = Job & {
   readonly codeVersion: number;
   readonly notifications: ReadonlyMap<string, Schema<unknown, unknown>>;
   readonly run: (job: Attempt<unknown>) => Promise<unknown>;
-  readonly '~createClient': (backend: Backend, user: User) => JobClient;
+  readonly '~createClient': (backend: Backend, permissions: Permissions) => JobClient;
 };
 
 /** Returns a copy of a job whose `run` is called inside `wrapper`. The local environment injects faults this way. */

@@ -1,5 +1,5 @@
 import { permanent } from '../core/failure.ts';
-import type { User } from '../tables/uses.ts';
+import type { Permissions } from '../tables/uses.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 
 /** @throws Failure `job-not-defined` unless `defineJob` or `declareJob` created the job */
@@ -13,7 +13,7 @@ export function getDefinition(job: Job): JobDefinition {
   );
 }
 
-/** Returns what the code of a job may use. */
-export function getUser(job: JobDefinition): User {
+/** A job may use what its `uses` lists, and itself. */
+export function getPermissions(job: JobDefinition): Permissions {
   return { owner: `job "${job.name}"`, uses: [job, ...job.uses] };
 }

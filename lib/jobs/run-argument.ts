@@ -7,7 +7,7 @@ import { createAttemptClient } from './attempt-client.ts';
 import { createChildSteps } from './children/child-steps.ts';
 import type { Attempt, JobDefinition } from './define-job.ts';
 import type { Engine } from './engine.ts';
-import { getUser } from './get-definition.ts';
+import { getPermissions } from './get-definition.ts';
 import { ProgressWriter } from './progress.ts';
 import { checkCandidateName } from './result-objects.ts';
 import type { Steps } from './steps/api.ts';
@@ -58,7 +58,7 @@ export function createRunArgument(
       return steps.commit(name, prepare, rest) as Promise<void>;
     },
     jobs: createAttemptClient(attempt, steps, definition, engine),
-    tables: createTables(backend, getUser(definition)),
+    tables: createTables(backend, getPermissions(definition)),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),

@@ -3,7 +3,7 @@ import { findOwnFailure } from '../batch/classify-own-error.ts';
 import { type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
 import type { AttemptState } from './attempt.ts';
 import type { JobDefinition } from './define-job.ts';
-import { getUser } from './get-definition.ts';
+import { getPermissions } from './get-definition.ts';
 import type { RunEnd } from './steps/step-runner.ts';
 
 /** DynamoDB accepts 100 writes in a transaction, and one of them changes the job. */
@@ -41,6 +41,9 @@ export function prepareJobWrites(
 ): Promise<readonly PreparedWrite[]> {
   const { backend, job, context } = attempt;
   const trace = context.trace ?? job.trace;
-  const user = getUser(definition);
-  return prepareWrites({ backend, call, maxWrites, user, scope: attempt, trace, job }, writes);
+  const permissions = getPermissions(definition);
+  return prepareWrites(
+    { backend, call, maxWrites, permissions, scope: attempt, trace, job },
+    writes,
+  );
 }

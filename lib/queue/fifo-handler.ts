@@ -16,7 +16,7 @@ import { findClock } from '../batch/system-clock.ts';
 import { settingFailure } from '../core/failure.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
-import { checkUses, type Usable, type User } from '../tables/uses.ts';
+import { checkUses, type Permissions, type Usable } from '../tables/uses.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
 import { createBatchProcessor } from './handle-batch.ts';
 import {
@@ -120,12 +120,12 @@ export function checkQueueSettings<Body, Used>(settings: QueueSettings<Body, Use
 export function createQueueHandler<Body, Used>(
   settings: QueueSettings<Body, Used>,
   backend: Backend,
-  user: User,
+  permissions: Permissions,
 ): SqsHandler {
-  const policy = resolveDeliveryPolicy(settings, backend, user);
+  const policy = resolveDeliveryPolicy(settings, backend, permissions);
   const handler = {
     parse: createParser(settings, policy.retry.classify),
-    ...bindCode(settings, (message) => message as Message<Body>, policy.backend, user),
+    ...bindCode(settings, (message) => message as Message<Body>, policy.backend, permissions),
   };
   return createSqsHandler(settings, policy.backend, (queue, batch) =>
     createMessageProcessor(policy, handler, queue, batch),

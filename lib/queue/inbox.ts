@@ -57,10 +57,10 @@ export async function commitMessage(
   delivery: Delivery,
   completion: Completion,
 ): Promise<CompletionResult> {
-  const { backend, context, user } = delivery;
+  const { backend, context, permissions } = delivery;
   const { invocationScope: scope, trace } = context;
   try {
-    const writeContext = { backend, call: 'done', maxWrites, user, scope, trace };
+    const writeContext = { backend, call: 'done', maxWrites, permissions, scope, trace };
     return await commitPrepared(
       delivery,
       completion,

@@ -13,7 +13,7 @@ import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import { type Duration, formatDuration, hours, minutes, seconds } from '../core/time.ts';
 import { type Backend, chooseObserver, type Observer, overrideBackend } from '../ports/backend.ts';
 import { resolveTable, type TableReference } from '../ports/table.ts';
-import type { User } from '../tables/uses.ts';
+import type { Permissions } from '../tables/uses.ts';
 
 /** How failed messages are retried, and what happens to those that can't be processed. */
 export interface DeliverySettings<Body = unknown> {
@@ -121,7 +121,7 @@ export interface InboxPolicy extends Inbox<unknown> {
 export interface DeliveryPolicy {
   readonly backend: Backend;
   /** What the handler's writes may touch. */
-  readonly user: User;
+  readonly permissions: Permissions;
   readonly retry: RetryPolicy;
   readonly poison: PoisonPolicy;
   readonly inbox: InboxPolicy | undefined;
@@ -142,7 +142,7 @@ export interface RetryPolicy extends Required<Omit<RetrySettings, 'classify'>> {
 export function resolveDeliveryPolicy(
   settings: DeliverySettings<never> & { readonly observe?: Observer },
   backend: Backend,
-  user: User,
+  permissions: Permissions,
 ): DeliveryPolicy {
   const poison = resolvePoison(settings.poison);
   const inbox = resolveInbox(settings.inbox);
@@ -154,7 +154,7 @@ export function resolveDeliveryPolicy(
   }
   if (inbox !== undefined) requireTable(inbox.table, 'inbox', backend);
   return {
-    user,
+    permissions,
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),
     retry: resolveRetryPolicy(settings.retry, backend.functionLimits),
     poison,

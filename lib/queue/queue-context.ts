@@ -16,7 +16,7 @@ import type { JobClient } from '../jobs/client.ts';
 import type { Job, JobDefinition } from '../jobs/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
-import type { User } from '../tables/uses.ts';
+import type { Permissions } from '../tables/uses.ts';
 import { requireUse } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import type { BatchHandler } from './handle-batch.ts';
@@ -93,10 +93,10 @@ export function bindCode<Item, Used>(
   code: MessageCode<Item, QueueContext<Used>>,
   toItem: (message: Message<unknown>) => Item,
   backend: Backend,
-  user: User,
+  permissions: Permissions,
 ): Pick<MessageHandler, 'handle'> | Pick<BatchHandler, 'handleBatch'> {
-  const jobs = createJobClient(backend, user);
-  const tables = createTables(backend, user);
+  const jobs = createJobClient(backend, permissions);
+  const tables = createTables(backend, permissions);
   async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
     const answers = new AnswerTracker();
     const returned = await call({
@@ -123,11 +123,11 @@ export function bindCode<Item, Used>(
 }
 
 /** The client comes from a job in `uses`, so that the bundle of a handler without jobs doesn't contain their code. */
-function createJobClient(backend: Backend, user: User): JobClient {
-  const job = user.uses.find(({ kind }) => kind === 'job') as JobDefinition | undefined;
-  if (job !== undefined) return job['~createClient'](backend, user);
+function createJobClient(backend: Backend, permissions: Permissions): JobClient {
+  const job = permissions.uses.find(({ kind }) => kind === 'job') as JobDefinition | undefined;
+  if (job !== undefined) return job['~createClient'](backend, permissions);
   // With no job in `uses`, this always throws.
-  const refuse = (used: Job) => requireUse(user, used);
+  const refuse = (used: Job) => requireUse(permissions, used);
   const reject = async (used: Job) => refuse(used);
   const methods: Record<keyof JobClient, (used: Job) => unknown> = {
     submit: reject,

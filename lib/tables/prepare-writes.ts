@@ -16,7 +16,7 @@ import { pickKey } from '../ports/table.ts';
 import { convertCondition } from './conditions.ts';
 import { isTable, type Table } from './define-table.ts';
 import { parseItem } from './reader.ts';
-import { requireUse, type User } from './uses.ts';
+import { type Permissions, requireUse } from './uses.ts';
 
 /** Who commits the writes. */
 export interface WriteContext {
@@ -26,7 +26,7 @@ export interface WriteContext {
   /** How many of the 100 writes of a transaction lanekeeper leaves to the user. */
   readonly maxWrites: number;
   /** @default every table and job may be used */
-  readonly user?: User | undefined;
+  readonly permissions?: Permissions | undefined;
   readonly scope?: InvocationScope;
   readonly trace?: TraceContext | undefined;
   /** The job whose code is running. */
@@ -121,7 +121,7 @@ function findAction(subject: string, write: unknown): Action {
 }
 
 async function convertRowWrite(
-  { user }: WriteContext,
+  { permissions }: WriteContext,
   subject: string,
   write: UncheckedWrite,
 ): Promise<Write> {
@@ -132,7 +132,7 @@ async function convertRowWrite(
   if (!isTable(table))
     throw invalid(`needs the result of defineTable as ${kind}, got ${typeof table}`);
   // DynamoDB's permission for a check is not among those for reading.
-  requireUse(user, table, 'write');
+  requireUse(permissions, table, 'write');
   for (const [name, part] of Object.entries({ ...parts, when: condition }))
     if (part !== undefined)
       checkValue(part, { code: 'write-invalid', subject, name, format: rowFormat });
@@ -149,11 +149,11 @@ async function convertItem(table: Table, subject: string, item: unknown) {
   return { key: pickKey(table, item as Row), fields: item };
 }
 
-function checkSubmission({ user }: WriteContext, subject: string, write: UncheckedWrite) {
+function checkSubmission({ permissions }: WriteContext, subject: string, write: UncheckedWrite) {
   checkRequestFields<object>(subject, write, fieldNames.submit);
   const { submit, ...request } = write;
   const submitter = getSubmitter(submit);
-  requireUse(user, submit as JobDefinition);
+  requireUse(permissions, submit as JobDefinition);
   return submitter.check(submit as JobDefinition, request as unknown as JobRequest<unknown>);
 }
 

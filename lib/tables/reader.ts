@@ -14,7 +14,7 @@ import {
   pickKey,
 } from '../ports/table.ts';
 import { type ItemOf, isTable, type KeyOf, type Table } from './define-table.ts';
-import { type InUses, requireUse, type User } from './uses.ts';
+import { type InUses, type Permissions, requireUse } from './uses.ts';
 
 /**
  * Strongly consistent reads of the tables in `uses`. In a job, put them in a step if later steps depend on what they
@@ -46,13 +46,13 @@ type SortKeyRange<Key> = {
       };
 };
 
-/** Creates the reader. It needs the backend's store only once it reads. Without a `user`, it reads every table. */
-export function createTables(backend: Pick<Backend, 'store'>, user?: User): Tables {
+/** Creates the reader. It needs the backend's store only once it reads. Without `permissions`, it reads every table. */
+export function createTables(backend: Pick<Backend, 'store'>, permissions?: Permissions): Tables {
   function checkCall(call: string, table: unknown, rest: readonly unknown[]): void {
     checkNoMoreArguments(call, rest);
     if (!isTable(table))
       throw settingFailure(`${call} needs the result of defineTable, got ${typeof table}`);
-    requireUse(user, table);
+    requireUse(permissions, table);
   }
 
   const reader = {

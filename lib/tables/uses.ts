@@ -24,8 +24,8 @@ export type InUses<T, Used> = 0 extends 1 & T
       : `add ${Name} to uses`
     : never;
 
-/** Code with its `uses`. */
-export interface User {
+/** What the code of a job, a queue or a consumer may use. */
+export interface Permissions {
   /** The subject of an error's message, such as `job "payout"`. */
   readonly owner: string;
   /** A job is in its own list, since it may always start itself. */
@@ -51,22 +51,29 @@ export function checkUses(owner: string, uses: readonly unknown[] = []): readonl
 /**
  * Refuses what IAM would refuse on AWS. Tables and jobs are compared by name, as their permissions are.
  *
- * @param user - `undefined` for code that has no `uses`, such as a test
+ * @param permissions - `undefined` for code that has no `uses`, such as a test
  * @throws Failure `not-in-uses`
  */
 export function requireUse(
-  user: User | undefined,
+  permissions: Permissions | undefined,
   used: Usable,
   access: Table['access'] = 'read',
 ): void {
-  if (user === undefined) return;
-  const listed = user.uses.filter(({ kind, name }) => kind === used.kind && name === used.name);
-  if (listed.length === 0) throw notInUses(user, used, 'use', 'Add it to uses');
+  if (permissions === undefined) return;
+  const listed = permissions.uses.filter(
+    ({ kind, name }) => kind === used.kind && name === used.name,
+  );
+  if (listed.length === 0) throw notInUses(permissions, used, 'use', 'Add it to uses');
   if (access === 'write' && listed.every((table) => isTable(table) && table.access === 'read'))
-    throw notInUses(user, used, 'write to', 'List it in uses without readOnly');
+    throw notInUses(permissions, used, 'write to', 'List it in uses without readOnly');
 }
 
-function notInUses({ owner }: User, { kind, name }: Usable, verb: string, advice: string): Failure {
+function notInUses(
+  { owner }: Permissions,
+  { kind, name }: Usable,
+  verb: string,
+  advice: string,
+): Failure {
   return permanent('not-in-uses', `${owner} may not ${verb} ${kind} "${name}". ${advice}`, {
     facts: { [kind]: name },
   });

@@ -5,7 +5,7 @@ import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-nam
 import { requireUse } from '../../tables/uses.ts';
 import type { AttemptState } from '../attempt.ts';
 import type { Job, JobDefinition } from '../define-job.ts';
-import { getDefinition, getUser } from '../get-definition.ts';
+import { getDefinition, getPermissions } from '../get-definition.ts';
 import { createJobView, type JobView } from '../job-view.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
 import { copyArgument } from '../steps/copy-argument.ts';
@@ -31,7 +31,7 @@ export function createChildSteps(
   function start(name: string, job: Job, requests: Requests, isAwaited: boolean): Promise<void> {
     checkKeyText(name, 'step-name-invalid', 'the name of a step');
     const kind = getDefinition(job);
-    requireUse(getUser(definition), kind);
+    requireUse(getPermissions(definition), kind);
     if (Array.isArray(requests)) return startChildren(attempt, { name, kind, requests, isAwaited });
     throw permanent(
       'request-invalid',
