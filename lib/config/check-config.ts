@@ -1,4 +1,4 @@
-import { permanent } from '../core/failure.ts';
+import { type Failure, permanent } from '../core/failure.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { describeJobs } from '../jobs/deployment.ts';
@@ -14,27 +14,29 @@ import type { Config } from './config.ts';
 export type Listed = Job | Queue | Consumer;
 
 /** Names a definition in an error's message. */
-type Describe = (definition: Listed) => string;
+export type FormatName = (definition: Listed) => string;
 
 /**
  * Checks that the definitions of a config fit together. `startLocal`, `dev`, the synthesis and `build` all call it, so
  * they accept the same configs. Each definition has checked its own settings already, including `uses`.
  *
- * @param describe - by default as in `job "payout"`. Whoever knows the file of a definition adds it
+ * @param format - by default as in `job "payout"`. The synthesis and `build` add the definition's file
  * @throws Failure `config-invalid`, `setting-invalid` or `schedule-invalid`
  */
-export function checkConfig(config: Config, describe: Describe = describeByName): void {
+export function checkConfig(config: Config, format: FormatName = formatName): void {
   for (const [list, kind, factory] of lists) checkList(list, config[list] ?? [], kind, factory);
   const { jobs = [] } = config;
   const definitions = listDefinitions(config);
-  checkNames(definitions, describe);
+  checkNames(definitions, format);
   const sharedQueues = [...groupByQueue(jobs).keys()];
   for (const definition of definitions) {
     if (definition.kind !== 'job' && sharedQueues.includes(definition.name))
-      throw invalid(`${describe(definition)} has the name of a sharedQueue. Rename one of them`);
-    checkUsedJobs(definition, jobs, describe);
+      throw configFailure(
+        `${format(definition)} has the name of a sharedQueue. Rename one of them`,
+      );
+    checkUsedJobs(definition, jobs, format);
   }
-  checkTables(definitions, describe);
+  checkTables(definitions, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
   describeJobs(jobs);
   listSchedules(jobs);
@@ -50,13 +52,13 @@ export type UsedTable = ResolvedTable & { readonly access: 'read' | 'write' };
 /** Returns each of the user's tables once, with the widest access that one of the definitions needs. */
 export function listTables(definitions: readonly Listed[]): readonly UsedTable[] {
   const tables = new Map<string, UsedTable>();
-  for (const table of definitions.flatMap(listOwnTables))
+  for (const table of definitions.flatMap(listTablesOf))
     if (tables.get(table.name)?.access !== 'write') tables.set(table.name, table);
   return [...tables.values()];
 }
 
 /** Leaves out the schema, so that the result is plain data. */
-function listOwnTables(definition: Listed): UsedTable[] {
+function listTablesOf(definition: Listed): UsedTable[] {
   const managed = definition.kind === 'job' ? [] : definition.managedTables;
   return [
     ...getUses(definition).filter(isTable),
@@ -73,9 +75,9 @@ function listOwnTables(definition: Listed): UsedTable[] {
 const getUses = (definition: Listed): readonly Usable[] =>
   definition.kind === 'job' ? getDefinition(definition).uses : definition.uses;
 
-const describeByName: Describe = ({ kind, name }) => `${kind} "${name}"`;
+export const formatName: FormatName = ({ kind, name }) => `${kind} "${name}"`;
 
-const invalid = (message: string) => permanent('config-invalid', message);
+export const configFailure = (message: string): Failure => permanent('config-invalid', message);
 
 const lists = [
   ['jobs', 'job', 'defineJob'],
@@ -85,48 +87,48 @@ const lists = [
 
 function checkList(list: string, entries: unknown, kind: string, factory: string): void {
   if (!Array.isArray(entries))
-    throw invalid(`${list} must be a list of what ${factory} returns, got ${typeof entries}`);
+    throw configFailure(`${list} must be a list of what ${factory} returns, got ${typeof entries}`);
   for (const [index, entry] of entries.entries()) {
     const { kind: actualKind, name, '~createHandler': createHandler } = Object(entry);
     if (actualKind === kind && typeof createHandler === 'function') continue;
     const prefix = actualKind === kind ? 'only the declaration of ' : '';
     const actual = actualKind === undefined ? typeof entry : `${prefix}${actualKind} "${name}"`;
-    throw invalid(`${list}[${index}] must be the result of ${factory}, got ${actual}`);
+    throw configFailure(`${list}[${index}] must be the result of ${factory}, got ${actual}`);
   }
 }
 
-function checkNames(definitions: readonly Listed[], describe: Describe): void {
+function checkNames(definitions: readonly Listed[], format: FormatName): void {
   const byName = new Map<string, Listed>();
   for (const definition of definitions) {
     const other = byName.get(definition.name);
     if (other === definition)
-      throw invalid(`the config lists ${describe(definition)} twice. Remove one of them`);
+      throw configFailure(`the config lists ${format(definition)} twice. Remove one of them`);
     if (other !== undefined)
-      throw invalid(
-        `${describe(other)} and ${describe(definition)} have the same name. Rename one of them`,
+      throw configFailure(
+        `${format(other)} and ${format(definition)} have the same name. Rename one of them`,
       );
     byName.set(definition.name, definition);
   }
 }
 
-function checkUsedJobs(definition: Listed, jobs: readonly Job[], describe: Describe): void {
+function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatName): void {
   for (const { kind, name } of getUses(definition))
     if (kind === 'job' && !jobs.some((job) => job.name === name))
-      throw invalid(
-        `${describe(definition)} uses job "${name}", so nothing would run what it submits. Add "${name}" to the jobs of the config`,
+      throw configFailure(
+        `${format(definition)} uses job "${name}", so nothing would run what it submits. Add "${name}" to the jobs of the config`,
       );
 }
 
-function checkTables(definitions: readonly Listed[], describe: Describe): void {
-  const firstUses = new Map<string, { readonly keys: string; readonly user: Listed }>();
-  for (const user of definitions) {
-    for (const table of listOwnTables(user)) {
+function checkTables(definitions: readonly Listed[], format: FormatName): void {
+  const firstUses = new Map<string, { readonly keys: string; readonly definition: Listed }>();
+  for (const definition of definitions) {
+    for (const table of listTablesOf(definition)) {
       const keys = formatKeys(table);
-      const first = firstUses.get(table.name) ?? { keys, user };
+      const first = firstUses.get(table.name) ?? { keys, definition };
       firstUses.set(table.name, first);
       if (first.keys !== keys)
-        throw invalid(
-          `table "${table.name}" has ${first.keys} in ${describe(first.user)}, but ${keys} in ${describe(user)}. Define it once, and import it in both`,
+        throw configFailure(
+          `table "${table.name}" has ${first.keys} in ${format(first.definition)}, but ${keys} in ${format(definition)}. Define it once, and import it in both`,
         );
     }
   }

@@ -10,7 +10,7 @@ import { Construct } from 'constructs';
 import { mapValues } from '../core/json.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
 import { allowHandling, allowMessageState } from '../plan/queue-access.ts';
-import { allowOwnTable } from '../plan/statements.ts';
+import { allowUserTable } from '../plan/statements.ts';
 import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './alarms.ts';
 import { checkQueueFunctionProps } from './check-props.ts';
 import { addRules, listKeyRules, listLocationRules } from './existing-resources.ts';
@@ -108,12 +108,12 @@ export class QueueFunction extends Construct {
   }
 }
 
-function listStatements(id: string, { tables: ownTables = {}, messageState }: QueueFunctionProps) {
+function listStatements(id: string, { tables: userTables = {}, messageState }: QueueFunctionProps) {
   // A table of its own holds no other inbox, so the handler may use any name there.
   const inboxNames = messageState === true ? ['*'] : [];
   return [
     ...allowHandling(id),
-    ...Object.keys(ownTables).map((name) => allowOwnTable(name, 'write')),
+    ...Object.keys(userTables).map((name) => allowUserTable(name, 'write')),
     ...(messageState ? allowMessageState(id, inboxNames) : []),
   ];
 }

@@ -58,7 +58,10 @@ function planBusConsumer(): PlannedWorker {
   const bus: Targets = { [targets.bus]: { kind: 'bus' } };
   return {
     ...defaults,
-    ...{ kind: 'consumer', name: busConsumerName, runOn: 'lambda', fifo: true },
+    kind: 'consumer',
+    name: busConsumerName,
+    runOn: 'lambda',
+    fifo: true,
     limits: buildFunctionLimits(defaults.timeout),
     topic: targets.events,
     tables: [tables.messages],
@@ -79,7 +82,10 @@ function planCanary(): PlannedWorker {
   const timeout = seconds(30);
   return {
     ...buildDefaults(id, 'canary'),
-    ...{ kind: 'canary', name: canaryJobName, runOn: 'lambda', fifo: true },
+    kind: 'canary',
+    name: canaryJobName,
+    runOn: 'lambda',
+    fifo: true,
     timeout,
     limits: buildFunctionLimits(timeout),
     allowsRecursion: true,
@@ -167,7 +173,7 @@ function planTimer(allTargets: Targets): PlannedFunction {
 function planSweeper(): PlannedFunction {
   return {
     ...buildDefaults('sweeper'),
-    // The interval is not critical, since orphans only cost storage. A run may have to clean up after all that time.
+    // Orphaned objects only cost storage, so once an hour is enough. The timeout leaves room for an hour's worth of them.
     interval: hours(1),
     timeout: minutes(15),
     needsDeployedJobs: true,
@@ -206,7 +212,7 @@ interface Inspected extends Pick<Plan, 'workers' | 'topics'> {
   readonly relay: PlannedFunction | undefined;
 }
 
-/** The doctor also needs `LANEKEEPER_MAPPINGS`, through which it finds the queues of consumers and handlers. */
+/** Besides what is planned here, the doctor needs `LANEKEEPER_MAPPINGS`, through which it finds the workers' queues. */
 export function planDoctor(inspected: Inspected, { monitoring }: PlanSettings): PlannedFunction {
   const { relay, workers } = inspected;
   const tableNames = relay ? bothTables : [tables.messages];
@@ -232,7 +238,7 @@ export function planDoctor(inspected: Inspected, { monitoring }: PlanSettings): 
   };
 }
 
-/** No mapping leads the doctor to the queue of a container. */
+/** The doctor finds most queues through their mappings. The queue of a container has none, so it is listed here. */
 function listInspectedTargets({ relay, topics, workers }: Inspected): Targets {
   const containers = workers.filter(({ runOn }) => runOn === 'container');
   return {

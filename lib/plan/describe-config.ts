@@ -1,8 +1,15 @@
 // The child process of inspect-config.ts runs this file, and reports the result as JSON.
 
-import { checkConfig, type Listed, listDefinitions, listTables } from '../config/check-config.ts';
+import {
+  checkConfig,
+  configFailure,
+  type FormatName,
+  formatName,
+  type Listed,
+  listDefinitions,
+  listTables,
+} from '../config/check-config.ts';
 import { type Config, defineConfig } from '../config/config.ts';
-import { permanent } from '../core/failure.ts';
 import { canaryJobName } from '../core/resources.ts';
 import { max } from '../core/time.ts';
 import { describeJobs, listLineNames } from '../jobs/deployment.ts';
@@ -12,7 +19,7 @@ import { busConsumerName, type ConfigDescription, type WorkerDescription } from 
 
 export interface Inspection {
   readonly description: ConfigDescription;
-  /** By the definition's name. One that only the config has is missing. */
+  /** Where each definition is exported, by its name. It is `undefined` if no file other than the config does that. */
   readonly locations: Readonly<Record<string, Location | undefined>>;
   readonly wrap: string | undefined;
   readonly entries: Readonly<Record<string, string>>;
@@ -33,7 +40,7 @@ type Module = readonly [file: string, exports: Readonly<Record<string, unknown>>
  */
 export function inspect(exported: unknown, modules: readonly Module[]): Inspection {
   if (typeof exported !== 'object' || exported === null)
-    throw invalid(
+    throw configFailure(
       'the default export must be the config: export default defineConfig({ jobs: [...] })',
     );
   const config = defineConfig(exported);
@@ -53,30 +60,30 @@ export function inspect(exported: unknown, modules: readonly Module[]): Inspecti
 }
 
 /**
- * @param describe - names a definition in errors
+ * @param format - names a definition in errors
  * @throws Failure `config-invalid`, `setting-invalid` or `schedule-invalid`
  */
-export function describeConfig(config: Config, describe = formatName): ConfigDescription {
-  checkConfig(config, describe);
+export function describeConfig(config: Config, format = formatName): ConfigDescription {
+  checkConfig(config, format);
   const { jobs = [], queues = [], consumers = [] } = config;
   const definitions = listDefinitions(config);
   if (definitions.length === 0)
-    throw invalid('the config needs at least one job, queue or consumer');
+    throw configFailure('the config needs at least one job, queue or consumer');
   const reserved = definitions.find(({ name }) => [canaryJobName, busConsumerName].includes(name));
-  if (reserved) throw invalid(`the name of ${describe(reserved)} is reserved. Choose another`);
+  if (reserved) throw configFailure(`the name of ${format(reserved)} is reserved. Choose another`);
 
-  const filler = consumers.find(({ fillsGaps }) => fillsGaps);
-  if (filler && jobs.length === 0)
-    throw invalid(
-      `${describe(filler)} fills gaps from the jobs table, but the config has no jobs. Add them, or set another onGap`,
+  const gapFiller = consumers.find(({ fillsGaps }) => fillsGaps);
+  if (gapFiller && jobs.length === 0)
+    throw configFailure(
+      `${format(gapFiller)} fills gaps from the jobs table, but the config has no jobs. Add them, or set another onGap`,
     );
 
   const handlers = [...queues, ...consumers];
   const managed = handlers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
   return {
     workers: [
-      ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own, describe)),
-      ...handlers.map((each) => describeWorker(each.kind, each.name, [each], describe)),
+      ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own, format)),
+      ...handlers.map((each) => describeWorker(each.kind, each.name, [each], format)),
     ],
     jobs: jobs.map((job) => ({
       name: job.name,
@@ -97,14 +104,14 @@ function describeWorker(
   kind: Listed['kind'],
   name: string,
   listed: readonly Listed[],
-  describe: typeof formatName,
+  format: FormatName,
 ): WorkerDescription {
   const definitions = listed.map((each) => (each.kind === 'job' ? getDefinition(each) : each));
   const inContainer = definitions.find(({ runOn }) => runOn === 'container');
   const onLambda = definitions.find(({ runOn }) => runOn === 'lambda');
   if (inContainer && onLambda)
-    throw invalid(
-      `${describe(inContainer)} has runOn: 'container', but shares its queue with ${describe(onLambda)}. Give both the same runOn, or another sharedQueue`,
+    throw configFailure(
+      `${format(inContainer)} has runOn: 'container', but shares its queue with ${format(onLambda)}. Give both the same runOn, or another sharedQueue`,
     );
   const used = definitions.flatMap(({ uses }) => uses);
   return {
@@ -117,12 +124,6 @@ function describeWorker(
     fifo: listed.every((each) => each.kind !== 'queue' || each.fifo),
     usedTables: Object.fromEntries(listTables(listed).map((table) => [table.name, table.access])),
     usedJobs: [...new Set(used.flatMap((each) => (each.kind === 'job' ? each.name : [])))],
-    readsJobs: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
+    fillsGaps: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
   };
 }
-
-function formatName({ kind, name }: Listed): string {
-  return `${kind} "${name}"`;
-}
-
-const invalid = (message: string) => permanent('config-invalid', message);

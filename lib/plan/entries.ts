@@ -23,7 +23,7 @@ export function writeEntries(
   const names = workers.map(({ name }) => name);
   const unknown = Object.keys(inspection.entries).find((name) => !names.includes(name));
   if (unknown !== undefined)
-    throw configFailure(
+    throw sourceFailure(
       source,
       `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry, under that name`,
     );
@@ -88,7 +88,7 @@ function writeSchedulesEntry(
   jobs: readonly string[],
 ): string {
   const { imports, variables } = formatImports(source, inspection, jobs);
-  // No definition has a dot in its name.
+  // The dot keeps this file apart from a job named `schedules`, since no definition can have one in its name.
   return writeEntry(source, 'built-in.schedules', [
     `import { createSchedulesHandler } from ${formatSpecifier(source.folder, getBuiltInEntry('schedules'))};`,
     ...imports,
@@ -109,7 +109,7 @@ function formatImports(source: ConfigSource, inspection: Inspection, names: read
 function locate(source: ConfigSource, { locations }: Inspection, name: string): Location {
   const location = locations[name];
   if (location !== undefined) return location;
-  throw configFailure(
+  throw sourceFailure(
     source,
     `no other file exports "${name}", so its function would have to load the whole config. Move the definition to a file of its own, export it there, and import it in the config`,
   );
@@ -126,7 +126,7 @@ function writeEntry({ folder }: ConfigSource, name: string, lines: readonly stri
 function findFile(source: ConfigSource, setting: string, path: string): string {
   const file = resolve(dirname(source.file), path);
   if (existsSync(file)) return realpathSync(file);
-  throw configFailure(
+  throw sourceFailure(
     source,
     `${setting} is "${path}", but there is no file ${file}. Give its path from the folder of the config`,
   );
@@ -145,7 +145,7 @@ function checkEntry(
   // The exports of CommonJS are not known before it runs.
   const mayExport = exports.includes('handler') || metafile.inputs[entryPoint]?.format === 'cjs';
   if (runOn === 'lambda' && !mayExport)
-    throw configFailure(
+    throw sourceFailure(
       source,
       `${entry}, the entry of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
     );
@@ -157,14 +157,17 @@ function checkEntry(
   for (const definition of definitions) {
     const location = locate(source, inspection, definition);
     if (!importsDefinition(entry, reached, location))
-      throw configFailure(
+      throw sourceFailure(
         source,
         `${entry}, the entry of ${kind} "${name}", doesn't import ${location.exportName} from ${location.file}. Pass that to createHandler, or list the entry under the name of what it runs`,
       );
   }
 }
 
-/** Follows the imports of a file, but not through a definition. Otherwise an entry would pass for each job that its own uses. */
+/**
+ * Follows the imports of a file, but stops at each definition. Otherwise, if job A uses job B, the entry of A would be
+ * accepted as that of B.
+ */
 function listImports(
   { inputs }: Metafile,
   root: string,
@@ -178,21 +181,25 @@ function listImports(
   return [...reached];
 }
 
-/** A file can have several definitions, so one of the other files must also name the export outside a string. */
+/** A file can export several definitions, so reaching it is not enough. The entry, or a file on the way, must name the export. */
 function importsDefinition(entry: string, reached: readonly string[], location: Location): boolean {
   const { file, exportName } = location;
   if (!reached.includes(file)) return false;
   if (file === entry || exportName === 'default') return true;
-  return reached
-    .filter((path) => path === entry || (path !== file && /^(?!.*node_modules).*\.\w+$/.test(path)))
-    .some((path) =>
-      readFileSync(path, 'utf8')
-        .replaceAll(/(['"]).*?\1/g, '')
-        .split(/[^\w$]+/)
-        .includes(exportName),
-    );
+  const importers = reached.filter(
+    (path) => path === entry || (path !== file && isProjectFile(path)),
+  );
+  return importers.some((path) => listWords(readFileSync(path, 'utf8')).includes(exportName));
 }
 
-function configFailure({ file }: ConfigSource, message: string): Failure {
+const isProjectFile = (path: string): boolean =>
+  !path.includes('node_modules') && /\.\w+$/.test(path);
+
+/** Splits source code into its words, without those in strings. */
+function listWords(code: string): readonly string[] {
+  return code.replaceAll(/(['"]).*?\1/g, '').split(/[^\w$]+/);
+}
+
+function sourceFailure({ file }: ConfigSource, message: string): Failure {
   return permanent('config-invalid', `${file}: ${message}`);
 }

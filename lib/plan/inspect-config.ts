@@ -37,7 +37,7 @@ export function inspectConfig(
   const { file, folder, bundle } = source;
   const script = join(folder, `inspect-${randomUUID()}.mjs`);
   const report = `${script}.json`;
-  // These options are for Lambda, where they may load a layer.
+  // `NODE_OPTIONS` is meant for Lambda. It may load a layer, which doesn't exist here.
   const { NODE_OPTIONS, ...env } = environment;
   try {
     const modules = listModules(source);
@@ -119,9 +119,10 @@ function loadFailure(file: string, modules: readonly string[], error: ThrownErro
   const advice =
     'This code runs when it is imported, which also happens at synthesis, with only the variables that all functions share. Create clients and read files on first use, or add the variable to those of all functions';
   const place = formatThrowingLine(error.stack, [file, ...modules]);
-  const isCheck = error.isFailure && place.length === 0;
+  // A Failure that no line of the project has thrown comes from the checks of a config that did load.
+  const isRefused = error.isFailure && place.length === 0;
   const lines = [
-    `${file}${isCheck ? '' : " can't be loaded"}: ${error.message}`,
+    `${file}${isRefused ? '' : " can't be loaded"}: ${error.message}`,
     ...place,
     ...(error.isFailure ? [] : [advice]),
   ];

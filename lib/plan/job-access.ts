@@ -13,24 +13,26 @@ import {
 
 type Jobs = readonly JobDescription[];
 
-const hash = '?'.repeat(32);
+/** Matches the 32 hex digits in which the id of a job, and the key of a group or a limit, end. */
+const anyHash = '?'.repeat(32);
 
 /** Matches the ids of one kind of job. `copy-*` would also match the jobs of `copy-all`. */
-export const getJobIdPattern = (jobName: string): string => `${jobName}-${hash}`;
+export const getJobIdPattern = (jobName: string): string => `${jobName}-${anyHash}`;
 
 export const jobRows: readonly string[] = ['job#*'];
 
 /** An existing table may hold other data too, and `group#*` would match a key as common as `group#admins`. */
-const lineRows: readonly string[] = [`group#*#${hash}`, `limit#*#${hash}`];
+const lineRows: readonly string[] = [`group#*#${anyHash}`, `limit#*#${anyHash}`];
 
 export const batchRows: readonly string[] = ['children#*#*'];
 
 /** Matches all of lanekeeper's rows in the jobs table. */
 export const allJobRows: readonly string[] = [...jobRows, ...lineRows, ...batchRows];
 
-/** Allows reading and writing some rows. Only those of lines and batches can be queried and deleted, but no job. */
+/** Allows reading and writing the matching rows. Those of lines and batches may also be queried and deleted, but not those of jobs. */
 export function allowJobRows(rows: readonly string[]): Statement[] {
-  // The keys of a transaction may be checked together, so the first condition admits all rows, and the second narrows it.
+  // IAM may check all keys of a transaction together, and one that deletes a row of a line also updates a job. So the
+  // first condition admits all the rows, and the second demands that at least one belongs to a line or a batch.
   const conditions = {
     'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': rows },
     'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': ['group#*', 'limit#*', 'children#*'] },
@@ -65,7 +67,10 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
   ];
 }
 
-/** All kinds share the partitions `check` of the index `due`, but their entries hold little more than a job's id. */
+/**
+ * Allows `jobs.list`. It also reads the partitions `check` of the index `due`, which all kinds of jobs share. That
+ * reveals little, because an entry there has hardly more than a job's id.
+ */
 function allowListing(jobs: Jobs): Statement {
   const groups = jobs.flatMap(({ group }) => (group ? `group#${group}#*` : []));
   const kinds = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
@@ -123,7 +128,10 @@ export function allowWork(reach: WorkerReach, allJobs: Jobs, owner: string): Sta
   ];
 }
 
-/** Any job may have children. The short pattern leaves room for more kinds on one queue, if it matches no other kind. */
+/**
+ * Matches the rows that track a job's children. The short pattern saves room in the policy, but `children#copy-*` would
+ * also match the rows of a job named `copy-all`.
+ */
 function getBatchPattern({ name }: JobDescription, allJobs: Jobs): string {
   const isAmbiguous = allJobs.some((other) => other.name.startsWith(`${name}-`));
   return isAmbiguous ? `children#${getJobIdPattern(name)}#*` : `children#${name}-*`;

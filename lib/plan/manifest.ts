@@ -47,8 +47,8 @@ function byId<Item extends PlannedFunction, Value>(
 }
 
 function describeTables(plan: Plan) {
-  const own = plan.jobs.length > 0 ? [tables.jobs, tables.messages] : [tables.messages];
-  const all = [...own.map(resolveTable), ...plan.tables];
+  const builtIn = plan.jobs.length > 0 ? [tables.jobs, tables.messages] : [tables.messages];
+  const all = [...builtIn.map(resolveTable), ...plan.tables];
   return Object.fromEntries(all.map((table) => [table.name, describeTable(table)]));
 }
 
@@ -84,7 +84,7 @@ function describeQueues({ workers, builtIns }: Plan) {
     maxReceiveCount: limits.maxReceiveCount as number | null,
     topic: topic ?? null,
   }));
-  // It needs no dead-letter queue, because the timer also finds each job in the table.
+  // The queue of wake-ups needs no dead-letter queue, because the timer also finds each job in the table.
   if (builtIns.timer)
     queues[targets.wakeUps] = {
       fifo: false,
@@ -97,8 +97,10 @@ function describeQueues({ workers, builtIns }: Plan) {
 }
 
 function describeWorker(worker: PlannedWorker, plan: Plan) {
-  const sharers = plan.workers.filter(({ kind, runOn }) => kind !== 'canary' && runOn === 'lambda');
-  const concurrency = shareConcurrency(worker.kind === 'canary' ? 1 : sharers.length);
+  const sharingConcurrency = plan.workers.filter(
+    ({ kind, runOn }) => kind !== 'canary' && runOn === 'lambda',
+  );
+  const concurrency = shareConcurrency(worker.kind === 'canary' ? 1 : sharingConcurrency.length);
   return {
     ...describeFunction(worker, buildWorkerEnvironment(worker, plan)),
     mapping: {

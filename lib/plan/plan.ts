@@ -19,9 +19,9 @@ import {
   containerLimits,
 } from './queue-access.ts';
 import {
-  allowOwnTable,
   allowSends,
   allowTable,
+  allowUserTable,
   type Statement,
   type Targets,
 } from './statements.ts';
@@ -131,7 +131,13 @@ function planWorker(
       ? containerLimits
       : buildFunctionLimits(seconds(Math.ceil(worker.timeout / 1_000)));
   return {
-    ...{ id, kind, name, runOn, fifo, memorySize, limits },
+    id,
+    kind,
+    name,
+    runOn,
+    fifo,
+    memorySize,
+    limits,
     entry: String(entries[name]),
     timeout: runOn === 'container' ? worker.timeout : limits.timeout,
     allowsRecursion: kind === 'job',
@@ -140,7 +146,7 @@ function planWorker(
     targets: earlyTargets,
     statements: [
       ...allowHandling(id),
-      ...Object.entries(usedTables).map(([table, kind]) => allowOwnTable(table, kind)),
+      ...Object.entries(usedTables).map(([table, mode]) => allowUserTable(table, mode)),
       // A container has the ARNs of the queues, and looks up their URLs.
       ...allowSends(earlyTargets, ['sqs:GetQueueUrl']),
       ...access.statements,
@@ -167,14 +173,14 @@ function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access
 
 function findHandlerAccess(id: string, worker: WorkerDescription, jobs: Project['jobs']): Access {
   const usedJobs = selectJobs(jobs, worker.usedJobs);
-  const { kind, name, readsJobs } = worker;
+  const { kind, name, fillsGaps } = worker;
   return {
-    tables: [tables.messages, ...(usedJobs.length > 0 || readsJobs ? [tables.jobs] : [])],
+    tables: [tables.messages, ...(usedJobs.length > 0 || fillsGaps ? [tables.jobs] : [])],
     targets: listCommandTargets(usedJobs),
     statements: [
       ...allowMessageState(id, kind === 'consumer' ? [name] : []),
       ...allowCalls(usedJobs, formatWorker(worker)),
-      ...(readsJobs ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
+      ...(fillsGaps ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
     ],
   };
 }

@@ -39,7 +39,7 @@ export interface WorkerDescription {
   readonly usedTables: Readonly<Record<string, 'read' | 'write'>>;
   readonly usedJobs: readonly string[];
   /** Whether it is a consumer that reads the rows of jobs, to fill a gap in their events. */
-  readonly readsJobs: boolean;
+  readonly fillsGaps: boolean;
 }
 
 export interface JobDescription {

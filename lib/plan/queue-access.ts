@@ -31,7 +31,7 @@ export function allowHandling(id: string): Statement[] {
 /**
  * Lets a handler count failures, use its inbox, and park and release its groups.
  *
- * @param inboxNames - the inbox of a consumer has its name. Any other has the name of its queue
+ * @param inboxNames - inboxes besides the one that is named after the queue. A consumer's has the consumer's name
  */
 export function allowMessageState(id: string, inboxNames: readonly string[] = []): Statement[] {
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);

@@ -67,11 +67,12 @@ function limitRows(patterns: readonly string[] | undefined): Pick<Statement, 'co
 }
 
 /** Allows what `uses` promises for one of the user's tables. */
-export function allowOwnTable(name: string, access: 'read' | 'write'): Statement {
+export function allowUserTable(name: string, access: 'read' | 'write'): Statement {
   const onItems = access === 'write' ? itemOperations : (['read'] as const);
   return allowTable(name, [...onItems, 'query', 'scan']);
 }
 
+/** `put` is for an object that is uploaded in one request, and `write` for one that may be uploaded in parts. */
 const objectActions = {
   read: ['s3:GetObject'],
   put: ['s3:PutObject'],
