@@ -28,17 +28,18 @@ export class Addresses {
     return mapValues(sendsTo, (target) => getAddress(target, this.#resources));
   }
 
-  /** A function with the queues of many jobs finds them in the bucket. */
+  /** If the function sends to the queues of many jobs, it gets a reference to their list in the bucket, and may read that. */
   listForFunction(sendsTo: Targets, handler: iam.IGrantable): NameMap {
     const others = Object.entries(sendsTo).filter(([name]) => !(name in this.#commands));
-    if (Object.keys(sendsTo).length - others.length <= maxEntries) return this.list(sendsTo);
+    const commandCount = Object.keys(sendsTo).length - others.length;
+    if (commandCount <= maxEntries) return this.list(sendsTo);
     this.#settings.grantRead(handler);
     return { ...this.list(Object.fromEntries(others)), ...this.ofCommands };
   }
 
   /**
-   * A container has room for all, and may be in another stack. It gets ARNs, because its permissions import the same
-   * ones, so no further export is needed.
+   * A container's variables have room for all addresses. It gets ARNs instead of URLs because it may be in another
+   * stack, which imports the ARNs anyway for its permissions.
    */
   listForContainer(sendsTo: Targets): NameMap {
     return mapValues(sendsTo, (target) => findResource(target, this.#resources).arn);

@@ -109,9 +109,9 @@ function buildStorageEnvironment(
 }
 
 function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
-  const ownTables = findLambdaQueue(handler)?.tableNames;
-  for (const [name, value] of Object.entries(buildStorageEnvironment(resources, ownTables))) {
-    const isExtended = ownTables !== undefined && name === environmentVariables.tables;
+  const handlerTables = findLambdaQueue(handler)?.tableNames;
+  for (const [name, value] of Object.entries(buildStorageEnvironment(resources, handlerTables))) {
+    const isExtended = handlerTables !== undefined && name === environmentVariables.tables;
     if (!isExtended) checkVariable(handler, name, value);
     handler.addEnvironment(name, value);
   }
@@ -128,7 +128,10 @@ function addEarlyTargets(resources: CallerResources, handler: lambda.Function): 
   else handler.addEnvironment(environmentVariables.targets, JSON.stringify(addresses));
 }
 
-/** The object's key changes with the jobs, and CloudFormation can't change a value that another stack imports. */
+/**
+ * Refers a function to the list of queues in the bucket, but only within one stack. The list's key changes with the
+ * jobs, and CloudFormation can't change a value that another stack imports.
+ */
 function shareStoredTargets({ stored }: CallerResources, handler: lambda.Function): NameMap {
   if (stored === undefined) return {};
   if (findRootStack(Stack.of(stored.settings)) !== findRootStack(handler.stack)) return {};

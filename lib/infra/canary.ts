@@ -9,7 +9,7 @@ import { createFifoTopic } from './consumers.ts';
 import type { HandlerQueueProps } from './handler-queue.ts';
 import { LambdaQueue } from './lambda-queue.ts';
 import type { LanekeeperProps } from './props.ts';
-import { describeFunction, type Worker } from './workers.ts';
+import { toFunctionProps, type Worker } from './workers.ts';
 
 /** Runs an empty job on a schedule. It has its own queue, function and topic, so consumers never receive its events. */
 export class Canary extends Construct {
@@ -30,7 +30,7 @@ export class Canary extends Construct {
     checkTimeout(timeout.toMilliseconds());
     this.timeout = timeout;
 
-    const construct = new LambdaQueue(this, 'Worker', { ...props, ...describeFunction(planned) });
+    const construct = new LambdaQueue(this, 'Worker', { ...props, ...toFunctionProps(planned) });
     this.worker = { planned, construct };
     this.topic = createFifoTopic(this, 'Events', props);
   }

@@ -119,9 +119,10 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
   const forJobs = ['table', 'relay', 'canary', 'parameterName'] as const;
   const forEvents = ['topic', 'eventBus', 'trustedSenders'] as const;
   const hasConsumers = plan.workers.some(({ topic, name }) => topic && name !== busConsumerName);
-  const unusable = plan.jobs.length > 0 ? [] : [...forJobs, ...(hasConsumers ? [] : forEvents)];
+  const withoutEffect =
+    plan.jobs.length > 0 ? [] : [...forJobs, ...(hasConsumers ? [] : forEvents)];
   assertRules(
-    unusable.map((name) => ({
+    withoutEffect.map((name) => ({
       holds: !props[name],
       message: `${name} has no effect, because ${config} has no jobs. Remove it`,
     })),
@@ -185,7 +186,7 @@ function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void
   assertRules([{ holds: timeout >= durations.timerTimeout, message }]);
 }
 
-/** Tests and `lanekeeper dev` must see the same values, and they don't read the stack. */
+/** `timeout` and `memorySize` belong in the definition, because tests and `lanekeeper dev` don't read the stack. */
 function refuseSize(path: string, settings: object, owner: string): void {
   const name = Object.keys(sizeNames).find((setting) => setting in settings);
   if (name !== undefined)
@@ -215,13 +216,13 @@ function checkSettings(path: string, props: object, names: object): void {
 function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: object): void {
   checkSettings(path, props, names);
   checkFunctionValues(path, props);
-  const { environment = {}, tables: ownTables = {} } = props;
+  const { environment = {}, tables: userTables = {} } = props;
   const variable = Object.values(environmentVariables).find((name) => name in environment);
   if (variable !== undefined) {
     const message = `${path}environment.${variable} is reserved for the construct. Remove it. To give a handler more tables, list them in its uses`;
     throw permanent('setting-reserved', message);
   }
-  const tableName = Object.values(tables).find((name) => name in ownTables);
+  const tableName = Object.values(tables).find((name) => name in userTables);
   if (tableName !== undefined) {
     const message = `${path}tables.${tableName} is reserved for a table of lanekeeper. Choose another name for yours`;
     throw permanent('setting-reserved', message);

@@ -44,11 +44,11 @@ export class Deployment {
   readonly jobsTable: dynamodb.ITable | undefined;
   /** Holds failure counts, inbox entries, parked groups, the history of jobs, and how far each schedule has come. */
   readonly messagesTable: dynamodb.Table;
-  /** These two and the user's, by their logical names. */
+  /** The jobs table, the messages table and the user's tables, by their logical names. */
   readonly tables: Readonly<Record<string, HandlerTable>>;
   readonly bucket: s3.IBucket;
   readonly topic: LanekeeperProps['topic'];
-  /** Those of jobs, queues and consumers. */
+  /** The workers of jobs, queues and consumers, without that of the canary. */
   readonly workers: readonly Worker[];
   readonly canary: Canary | undefined;
   readonly relay: Reader | undefined;
@@ -62,15 +62,15 @@ export class Deployment {
   readonly mappings: NameMap;
   readonly #resources: Resources;
 
-  /** @param config - the file for errors */
+  /** @param config - the path of the config, which errors name */
   constructor(scope: Construct, plan: Plan, props: LanekeeperProps, config: string) {
     this.scope = scope;
     this.plan = plan;
     const { relay, timer, sweeper, schedules, doctor } = plan.builtIns;
     // Only the jobs table has a stream, so writes to the other never invoke the relay.
-    const ownTables = new Construct(scope, 'Tables');
-    this.jobsTable = relay && provideJobsTable(ownTables, props);
-    this.messagesTable = createTableWithTtl(ownTables, 'Messages', props);
+    const tableScope = new Construct(scope, 'Tables');
+    this.jobsTable = relay && provideJobsTable(tableScope, props);
+    this.messagesTable = createTableWithTtl(tableScope, 'Messages', props);
     this.tables = {
       ...(this.jobsTable && { [tables.jobs]: this.jobsTable }),
       [tables.messages]: this.messagesTable,
@@ -127,7 +127,10 @@ export class Deployment {
     return grantStatements(grantee, statements, { ...this.#resources, ownQueue: construct.queue });
   }
 
-  /** That role reaches all rows of jobs already, and one role for all functions has little room in its policies. */
+  /**
+   * Whether the user has given the grantee and the relay one role. That role may already reach the rows of all jobs, and
+   * narrower statements for each function would only fill up its policies.
+   */
   #hasRelayRole(grantee: iam.IGrantable): boolean {
     return grantee.grantPrincipal === this.relay?.function.grantPrincipal;
   }
@@ -168,7 +171,7 @@ export class Deployment {
     return ids;
   }
 
-  /** This waits until all queues exist, because a worker may send to those of other jobs. */
+  /** Call this once all queues exist, because a worker may send to those of other jobs. */
   #connectWorkers(): void {
     for (const worker of this.#allWorkers) {
       const { planned, construct } = worker;
@@ -218,7 +221,7 @@ export class Deployment {
     const merged = this.#hasRelayRole(handler) ? mergeIndexStatements(others) : others;
     grantStatements(handler, merged, this.#resources);
     if (onFunctions.length > 0)
-      grantStatements(chooseInspector(handler, this.scope), onFunctions, this.#resources);
+      grantStatements(chooseInspectionGrantee(handler, this.scope), onFunctions, this.#resources);
   }
 
   #addSchedule({ interval }: PlannedFunction, handler: lambda.Function, event?: DoctorEvent): void {
@@ -245,13 +248,16 @@ function mergeIndexStatements(statements: readonly Statement[]): readonly Statem
   );
 }
 
-/** A function depends on its role's default policy. So the policy of a shared role can't name the other functions. */
-function chooseInspector(handler: lambda.Function, { node }: Construct): iam.IGrantable {
+/**
+ * Returns who gets the doctor's permissions to inspect other functions. A function depends on its role's default policy,
+ * so if these functions share the doctor's role, naming them there would be circular. A separate policy avoids that.
+ */
+function chooseInspectionGrantee(handler: lambda.Function, { node }: Construct): iam.IGrantable {
   const { role } = handler;
-  const users = node
+  const roleSharers = node
     .findAll()
     .filter((child) => child instanceof lambda.Function && child.role === role);
-  if (role === undefined || users.length === 1) return handler;
+  if (role === undefined || roleSharers.length === 1) return handler;
   // The default name is the same in every stack, so two stacks would overwrite each other's policy.
   const policyName = Names.uniqueResourceName(handler, { maxLength: 128 });
   const policy = new iam.Policy(handler, 'Inspection', { policyName });

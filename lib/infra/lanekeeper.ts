@@ -69,10 +69,10 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   constructor(scope: Construct, id: string, props?: LanekeeperProps);
   /** Takes a config that has been read already. @internal */
   constructor(scope: Construct, id: string, props: LanekeeperProps, project: Project);
-  constructor(scope: Construct, id: string, props: LanekeeperProps = {}, read?: Project) {
+  constructor(scope: Construct, id: string, props: LanekeeperProps = {}, givenProject?: Project) {
     super(scope, id);
     checkLanekeeperProps(props);
-    const project = read ?? readConstructProject(props);
+    const project = givenProject ?? readConstructProject(props);
     this.#config = project.file;
     this.#sendsEarly = props.trustedSenders === undefined;
     this.formerEncryptionKeys = props.formerEncryptionKeys;
@@ -258,9 +258,8 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const worker = this.#findWorker(name);
     if (worker !== undefined) return worker;
     const { jobs, workers } = this.deployment.plan;
-    const names = [...jobs, ...workers.filter(({ kind }) => kind !== 'canary')].map(
-      (each) => each.name,
-    );
+    const named = [...jobs, ...workers.filter(({ kind }) => kind !== 'canary')];
+    const names = named.map((each) => each.name);
     throw unknownName(method, name, this.#config, [...new Set(names)]);
   }
 

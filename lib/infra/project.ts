@@ -19,8 +19,8 @@ export function readConstructProject(props: LanekeeperProps): Project {
 
 /** The config imports the code of all functions, so it needs the loaders and external packages of each. */
 function toImportOptions(bundlings: readonly nodejs.BundlingOptions[]): ImportOptions {
-  const merge = (list: (bundling: nodejs.BundlingOptions) => object | undefined) =>
-    Object.assign({}, ...bundlings.map(list));
+  const merge = (select: (bundling: nodejs.BundlingOptions) => object | undefined) =>
+    Object.assign({}, ...bundlings.map(select));
   const { tsconfig, mainFields, inject }: nodejs.BundlingOptions = merge((bundling) => bundling);
   const args: Readonly<Record<string, string | boolean>> = merge(({ esbuildArgs }) => esbuildArgs);
   const external = bundlings.flatMap(({ externalModules = [], nodeModules = [] }) => [

@@ -67,7 +67,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
    * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper`, `schedules` and `doctor`
-   * take those two here, and no settings of a queue.
+   * have no definition, so they take these two here. They take no settings of a queue.
    * @default `functionDefaults`
    */
   readonly functions?: Readonly<Record<string, FunctionOptions & FunctionSize & QueueOptions>>;
@@ -148,7 +148,7 @@ export interface MonitoringProps {
 export interface FunctionSize {
   /** The visibility timeout of its queue is six times this. @default 1 minute. Built-in functions have their own */
   readonly timeout?: Duration;
-  /** In MiB. @default 512, or 256 for the timer and for schedules */
+  /** In MB. @default 512, or 256 for the timer and for schedules */
   readonly memorySize?: number;
 }
 

@@ -37,14 +37,17 @@ export function grantStatements(
   statements: readonly Statement[],
   resources: Resources,
 ): iam.Grant[] {
-  const fill = (text: string) => text.replace(ownQueueName, resources.ownQueue?.queueName ?? '');
+  const nameQueue = (text: string) =>
+    text.replace(ownQueueName, resources.ownQueue?.queueName ?? '');
   return statements.map(({ actions, resources: names, conditions = {} }) => {
     const found = names.map((name) => ({ ...findResource(name, resources), kind: name.kind }));
-    const arns = found.map(({ arn }) => fill(arn));
-    const filled = mapValues(conditions, (keys) => mapValues(keys, (values) => values.map(fill)));
-    const grant = allow(grantee, [...actions], arns, filled);
+    const arns = found.map(({ arn }) => nameQueue(arn));
+    const namedConditions = mapValues(conditions, (keys) =>
+      mapValues(keys, (values) => values.map(nameQueue)),
+    );
+    const grant = allow(grantee, [...actions], arns, namedConditions);
     for (const key of new Set(found.map(({ key }) => key))) grantKey(grantee, key, actions);
-    for (const { kind, arn } of found) explainWildcard(grantee, kind, fill(arn));
+    for (const { kind, arn } of found) explainWildcard(grantee, kind, nameQueue(arn));
     return grant;
   });
 }
@@ -70,16 +73,16 @@ export function findResource(
     case 'stream':
       return { arn: pick(tables, resource.name).tableStreamArn ?? '' };
     case 'bucket':
-      return { arn: pick({ bucket }, 'bucket').bucketArn };
+      return { arn: requireResource(bucket, 'bucket').bucketArn };
     case 'objects':
       return {
-        arn: pick({ bucket }, 'bucket').arnForObjects(resource.pattern),
+        arn: requireResource(bucket, 'bucket').arnForObjects(resource.pattern),
         key: bucket?.encryptionKey,
       };
     case 'queue':
       return ofQueue(pick(queues, resource.name).queue);
     case 'dead-letters':
-      return ofQueue(pick({ queue: queues?.[resource.name]?.deadLetters }, 'queue'));
+      return ofQueue(requireResource(queues?.[resource.name]?.deadLetters, 'queue'));
     case 'topic': {
       const { topicArn, masterKey } = pick(topics, resource.name);
       return { arn: topicArn, key: masterKey };
@@ -89,9 +92,9 @@ export function findResource(
     case 'mapping':
       return { arn: pick(readers, resource.name).mapping.eventSourceMappingArn };
     case 'bus':
-      return { arn: pick({ busArn }, 'busArn') };
+      return { arn: requireResource(busArn, 'busArn') };
     case 'alarms':
-      return { arn: pick({ alarmsArn }, 'alarmsArn') };
+      return { arn: requireResource(alarmsArn, 'alarmsArn') };
     case 'any':
       return { arn: '*' };
     default:
@@ -100,7 +103,10 @@ export function findResource(
 }
 
 function pick<Value>(values: ByName<Value> | undefined, name: string): Value {
-  const value = values?.[name];
+  return requireResource(values?.[name], name);
+}
+
+function requireResource<Value>(value: Value | undefined, name: string): Value {
   if (value !== undefined) return value;
   throw permanent('resource-unknown', `the plan names "${name}", which the construct lacks`);
 }

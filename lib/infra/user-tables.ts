@@ -13,7 +13,7 @@ const attributeTypes = {
   binary: dynamodb.AttributeType.BINARY,
 } as const;
 
-/** Creates a table of `uses`, or checks the existing one against its definition. `config` is the file for errors. */
+/** Creates a table of `uses`, or checks the existing one against its definition. Errors name the path `config`. */
 export function provideTable(
   scope: Construct,
   definition: TableDescription,

@@ -31,14 +31,14 @@ export function createWorker(
       ? new HandlerQueue(scope, id, limits, settings)
       : new LambdaQueue(scope, id, {
           ...settings,
-          ...describeFunction(planned),
+          ...toFunctionProps(planned),
           functionCount: functions.filter((other) => other.kind !== 'canary').length,
         });
   if (kind === 'queue') checkQueueSenders(construct, construct);
   return { planned, construct };
 }
 
-export function describeFunction(planned: PlannedWorker) {
+export function toFunctionProps(planned: PlannedWorker) {
   const { entry, timeout, memorySize, allowsRecursion } = planned;
   const label = formatWorker(planned);
   return { entry, timeout: Duration.millis(timeout), memorySize, allowsRecursion, label };
