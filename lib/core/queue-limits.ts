@@ -61,7 +61,7 @@ export function marginLeavesTimeRule(margin: Duration, timeout: Duration): Rule 
   };
 }
 
-/** A job's limits must fit into the timeout of its function and the `maxReceiveCount` of its queue. */
+/** A job's `timeout` must fit into that of its function, and its crashes into the `maxReceiveCount` of its queue. */
 export function jobLimitRules(
   attemptTimeout: Duration,
   { timeout, maxReceiveCount }: Pick<FunctionLimits, 'timeout' | 'maxReceiveCount'>,

@@ -42,8 +42,8 @@ export interface MessageDefinition extends Required<FunctionSettings> {
   /** Your tables that lanekeeper itself reads and writes: those of the inbox and of projections. */
   readonly managedTables: readonly ResolvedTable[];
   /**
-   * Call `createHandler` instead. A definition carries this function, so that a bundle has the code for its own kind
-   * of definition only.
+   * Call `createHandler` instead. Each definition carries its own, so that the bundle of a queue has no code for
+   * jobs or consumers.
    */
   readonly '~createHandler': (backend: Backend) => SqsHandler;
 }

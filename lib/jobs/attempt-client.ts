@@ -16,7 +16,7 @@ export function createAttemptClient(
     ...engine,
     scope: attempt,
   });
-  const guard =
+  const whileHeld =
     <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
     (...args: Arguments) =>
       steps.sendRequest(async () => {
@@ -24,11 +24,11 @@ export function createAttemptClient(
         return method(...args);
       });
   return {
-    get: guard(client.get),
+    get: whileHeld(client.get),
     list: client.list,
-    readStep: guard(client.readStep),
-    notify: guard(client.notify),
-    cancel: guard(client.cancel),
-    retry: guard(client.retry),
+    readStep: whileHeld(client.readStep),
+    notify: whileHeld(client.notify),
+    cancel: whileHeld(client.cancel),
+    retry: whileHeld(client.retry),
   } as JobClient;
 }

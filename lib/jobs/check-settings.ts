@@ -47,8 +47,8 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
   overlap: true,
 };
 
-/** Checks the settings of `defineJob` as far as a declaration has them, for callers without TypeScript. */
-export function checkSettings(settings: object): Contract {
+/** Checks the names of all settings of `defineJob(settings)`, and returns the part that `declareJob` would take. */
+export function extractContract(settings: object): Contract {
   const { name, input, group, limit, notifications } = settings as Required<Contract>;
   checkName(name);
   if ('kind' in settings && settings.kind === 'job')

@@ -103,12 +103,11 @@ export interface JobClient<in Used = Job> {
   readStep<J extends Job>(job: InUses<J, Used>, key: string, name: string): Promise<StepView>;
   /**
    * Sends data to a job, for `job.waitFor`. It works as soon as the job is submitted, also before the wait has begun.
-   * An id that the job has had is ignored, even after the job has ended.
+   * A second notification with the same id is ignored, even after the job has ended.
    *
-   * @throws Failure `job-missing` or `job-ended`.
-   * `notification-unknown`, `notification-id-invalid`, `notification-invalid` or
-   * `notification-too-large` for a mistake in the request, and `notifications-full` if the job would have more than
-   * 32 KB of them. After `change-unconfirmed` it is safe to send the same id again.
+   * @throws Failure `job-missing` or `job-ended`. A mistake in the request gives `notification-unknown`,
+   * `notification-id-invalid`, `notification-invalid` or `notification-too-large`, and more than 32 KB of notifications
+   * give `notifications-full`. After `change-unconfirmed` it is safe to send the same id again.
    */
   notify<J extends Job>(
     job: InUses<J, Used>,
@@ -131,8 +130,8 @@ export interface JobClient<in Used = Job> {
     settings?: ChangeSettings,
   ): Promise<ViewOf<J>>;
   /**
-   * Lets a failed job run again, with its limits reset and its saved steps kept. It goes to the end of its group, unless
-   * it holds that with `onFailure: 'hold'`. No other ended job runs again.
+   * Lets a failed job run again, with its saved steps and a new count of attempts. It goes to the end of its group,
+   * unless it holds that with `onFailure: 'hold'`. A job that has succeeded or was cancelled can't run again.
    *
    * A job that waits for its next attempt or its `startAt` goes on at once. With `force`, which is off by default, a
    * running job starts again, and its current worker can no longer change it.
@@ -141,8 +140,8 @@ export interface JobClient<in Used = Job> {
    *
    * @returns the job after the change
    * @throws Failure `job-missing`, `job-ended` if it can't run again, or `job-running` without `force`.
-   * `input-invalid` or `input-too-large` for a wrong `input`, `job-key-conflict` if it belongs to
-   * another group or limit, and `job-unfinished` if the job is under way with another one
+   * A new `input` gives `input-invalid` or `input-too-large` if it is wrong, `job-key-conflict` if it belongs to another
+   * group or limit, and `job-unfinished` if the job is still under way with its old input
    */
   retry<J extends Job>(
     job: InUses<J, Used>,
@@ -174,12 +173,12 @@ export function createClient(
   engine?: Engine,
 ): JobClient {
   let ownEngine = engine;
-  function prepare(job: Job): Engine {
+  function getEngine(job: Job): Engine {
     if (permissions !== undefined) requireUse(permissions, job);
     ownEngine ??= createEngine(backend);
     return ownEngine;
   }
-  const parts = { backend, prepare };
+  const parts = { backend, getEngine };
   return Object.assign(
     createSubmitMethods(parts),
     createReadMethods(parts),
@@ -189,15 +188,15 @@ export function createClient(
 
 interface Parts {
   readonly backend: Backend;
-  /** @throws Failure `not-in-uses` */
-  readonly prepare: (job: Job) => Engine;
+  /** Returns the engine if the code may use this job. @throws Failure `not-in-uses` */
+  readonly getEngine: (job: Job) => Engine;
 }
 
-function createSubmitMethods({ backend, prepare }: Parts) {
+function createSubmitMethods({ backend, getEngine }: Parts) {
   return {
     async submit(job: Job, request: JobRequest<unknown>, ...rest: unknown[]) {
       checkNoMoreArguments('jobs.submit', rest);
-      const engine = prepare(job);
+      const engine = getEngine(job);
       return traceSubmission(backend, job, async (trace) => {
         const checked = await checkRequest(getDefinition(job), request);
         const result = await submitJob(engine, await createDraft(backend, checked, { trace }));
@@ -208,7 +207,7 @@ function createSubmitMethods({ backend, prepare }: Parts) {
     },
     async submitMany(job: Job, requests: readonly JobRequest<unknown>[], ...rest: unknown[]) {
       checkNoMoreArguments('jobs.submitMany', rest);
-      const engine = prepare(job);
+      const engine = getEngine(job);
       return traceSubmission(backend, job, async (trace) => {
         const checked = await checkRequests(getDefinition(job), requests);
         return { created: await submitMany({ backend, engine }, checked, trace) };
@@ -217,18 +216,18 @@ function createSubmitMethods({ backend, prepare }: Parts) {
   };
 }
 
-function createReadMethods({ backend, prepare }: Parts) {
+function createReadMethods({ backend, getEngine }: Parts) {
   return {
     async get(job: Job, key: string) {
-      const row = await readJob(prepare(job).store, job, key);
+      const row = await readJob(getEngine(job).store, job, key);
       return row && createJobView(backend, row);
     },
     async wait(job: Job, key: string, settings: { readonly timeout: Duration }) {
       checkRequestFields('jobs.wait', settings, { timeout: true });
-      return createJobView(backend, await waitForEnd(prepare(job), job, key, settings.timeout));
+      return createJobView(backend, await waitForEnd(getEngine(job), job, key, settings.timeout));
     },
     list(job: Job, filter: JobFilter = {}) {
-      const engine = prepare(job);
+      const engine = getEngine(job);
       const kind = { name: job.name, groupName: listLineNames(job).group };
       checkFilter(kind, filter);
       return createCursor(async function* () {
@@ -236,14 +235,14 @@ function createReadMethods({ backend, prepare }: Parts) {
       });
     },
     readStep: async (job: Job, key: string, name: string) =>
-      readStep(backend.bucket, await readJob(prepare(job).store, job, key), name),
+      readStep(backend.bucket, await readJob(getEngine(job).store, job, key), name),
   };
 }
 
-function createChangeMethods({ backend, prepare }: Parts) {
+function createChangeMethods({ backend, getEngine }: Parts) {
   return {
     async notify(job: Job, key: string, request: Parameters<typeof prepareNotification>[1]) {
-      const engine = prepare(job);
+      const engine = getEngine(job);
       const notification = await prepareNotification(getDefinition(job), request);
       const { kind } = await notifyJob(engine, createJobId(job.name, key), notification);
       if (kind === 'missing') throw missingFailure(job, key);
@@ -253,7 +252,7 @@ function createChangeMethods({ backend, prepare }: Parts) {
       checkRequestFields('jobs.cancel', settings, { force: true, reason: true });
       const { force = false, reason } = settings;
       const action = { kind: 'cancel', force, reason } as const;
-      const change = await changeJob(prepare(job), createJobId(job.name, key), action);
+      const change = await changeJob(getEngine(job), createJobId(job.name, key), action);
       return createJobView(backend, requireCancelled(job, key, change));
     },
     async retry(
@@ -263,7 +262,8 @@ function createChangeMethods({ backend, prepare }: Parts) {
     ) {
       checkRequestFields('jobs.retry', settings, { force: true, reason: true, input: true });
       const { force = false, reason, input } = settings;
-      const [engine, id] = [prepare(job), createJobId(job.name, key)];
+      const engine = getEngine(job);
+      const id = createJobId(job.name, key);
       const correction =
         input === undefined
           ? undefined

@@ -89,7 +89,7 @@ export interface JobDeclaration<Name extends string, In, Out, Output, Notificati
   readonly '~code'?: 'none';
 }
 
-/** A job with its code. For a declaration, the compiler shows this sentence in its error. */
+/** A job with its code. If it gets a declaration instead, the compiler shows the sentence below in its error. */
 export type DefinedJob = Job & {
   readonly '~code'?: 'pass the result of defineJob, not of declareJob';
 };
@@ -117,8 +117,8 @@ export function createDeclaration(contract: Contract): Omit<JobDefinition, 'run'
   return Object.freeze(declaration) as unknown as JobDefinition;
 }
 
-/** Makes `run` keep the promise of the declaration, on which callers in other repositories rely. */
-export function checkOutputOf(
+/** Returns a `run` that fails if its output doesn't match the declaration, which is all that callers know of the job. */
+export function addOutputCheck(
   run: JobDefinition['run'],
   { name, output }: JobDefinition,
 ): JobDefinition['run'] {

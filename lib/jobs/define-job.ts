@@ -22,12 +22,12 @@ import {
   checkCodeVersion,
   checkDeclaredCode,
   checkRetention,
-  checkSettings,
+  extractContract,
 } from './check-settings.ts';
 import type { ChildSteps } from './children/api.ts';
 import type { JobClient } from './client.ts';
 import {
-  checkOutputOf,
+  addOutputCheck,
   createDeclaration,
   type JobContract,
   type JobDeclaration,
@@ -41,8 +41,8 @@ import type { Steps } from './steps/api.ts';
 /**
  * Defines a job: its name, the schema of its input, and the function that runs it.
  *
- * @throws Failure `job-name-invalid`, `job-input-invalid`,
- * `job-notifications-invalid`, `job-code-invalid`, `setting-unknown` or `setting-invalid` if a setting is wrong
+ * @throws Failure `job-name-invalid`, `job-input-invalid`, `job-notifications-invalid`, `job-code-invalid`,
+ * `setting-unknown` or `setting-invalid` if a setting is wrong
  * @example
  * export const greet = defineJob({
  *   name: 'greet',
@@ -76,18 +76,15 @@ export function defineJob<
   settings: CodeSettings<Name, In, Out, NoInfer<JobAnswer<Output>>, Notifications, Used>,
 ): Job<Name, In, Output, Notifications>;
 export function defineJob(first: object, second?: object): Job {
-  const declaration = (
-    second === undefined ? createDeclaration(checkSettings(first)) : first
-  ) as JobDefinition;
-  const settings = (second ?? first) as CodeSettings<
-    string,
-    unknown,
-    unknown,
-    unknown,
-    unknown,
-    Usable
-  >;
-  if (second !== undefined) checkDeclaredCode(declaration, second);
+  if (second === undefined)
+    return addCode(createDeclaration(extractContract(first)) as JobDefinition, first as AnyCode);
+  checkDeclaredCode(first, second);
+  return addCode(first as JobDefinition, second as AnyCode);
+}
+
+type AnyCode = CodeSettings<string, unknown, unknown, unknown, unknown, Usable>;
+
+function addCode(declaration: JobDefinition, settings: AnyCode): Job {
   const { name } = declaration;
   checkCode(name, settings);
   const job = {
@@ -99,7 +96,7 @@ export function defineJob(first: object, second?: object): Job {
     codeVersion: checkCodeVersion(name, settings.codeVersion),
     retention: checkRetention(name, settings.retention),
     schedules: settings.schedules ?? {},
-    run: checkOutputOf(settings.run.bind(settings) as JobDefinition['run'], declaration),
+    run: addOutputCheck(settings.run.bind(settings) as JobDefinition['run'], declaration),
     '~createHandler': createJobHandler,
   };
   return Object.freeze(job);
@@ -186,7 +183,7 @@ type Run<Argument, Returned> = ((job: Argument) => Promise<Returned>) &
 /** The key under which a job carries its types. It doesn't exist at run time. */
 declare const types: unique symbol;
 
-/** The result of {@link defineJob} or {@link declareJob}. It needs no AWS, so workers, callers, consumers and the CDK app can share it. */
+/** The result of {@link defineJob} or {@link declareJob}. It needs no AWS, so workers, callers and consumers can share it. */
 export interface Job<
   Name extends string = string,
   In = unknown,
@@ -244,8 +241,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   /** The same in every attempt of the job. Pass it to systems that take an idempotency key. */
   readonly idempotencyKey: string;
   /**
-   * Reads and changes the jobs in `uses`, and other jobs of this kind. These calls are no steps, so put them into one
-   * unless every run may repeat them. To start jobs, use {@link submit}, {@link call} or {@link all}.
+   * Reads and changes the jobs in `uses`, and other jobs of this kind. These calls are not steps, so every run repeats
+   * them unless you put them into one. To start jobs, use {@link submit}, {@link call} or {@link all}.
    */
   readonly jobs: Omit<JobClient<Used>, 'submit' | 'submitMany' | 'wait'>;
   /** Reads the tables in `uses`. */

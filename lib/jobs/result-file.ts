@@ -16,7 +16,7 @@ export interface ResultFile extends ObjectInfo {
   open(): AsyncIterable<Uint8Array>;
 }
 
-/** As a class, it shows only its data in a log line or a test's comparison. */
+/** This is a class so that log lines and comparisons in tests show only its data, and not its methods or the backend. */
 export class StoredFile implements ResultFile {
   readonly key: string;
   readonly size: number;

@@ -27,7 +27,7 @@ export async function prepareEnd(
       writes: await prepareJobWrites(attempt, definition, 'job.complete', answer.writes),
     };
   } catch (error) {
-    // `run` has returned, so this is no error of its own.
+    // `run` has returned already, so this error is lanekeeper's and not that of the user's code.
     throw findOwnFailure(error) ?? error;
   }
 }

@@ -16,8 +16,7 @@ import type { JobClient } from '../jobs/client.ts';
 import type { Job, JobDefinition } from '../jobs/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
-import type { Permissions } from '../tables/uses.ts';
-import { requireUse } from '../tables/uses.ts';
+import { type Permissions, requireUse } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import type { BatchHandler } from './handle-batch.ts';
 import type { MessageHandler } from './process-message.ts';
@@ -88,7 +87,7 @@ export type MessageCode<Item, Context = QueueContext, Answer = MessageAnswer> =
       readonly handle?: never;
     };
 
-/** Gives the user's code the form in which the steps of this folder call it. */
+/** Wraps the user's `handle` or `handleBatch`, so that it gets its items and a {@link QueueContext}. */
 export function bindCode<Item, Used>(
   code: MessageCode<Item, QueueContext<Used>>,
   toItem: (message: Message<unknown>) => Item,
@@ -126,7 +125,7 @@ export function bindCode<Item, Used>(
 function createJobClient(backend: Backend, permissions: Permissions): JobClient {
   const job = permissions.uses.find(({ kind }) => kind === 'job') as JobDefinition | undefined;
   if (job !== undefined) return job['~createClient'](backend, permissions);
-  // With no job in `uses`, this always throws.
+  // With no job in `uses`, each method fails with `not-in-uses`. `list` throws, because it returns no promise.
   const refuse = (used: Job) => requireUse(permissions, used);
   const reject = async (used: Job) => refuse(used);
   const methods: Record<keyof JobClient, (used: Job) => unknown> = {

@@ -5,6 +5,7 @@ import type { Condition } from '../ports/store.ts';
 
 type CreateFailure = (problem: string) => Failure;
 
+/** The name by which tests and diagnostics know the user's conditions. */
 const guard = 'when';
 
 const operators = {

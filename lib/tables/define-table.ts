@@ -141,7 +141,7 @@ function resolveKey(setting: string, key: unknown): KeyAttribute {
   );
 }
 
-/** The property is not enumerable, because that of the read-only table refers to itself. */
+/** `readOnly` is not enumerable, because `table.readOnly.readOnly` is a cycle that would break a copy or JSON. */
 function addReadOnly(table: object, readOnly: object): object {
   return Object.freeze(Object.defineProperty(table, 'readOnly', { value: readOnly }));
 }

@@ -33,13 +33,13 @@ export interface WriteContext {
   readonly job?: JobRow;
 }
 
-/** A write of the store. `index` is its place in the user's list, where a submission has one place for two writes. */
+/** A write of the store. `index` is its place in the user's list. The writes of one submission share an index. */
 export interface PreparedWrite {
   readonly index: number;
   readonly write: Write;
 }
 
-/** Each job carries this code, so that the bundle of a handler that submits no jobs doesn't contain it. */
+/** Turns submissions into writes. Each job carries it, so that the bundle of a handler that submits no jobs lacks this code. */
 export interface Submitter {
   check(job: JobDefinition, request: JobRequest<unknown>): Promise<CheckedRequest>;
   /** @param requests - by their place in the user's list */
@@ -69,19 +69,20 @@ export async function prepareWrites(
   const requests = new Map<number, CheckedRequest>();
   for (const [index, write] of [...list].entries()) {
     const subject = `writes[${index}] of ${call}`;
-    if (findAction(subject, write) !== 'submit')
-      rowWrites.push({ index, write: await convertRowWrite(context, subject, write) });
-    else requests.set(index, await checkSubmission(context, subject, write));
+    const action = findAction(subject, write);
+    if (action === 'submit') requests.set(index, await checkSubmission(context, subject, write));
+    else rowWrites.push({ index, write: await convertRowWrite(context, subject, action, write) });
   }
 
-  const inLines = [...requests.values()].filter(({ group, limit }) => group ?? limit);
-  const count = list.length + inLines.length;
+  const withGroupOrLimit = [...requests.values()].filter(({ group, limit }) => group ?? limit);
+  const count = list.length + withGroupOrLimit.length;
   if (count > maxWrites)
     throw permanent(
       'writes-too-many',
       `${call} takes at most ${maxWrites} writes, got ${count}. A job with a group or a limit counts twice. Split them over several transactions`,
     );
   if (rowWrites.length > 0) checkWrites(rowWrites.map(({ write }) => write));
+  // All jobs carry the same submitter, so that of the first will do.
   const [first] = requests.keys();
   const submissions =
     first === undefined ? [] : await getSubmitter(list[first].submit).build(context, requests);
@@ -123,15 +124,15 @@ function findAction(subject: string, write: unknown): Action {
 async function convertRowWrite(
   { permissions }: WriteContext,
   subject: string,
+  kind: Write['kind'],
   write: UncheckedWrite,
 ): Promise<Write> {
   const invalid = (problem: string) => permanent('write-invalid', `${subject} ${problem}`);
-  const kind = findAction(subject, write) as Write['kind'];
   checkRequestFields<object>(subject, write, fieldNames[kind]);
   const { [kind]: table, when: condition, ...parts } = write;
   if (!isTable(table))
     throw invalid(`needs the result of defineTable as ${kind}, got ${typeof table}`);
-  // DynamoDB's permission for a check is not among those for reading.
+  // Even a `check` needs write access, because `readOnly` doesn't grant DynamoDB's `ConditionCheckItem`.
   requireUse(permissions, table, 'write');
   for (const [name, part] of Object.entries({ ...parts, when: condition }))
     if (part !== undefined)

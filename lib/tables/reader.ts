@@ -20,8 +20,8 @@ import { type InUses, type Permissions, requireUse } from './uses.ts';
  * Strongly consistent reads of the tables in `uses`. In a job, put them in a step if later steps depend on what they
  * return. For indexes and filters, use the AWS SDK.
  *
- * The table's schema parses each row. They throw the Failure `item-invalid` if it refuses one, `key-invalid` for a key
- * that doesn't fit the table, and `not-in-uses`. Rows that an inbox or a projection keeps for itself are left out.
+ * The table's schema parses each row. A read throws the Failure `item-invalid` if that refuses one, `key-invalid` for a
+ * key that doesn't fit the table, and `not-in-uses`. Rows that an inbox or a projection keeps for itself are left out.
  */
 export interface Tables<in Used = Table> {
   /** Returns a row, or `undefined` if none has this key. */
@@ -85,11 +85,11 @@ function requireKey(table: Table, key: PrimaryKey): void {
 function buildQuery(table: Table, key: Readonly<Record<string, unknown>>): RowQuery {
   const { partitionKey, sortKey } = table;
   const call = `a query of table "${table.name}"`;
-  const names = sortKey && { [sortKey.name]: { gte: true, lte: true, beginsWith: true } };
-  checkRequestFields<object>(call, key, { [partitionKey.name]: true, ...names });
+  const rangeNames = sortKey && { [sortKey.name]: { gte: true, lte: true, beginsWith: true } };
+  checkRequestFields<object>(call, key, { [partitionKey.name]: true, ...rangeNames });
   const pk = key[partitionKey.name] as KeyValue;
-  const { sortKey: _, ...partition } = table;
-  requireKey(partition, { [partitionKey.name]: pk });
+  const { sortKey: _, ...withoutSortKey } = table;
+  requireKey(withoutSortKey, { [partitionKey.name]: pk });
   if (sortKey === undefined) return { pk, keyNames: { pk: partitionKey.name, sk: '' } };
 
   const { gte, lte, beginsWith } = Object(key[sortKey.name]);
@@ -114,8 +114,10 @@ function readItems(table: Table, read: () => AsyncIterable<Row> | Iterable<Row>)
 
 /** Rules out an inbox entry, the cursor of a delta projection, and the tombstone of a snapshot projection. */
 function isUserRow(table: Table, row: Row): boolean {
-  if (row['_removed'] === true && '_job' in row) return false;
-  return !(('_processedAt' in row || '_sequence' in row) && isRecordKey(pickKey(table, row)));
+  const isTombstone = row['_removed'] === true && '_job' in row;
+  if (isTombstone) return false;
+  const hasRecordField = '_processedAt' in row || '_sequence' in row;
+  return !(hasRecordField && isRecordKey(pickKey(table, row)));
 }
 
 const parseRow = (table: Table, row: Row) => parseItem(table, row, 'a stored row');

@@ -18,15 +18,11 @@ export function copyArgument<Argument>(argument: Argument): Argument {
 function copy(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(copy);
   if (typeof value !== 'object' || value === null || !isPlainData(value)) return value;
-  if (isDefinition(value)) return value;
+  if (isTableOrJob(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([field, each]) => [field, copy(each)]));
 }
 
 /** The user's data may have a `kind` too, but only a table or a job has a schema. */
-const isDefinition = ({
-  item,
-  input,
-}: {
-  readonly item?: unknown;
-  readonly input?: unknown;
-}): boolean => isSchema(item) || isSchema(input);
+function isTableOrJob(value: { readonly item?: unknown; readonly input?: unknown }): boolean {
+  return isSchema(value.item) || isSchema(value.input);
+}

@@ -1,6 +1,6 @@
 import { type Call, createCall } from './call.ts';
 
-/** The calls of `job.writeFile` in one attempt. A missing `await` loses neither their work nor their errors. */
+/** The calls of `job.writeFile` and `job.jobs` in one attempt. A missing `await` loses neither their work nor their errors. */
 export class Requests {
   readonly #running = new Map<Call, Promise<void>>();
   readonly #errors = new Map<Call, unknown>();
