@@ -31,7 +31,7 @@ export const allJobRows: readonly string[] = [...jobRows, ...lineRows, ...batchR
 
 /** Allows reading and writing the matching rows. Those of lines and batches may also be queried and deleted, but not those of jobs. */
 export function allowJobRows(rows: readonly string[]): Statement[] {
-  // IAM may check all keys of a transaction together, and one that deletes a row of a line also updates a job. So the
+  // IAM may check all keys of a transaction together, and one that deletes a row of a line may also update a job. So the
   // first condition admits all the rows, and the second demands that at least one belongs to a line or a batch.
   const conditions = {
     'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': rows },

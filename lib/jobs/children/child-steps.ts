@@ -16,7 +16,10 @@ import { startChildren } from './start-children.ts';
 
 type Requests = readonly ChildRequest<unknown>[];
 
-/** Reading more would take longer than an attempt may. For the others, the outcome in their batch counts. */
+/**
+ * A failed child is read again, in case an operator has retried it. Reading more than these would take longer than an
+ * attempt may, so for the rest, the outcome in their batch counts.
+ */
 const maxRereadChildren = 1_000;
 
 /**
@@ -95,16 +98,13 @@ async function countChildren(
   let succeeded = 0;
   let reread = 0;
   const failedIds: JobId[] = [];
-  for await (const { children } of readBatches(
-    attempt.backend.store,
-    attempt.job,
-    toStepKey(name),
-  )) {
-    const check = async ({ id, hasSucceeded }: Batch['children'][number]) =>
+  const batches = readBatches(attempt.backend.store, attempt.job, toStepKey(name));
+  for await (const { children } of batches) {
+    const listIfFailed = async ({ id, hasSucceeded }: Batch['children'][number]) =>
       hasSucceeded || (++reread <= maxRereadChildren && (await hasSucceededSince(attempt, id)))
         ? []
         : [id];
-    const failed = (await Promise.all(children.map(check))).flat();
+    const failed = (await Promise.all(children.map(listIfFailed))).flat();
     succeeded += children.length - failed.length;
     failedIds.push(...failed);
   }

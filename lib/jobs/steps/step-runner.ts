@@ -197,7 +197,7 @@ export class StepRunner {
     return request;
   }
 
-  /** For `job.writeFile`. A stream may itself call steps and waits, so it counts as work between steps. */
+  /** For `job.writeFile` and `job.jobs`. A stream may itself call steps and waits, so it counts as work between steps. */
   sendRequest<T>(send: () => Promise<T>, { hasStream = false } = {}): Promise<T> {
     const request = hasStream ? send() : this.#caller.run(undefined, send);
     if (!hasStream) this.#workBetweenSteps.addRequest(request);
