@@ -135,9 +135,11 @@ export const mutants: Mutants = {
       replace: `
         if (inboxWrites.length > 0 && all.length > 1) {
           const first = await tryCommit(backend, [...removal, ...writes], context.invocationScope);
-          if (first.kind === 'refused') return explainRefusal(first.index, removal, []);
+          if (first.kind === 'refused' && first.index < removal.length) return { kind: 'superseded' };
+          if (first.kind === 'refused')
+            return { kind: 'failed', failure: transient('condition-failed', 'a write was refused') };
           const second = await tryCommit(backend, inboxWrites, context.invocationScope);
-          return second.kind === 'refused' ? explainRefusal(0, [], inboxWrites) : second;
+          return second.kind === 'refused' ? { kind: 'duplicate' } : second;
         }
         const commit = await tryCommit(backend, all, context.invocationScope);`,
     },
