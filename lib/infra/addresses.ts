@@ -28,7 +28,7 @@ export class Addresses {
     return mapValues(sendsTo, (target) => getAddress(target, this.#resources));
   }
 
-  /** If the function sends to the queues of many jobs, it gets a reference to their list in the bucket, and may read that. */
+  /** A function that sends to the queues of many jobs gets a reference to their list in the bucket instead. */
   listForFunction(sendsTo: Targets, handler: iam.IGrantable): NameMap {
     const others = Object.entries(sendsTo).filter(([name]) => !(name in this.#commands));
     const commandCount = Object.keys(sendsTo).length - others.length;

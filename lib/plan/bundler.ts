@@ -9,7 +9,7 @@ export type ImportOptions = Pick<
   'alias' | 'conditions' | 'define' | 'external' | 'inject' | 'loader' | 'mainFields' | 'tsconfig'
 >;
 
-/** Bundled CommonJS packages use these names, which an ES module lacks. As globals, they can't collide with a bundle's own. */
+/** Bundled CommonJS packages use these names, which an ES module lacks. As globals, they collide with nothing. */
 export const defineCommonJsGlobals =
   "globalThis.require??=process.getBuiltinModule('node:module').createRequire(import.meta.url);" +
   'globalThis.__dirname??=import.meta.dirname;globalThis.__filename??=import.meta.filename;';

@@ -181,7 +181,7 @@ function listImports(
   return [...reached];
 }
 
-/** A file can export several definitions, so reaching it is not enough. The entry, or a file on the way, must name the export. */
+/** A file can export several definitions, so the entry, or a file on the way, must also name the right one. */
 function importsDefinition(entry: string, reached: readonly string[], location: Location): boolean {
   const { file, exportName } = location;
   if (!reached.includes(file)) return false;

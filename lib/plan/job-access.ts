@@ -29,7 +29,7 @@ export const batchRows: readonly string[] = ['children#*#*'];
 /** Matches all of lanekeeper's rows in the jobs table. */
 export const allJobRows: readonly string[] = [...jobRows, ...lineRows, ...batchRows];
 
-/** Allows reading and writing the matching rows. Those of lines and batches may also be queried and deleted, but not those of jobs. */
+/** Allows reading and writing the matching rows. Only those of lines and batches may also be queried and deleted. */
 export function allowJobRows(rows: readonly string[]): Statement[] {
   // IAM may check all keys of a transaction together, and one that deletes a row of a line may also update a job. So the
   // first condition admits all the rows, and the second demands that at least one belongs to a line or a batch.

@@ -39,7 +39,7 @@ export interface PreparedWrite {
   readonly write: Write;
 }
 
-/** Turns submissions into writes. Each job carries it, so that the bundle of a handler that submits no jobs lacks this code. */
+/** Turns submissions into writes. Each job carries it, so that a handler without jobs doesn't bundle this code. */
 export interface Submitter {
   check(job: JobDefinition, request: JobRequest<unknown>): Promise<CheckedRequest>;
   /** @param requests - by their place in the user's list */
