@@ -27,10 +27,10 @@ export const arn = (service: string, resource: string): string =>
   `arn:aws:${service}:${env.region}:${env.account}:${resource}`;
 
 /** Makes the package's name lead to its sources. */
-const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
+export const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
 
 /** All these stacks have the same handlers, which test/stacks deploys and runs. */
-const getEntry = (name: string): string => `test/stacks/functions/${name}.ts`;
+export const getEntry = (name: string): string => `test/stacks/functions/${name}.ts`;
 
 export function createRunnableLanekeeper(
   stack: Stack,
