@@ -1,3 +1,4 @@
+import { copyArgument } from '../core/copy-argument.ts';
 import type { AttemptState } from './attempt.ts';
 import { createClient, type JobClient } from './client.ts';
 import type { Attempt, JobDefinition } from './define-job.ts';
@@ -20,8 +21,9 @@ export function createAttemptClient(
     <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
     (...args: Arguments) =>
       steps.sendRequest(async () => {
+        const copies = copyArgument(args);
         await attempt.ensureHeld();
-        return method(...args);
+        return method(...copies);
       });
   return {
     get: whileHeld(client.get),

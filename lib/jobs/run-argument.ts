@@ -1,4 +1,5 @@
 import { createCompletion, retryLater } from '../batch/answers.ts';
+import { copyArgument } from '../core/copy-argument.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkContentType } from '../ports/bucket.ts';
 import { createTables } from '../tables/reader.ts';
@@ -11,7 +12,6 @@ import { getPermissions } from './get-definition.ts';
 import { ProgressWriter } from './progress.ts';
 import { checkCandidateName } from './result-objects.ts';
 import type { Steps } from './steps/api.ts';
-import { copyArgument } from './steps/copy-argument.ts';
 import type { StepRunner } from './steps/step-runner.ts';
 import { prepareJobWrites } from './user-writes.ts';
 

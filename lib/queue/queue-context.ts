@@ -12,6 +12,7 @@ import {
 } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
 import type { Message } from '../batch/sqs-messages.ts';
+import { copyArgument } from '../core/copy-argument.ts';
 import type { JobClient } from '../jobs/client.ts';
 import type { Job, JobDefinition } from '../jobs/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -104,7 +105,7 @@ export function bindCode<Item, Used>(
       context: parent.context,
       jobs: jobs as JobClient<Used>,
       tables: tables as Tables<Used>,
-      done: (settings) => answers.track('done({ writes })', done(settings)),
+      done: (settings) => answers.track('done({ writes })', done(copyArgument(settings))),
       retryLater: (settings) => answers.track('retryLater(…)', retryLater(settings)),
     });
     answers.requireReturned(returned);

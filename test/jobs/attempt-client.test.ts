@@ -58,6 +58,17 @@ describe('job.jobs', () => {
     });
   });
 
+  it('sends a notification as it was at the call', async () => {
+    const views = await runBesideOrder(async ({ jobs }) => {
+      const notification = { ...paid, data: 1 };
+      const sending = jobs.notify(order, 'a', notification);
+      notification.data = 2;
+      await sending;
+    });
+
+    expect(views.order).toMatchObject({ output: 1 });
+  });
+
   it('changes nothing after the attempt has ended', async () => {
     let cancel: () => Promise<unknown>;
     const views = await runBesideOrder(
@@ -69,4 +80,28 @@ describe('job.jobs', () => {
 
     expect(views.order).toMatchObject({ status: 'waiting' });
   });
+});
+
+it('starts each child at the time that its Date had at the call', async () => {
+  const reminder = defineJob({ name: 'reminder', input: z.null(), async run() {} });
+  const planner = defineJob({
+    name: 'planner',
+    input: z.null(),
+    uses: [reminder],
+    async run(job) {
+      const startAt = new Date('2026-01-01');
+      const submissions = ['first', 'second'].map((key) => {
+        startAt.setUTCDate(startAt.getUTCDate() + 2);
+        return job.submit(key, reminder, { key, input: null, startAt });
+      });
+      await Promise.all(submissions);
+    },
+  });
+  await using local = await startLocal({ jobs: [planner, reminder] });
+
+  await local.jobs.submit(planner, { key: 'a', input: null });
+  await local.clock.advance(days(3));
+
+  expect(await local.jobs.get(reminder, 'first')).toMatchObject({ status: 'succeeded' });
+  expect(await local.jobs.get(reminder, 'second')).toMatchObject({ status: 'waiting' });
 });

@@ -92,6 +92,38 @@ describe('the context of a queue', () => {
       { body: '"b"', code: 'answer-not-returned' },
     ]);
   });
+
+  it('commits the writes as they were at each call of done, if handleBatch reuses its objects', async () => {
+    const files = defineTable({
+      name: 'files',
+      item: z.object({ id: z.string(), bytes: z.instanceof(Uint8Array) }),
+      partitionKey: 'id',
+    });
+    const uploads = defineQueue({
+      name: 'uploads',
+      schema: z.number(),
+      uses: [files],
+      async handleBatch(messages, { done }) {
+        const file = { id: '', bytes: new Uint8Array(1) };
+        return messages.map(({ body }) => {
+          file.id = `file-${body}`;
+          file.bytes[0] = body;
+          return done({ writes: [{ put: files, item: file }] });
+        });
+      },
+    });
+    await using local = await startLocal({ queues: [uploads] });
+
+    await Promise.all([1, 2, 3].map((n) => local.queue(uploads).send(n, { group: 'A' })));
+    await local.runUntilIdle();
+
+    const rows = await local.tables.scan(files).toArray();
+    expect(rows.map(({ id, bytes }) => `${id}: ${bytes[0]}`).sort()).toEqual([
+      'file-1: 1',
+      'file-2: 2',
+      'file-3: 3',
+    ]);
+  });
 });
 
 it('the context of a consumer reads its tables and jobs', async () => {

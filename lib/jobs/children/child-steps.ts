@@ -1,3 +1,4 @@
+import { copyArgument } from '../../core/copy-argument.ts';
 import { type Cursor, createCursor } from '../../core/cursor.ts';
 import { type Failure, permanent, unavailable } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
@@ -8,7 +9,6 @@ import type { Job, JobDefinition } from '../define-job.ts';
 import { getDefinition, getPermissions } from '../get-definition.ts';
 import { createJobView, type JobView } from '../job-view.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
-import { copyArgument } from '../steps/copy-argument.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import type { ChildRequest, Children, ChildSteps } from './api.ts';
 import { type Batch, countBatches, readBatches, toStepKey } from './batches.ts';
