@@ -12,10 +12,10 @@ import type { JobRow } from '../jobs/job-row.ts';
 import type { Backend } from '../ports/backend.ts';
 import { checkWrites } from '../ports/check-writes.ts';
 import type { Row, Write } from '../ports/store.ts';
-import { pickKey } from '../ports/table.ts';
+import { type PrimaryKey, pickKey } from '../ports/table.ts';
 import { convertCondition } from './conditions.ts';
 import { isTable, type Table } from './define-table.ts';
-import { parseItem } from './reader.ts';
+import { parseItem, requireKey } from './reader.ts';
 import { type Permissions, requireUse } from './uses.ts';
 
 /** Who commits the writes. */
@@ -55,7 +55,7 @@ export interface Submitter {
  * Once all are known to be valid, it uploads the large inputs of submissions and takes their tickets. Neither does harm
  * if the writes are never committed.
  *
- * @throws Failure `write-invalid`, `item-invalid`, `writes-too-many`, `writes-collide`, `not-in-uses`,
+ * @throws Failure `write-invalid`, `item-invalid`, `key-invalid`, `writes-too-many`, `writes-collide`, `not-in-uses`,
  * `setting-unknown`, or one of those of `jobs.submit`
  */
 export async function prepareWrites(
@@ -141,6 +141,8 @@ async function convertRowWrite(
 
   const when = convertCondition(condition, invalid);
   const change = kind === 'put' ? await convertItem(table, subject, parts['item']) : parts;
+  // The store would take a wrong key for a table that is deployed with other keys, and wait for a deployment.
+  requireKey(table, change['key'] as PrimaryKey);
   return { ...change, kind, table: table.name, when } as Write;
 }
 

@@ -59,7 +59,7 @@ export function createTables(backend: Pick<Backend, 'store'>, permissions?: Perm
     async get(table: Table, key: PrimaryKey, ...rest: unknown[]) {
       checkCall('tables.get', table, rest);
       requireKey(table, key);
-      const row = await backend.store.read(table.name, key);
+      const row = await backend.store.read(table.name, { ...key });
       return row && isUserRow(table, row) ? parseRow(table, row) : undefined;
     },
     query(table: Table, key: Readonly<Record<string, unknown>>, ...rest: unknown[]) {
@@ -76,7 +76,8 @@ export function createTables(backend: Pick<Backend, 'store'>, permissions?: Perm
   return reader as Tables;
 }
 
-function requireKey(table: Table, key: PrimaryKey): void {
+/** @throws Failure `key-invalid`, `key-empty` or `key-too-long` */
+export function requireKey(table: Table, key: PrimaryKey): void {
   const mismatch = findKeyMismatch(table, Object(key));
   if (mismatch !== undefined) throw permanent('key-invalid', mismatch);
   checkKey(table.name, key, table.sortKey?.name);

@@ -7,6 +7,7 @@ import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   defineJob,
+  defineTable,
   fifoHandler,
   hours,
   minutes,
@@ -16,7 +17,7 @@ import {
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
-import { own } from '../support/tables.ts';
+import type { own } from '../support/tables.ts';
 
 type Handle = NonNullable<QueueSettings<{ name: string }>['handle']>;
 
@@ -170,7 +171,13 @@ describe('a job in a container', () => {
   );
 
   it('is delayed, as on Lambda, if it completes with a write to a table that has other keys', async () => {
-    const write = { delete: own, key: { id: 'a' } as never };
+    const item = v.object({ id: v.string() });
+    const otherKeys = defineTable({
+      name: 'own',
+      item,
+      partitionKey: 'id',
+    }) as unknown as typeof own;
+    const write = { delete: otherKeys, key: { id: 'a' } as never };
     const job = countJob(async ({ complete }) => complete({ writes: [write] }));
     await using local = await startLocal({ jobs: [job], runOn: 'container' });
     await local.jobs.submit(job, request);

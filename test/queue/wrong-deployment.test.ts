@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Backend, defineJob, fifoHandler, hours } from '../../lib/index.ts';
+import { type Backend, defineJob, defineTable, fifoHandler, hours } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { definePlainTable, own } from '../support/tables.ts';
 
 const rightWrite = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };
-const wrongKey = { ...rightWrite, key: { pk: 'sum' } as never };
+const otherKeys = defineTable({
+  name: 'own',
+  item: z.object({ pk: z.string() }),
+  partitionKey: 'pk',
+});
+const wrongKey = { ...rightWrite, update: otherKeys as never, key: { pk: 'sum' } as never };
 const undeployed = definePlainTable('none') as unknown as typeof own;
 
 describe.each([

@@ -34,6 +34,26 @@ describe('job.tables', () => {
 
     expect(await local.jobs.get(report, 'a')).toMatchObject({ output: [1, 2] });
   });
+
+  it('reads the row whose key it got, even if the code then changes that object', async () => {
+    const report = defineJob({
+      name: 'report',
+      input: z.null(),
+      uses: [accounts.readOnly],
+      async run(job) {
+        const key = { ...ada };
+        const reading = job.tables.get(accounts, key);
+        key.id = 'bob';
+        return (await reading)?.balance ?? null;
+      },
+    });
+    await using local = await startLocal({ jobs: [report] });
+    await setBalance(local, 1);
+    await local.jobs.submit(report, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(report, 'a')).toMatchObject({ output: 1 });
+  });
 });
 
 describe('a read', () => {

@@ -32,6 +32,11 @@ describe('a list of writes', () => {
     [[{ ...update, set: { note: new Date() } }], 'set.note'],
     [[{ ...update, add: { balance: undefined } }], 'needs a number in each field of add'],
     [[{ ...update, set: ada }], 'can\'t change the key field "id"'],
+    [
+      [{ ...update, key: { ...ada, balance: 1 } }],
+      'must be { id: string }, got { id: string, balance: number }',
+    ],
+    [[{ delete: accounts, key: { id: 7 } }], 'must be { id: string }, got { id: number }'],
     [[{ put: accounts, item: ada }], 'doesn\'t match the schema of table "accounts": balance: '],
     [[{ check: accounts, key: ada }], 'needs a condition as when'],
     [[withdrawal, update], 'two writes to the same row'],
