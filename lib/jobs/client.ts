@@ -174,7 +174,7 @@ export function createClient(
 ): JobClient {
   let ownEngine = engine;
   function getEngine(job: Job): Engine {
-    if (permissions !== undefined) requireUse(permissions, job);
+    requireUse(permissions, getDefinition(job));
     ownEngine ??= createEngine(backend);
     return ownEngine;
   }
@@ -188,7 +188,7 @@ export function createClient(
 
 interface Parts {
   readonly backend: Backend;
-  /** Returns the engine if the code may use this job. @throws Failure `not-in-uses` */
+  /** Returns the engine if the code may use this job. @throws Failure `job-not-defined` or `not-in-uses` */
   readonly getEngine: (job: Job) => Engine;
 }
 

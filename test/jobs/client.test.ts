@@ -500,3 +500,17 @@ describe('defining a job', () => {
     ).toThrow(expect.objectContaining({ code: 'job-name-twice' }));
   });
 });
+
+it('refuses the name of a job in place of its definition, instead of finding no job', async () => {
+  const jobs = createJobs(createTestBackend());
+  const name = 'export' as never;
+  const calls = [
+    () => jobs.get(name, 'a'),
+    () => jobs.wait(name, 'a', { timeout: seconds(0) }),
+    () => jobs.readStep(name, 'a', 'charge'),
+    () => jobs.cancel(name, 'a'),
+    () => jobs.retry(name, 'a'),
+  ];
+
+  for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'job-not-defined' });
+});
