@@ -38,7 +38,7 @@ export function checkConfig(config: Config, format: FormatName = formatName): vo
   }
   checkTables(definitions, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
-  describeJobs(jobs);
+  describeJobs(jobs, format);
   listSchedules(jobs);
 }
 
@@ -72,7 +72,7 @@ function listTablesOf(definition: Listed): UsedTable[] {
   }));
 }
 
-const getUses = (definition: Listed): readonly Usable[] =>
+export const getUses = (definition: Listed): readonly Usable[] =>
   definition.kind === 'job' ? getDefinition(definition).uses : definition.uses;
 
 export const formatName: FormatName = ({ kind, name }) => `${kind} "${name}"`;

@@ -7,10 +7,17 @@ import type { Backend, DeployedJob, DeployedJobs } from '../ports/backend.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 import { getDefinition } from './get-definition.ts';
 
-/** @throws Failure `setting-invalid` if jobs share a group or a limit, but give it different settings */
-export function describeJobs(jobs: readonly Job[]): DeployedJobs {
+/**
+ * @param format - names a job in errors
+ * @throws Failure `setting-invalid` if jobs share a group or a limit, but give it different settings
+ */
+export function describeJobs(
+  jobs: readonly Job[],
+  format = ({ name }: Job) => `job "${name}"`,
+): DeployedJobs {
   const definitions = jobs.map(getDefinition);
-  for (const job of definitions) for (const other of definitions) requireAgreement(job, other);
+  for (const job of definitions)
+    for (const other of definitions) requireAgreement(job, other, format);
   return Object.fromEntries(definitions.map((job) => [job.name, describeJob(job)]));
 }
 
@@ -21,10 +28,10 @@ function describeJob({ retention, limit }: JobDefinition): DeployedJob {
   };
 }
 
-function requireAgreement(a: JobDefinition, b: JobDefinition): void {
+function requireAgreement(a: JobDefinition, b: JobDefinition, format: (job: Job) => string): void {
   const disagree = (line: string, ofA: string, ofB: string) =>
     settingFailure(
-      `${line} has ${ofA} in job "${a.name}", but ${ofB} in job "${b.name}". Give both the same settings, or different names`,
+      `${line} has ${ofA} in ${format(a)}, but ${ofB} in ${format(b)}. Give both the same settings, or different names`,
     );
   if (a.group && a.group.name === b.group?.name && a.group.onFailure !== b.group.onFailure)
     throw disagree(
@@ -36,9 +43,9 @@ function requireAgreement(a: JobDefinition, b: JobDefinition): void {
   const [keyOfA, keyOfB] = [a.limit.key ? 'a key' : 'no key', b.limit.key ? 'a key' : 'no key'];
   if (keyOfA !== keyOfB) throw disagree(`the limit "${a.limit.name}"`, keyOfA, keyOfB);
   if (a.limit.concurrency === b.limit.concurrency && a.limit.interval === b.limit.interval) return;
-  const format = ({ concurrency, rate }: NonNullable<JobDefinition['limit']>) =>
+  const formatLimit = ({ concurrency, rate }: NonNullable<JobDefinition['limit']>) =>
     canonicalJson({ concurrency, rate: rate && { ...rate } });
-  throw disagree(`the limit "${a.limit.name}"`, format(a.limit), format(b.limit));
+  throw disagree(`the limit "${a.limit.name}"`, formatLimit(a.limit), formatLimit(b.limit));
 }
 
 /** Returns the names of the lines in which a job can wait. Without a group, a schedule that queues its ticks is one. */

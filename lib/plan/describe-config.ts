@@ -5,6 +5,7 @@ import {
   configFailure,
   type FormatName,
   formatName,
+  getUses,
   type Listed,
   listDefinitions,
   listTables,
@@ -12,6 +13,7 @@ import {
 import { type Config, defineConfig } from '../config/config.ts';
 import { canaryJobName } from '../core/resources.ts';
 import { max } from '../core/time.ts';
+import type { Job } from '../jobs/define-job.ts';
 import { describeJobs, listLineNames } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
@@ -72,6 +74,8 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
   const reserved = definitions.find(({ name }) => [canaryJobName, busConsumerName].includes(name));
   if (reserved) throw configFailure(`the name of ${format(reserved)} is reserved. Choose another`);
 
+  for (const definition of definitions) checkUsedJobs(definition, jobs, format);
+
   const gapFiller = consumers.find(({ fillsGaps }) => fillsGaps);
   if (gapFiller && jobs.length === 0)
     throw configFailure(
@@ -97,6 +101,31 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
       hasExpiringRows: managed.includes(table.name),
     })),
   };
+}
+
+/**
+ * A caller computes the group and the limit from the job that it imports, but gets the permissions for the listed one.
+ * This is not part of `checkConfig`, because a test may list a stand-in for a used job.
+ */
+function checkUsedJobs(user: Listed, jobs: readonly Job[], format: FormatName): void {
+  for (const used of getUses(user).filter((each) => each.kind === 'job')) {
+    const listed = jobs.find(({ name }) => name === used.name);
+    if (listed === undefined || listed === used) continue;
+    if ('run' in used)
+      throw configFailure(
+        `${format(user)} uses ${format(used)}, but the config lists ${format(listed)}, which has the same name. Rename one of them, and list both`,
+      );
+    if (formatLines(used) !== formatLines(listed))
+      throw configFailure(
+        `${format(user)} uses ${format(used)}, whose group or limit differs from that of ${format(listed)}. Declare the job once, and add its code with defineJob(declaration, { run })`,
+      );
+  }
+}
+
+function formatLines(job: Job): string {
+  const { group, limit } = getDefinition(job);
+  const numbers = [limit?.concurrency, limit?.interval];
+  return JSON.stringify([group?.name, group?.onFailure, limit?.name, !limit?.key, ...numbers]);
 }
 
 /** Jobs that share a function get the most that one of them needs. */

@@ -29,20 +29,42 @@ interface ThrownError {
 /** Only code that waits at its import, for example for a server, takes this long. */
 const timeoutSeconds = 120;
 
+/** What the child process has found, or the error that stopped it. */
+interface Report {
+  readonly inspection: Inspection;
+  readonly thrown?: ThrownError;
+}
+
+type Environment = Readonly<Record<string, string>>;
+
 /** @throws Failure `config-invalid` */
-export function inspectConfig(
-  source: ConfigSource,
-  environment: Readonly<Record<string, string>>,
-): Inspection {
+export function inspectConfig(source: ConfigSource, environment: Environment): Inspection {
+  const { file } = source;
+  const imports = listImports(source);
+  const modules = [...imports.keys()];
+  const { inspection, thrown } = runScript(source, formatScript(source, modules), environment);
+  if (thrown !== undefined) throw loadFailure(file, modules, thrown);
+
+  // Files that import each other run in an order that depends on which of them is imported first. The entry of a
+  // function imports the file of its definition first, so it can fail although the config has loaded.
+  const ownFiles = Object.values(inspection.locations).flatMap((location) => location?.file ?? []);
+  for (const first of new Set(ownFiles.filter((each) => importsItself(imports, each)))) {
+    const code = `import * as first from ${formatSpecifier(source.folder, first)}; lanekeeperReport({}, first);`;
+    const error = runScript(source, code, environment).thrown;
+    if (error !== undefined) throw cycleFailure(file, first, modules, error);
+  }
+  return inspection;
+}
+
+function runScript(source: ConfigSource, contents: string, environment: Environment): Report {
   const { file, folder, bundle } = source;
   const script = join(folder, `inspect-${randomUUID()}.mjs`);
   const report = `${script}.json`;
   // `NODE_OPTIONS` is meant for Lambda. It may load a layer, which doesn't exist here.
   const { NODE_OPTIONS, ...env } = environment;
   try {
-    const modules = listModules(source);
     bundle({
-      stdin: { contents: formatScript(source, modules), resolveDir: folder },
+      stdin: { contents, resolveDir: folder },
       outfile: script,
       // This Node may be older than that of the functions.
       target: `node${process.versions.node}`,
@@ -60,16 +82,17 @@ export function inspectConfig(
       const message = `its process ended early or ran for over ${timeoutSeconds} s. ${error?.message ?? stderr}`;
       throw loadFailure(file, [], { message, stack: '', isFailure: false });
     }
-    const { inspection, thrown } = JSON.parse(readFileSync(report, 'utf8'));
-    if (thrown !== undefined) throw loadFailure(file, modules, thrown);
-    return inspection;
+    return JSON.parse(readFileSync(report, 'utf8'));
   } finally {
     for (const path of [script, report]) rmSync(path, { force: true });
   }
 }
 
+/** The files that each module imports, by its path. */
+type Imports = ReadonlyMap<string, readonly string[]>;
+
 /** Lists the project's modules and the packages that the config imports itself, each after those that it imports. */
-function listModules({ file, bundle }: ConfigSource): readonly string[] {
+function listImports({ file, bundle }: ConfigSource): Imports {
   const folder = dirname(file);
   const { inputs, outputs } = bundle({ absWorkingDir: folder, entryPoints: [file], write: false });
   const root = String(Object.values(outputs).find(({ entryPoint }) => entryPoint)?.entryPoint);
@@ -78,16 +101,25 @@ function listModules({ file, bundle }: ConfigSource): readonly string[] {
   const isCode = (path: string) =>
     /\.[cm]?[jt]sx?$/.test(path) && !resolve(folder, path).startsWith(ownFolder);
   const isPackage = (path: string) => path.includes('node_modules/');
-  const visit = (importer: string): string[] =>
+  const listImported = (importer: string): string[] =>
     (inputs[importer]?.imports ?? [])
       .filter(({ path, kind, external }) => !external && kind !== 'dynamic-import' && isCode(path))
-      .filter(({ path }) => importer === root || !isPackage(path))
-      .flatMap(({ path }) => {
-        if (seen.has(path)) return [];
-        seen.add(path);
-        return [...(isPackage(path) ? [] : visit(path)), resolve(folder, path)];
-      });
-  return visit(root);
+      .map(({ path }) => path)
+      .filter((path) => importer === root || !isPackage(path));
+  const visit = (importer: string): string[] =>
+    listImported(importer).flatMap((path) => {
+      if (seen.has(path)) return [];
+      seen.add(path);
+      return [...(isPackage(path) ? [] : visit(path)), path];
+    });
+  const toFile = (path: string) => resolve(folder, path);
+  return new Map(visit(root).map((path) => [toFile(path), listImported(path).map(toFile)]));
+}
+
+function importsItself(imports: Imports, file: string): boolean {
+  const reached = new Set(imports.get(file));
+  for (const path of reached) for (const next of imports.get(path) ?? []) reached.add(next);
+  return reached.has(file);
 }
 
 /** The config comes first, so that the modules run in the order in which it imports them. */
@@ -125,6 +157,20 @@ function loadFailure(file: string, modules: readonly string[], error: ThrownErro
     `${file}${isRefused ? '' : " can't be loaded"}: ${error.message}`,
     ...place,
     ...(error.isFailure ? [] : [advice]),
+  ];
+  return permanent('config-invalid', lines.join('\n'));
+}
+
+function cycleFailure(
+  file: string,
+  first: string,
+  modules: readonly string[],
+  { message, stack }: ThrownError,
+): Failure {
+  const lines = [
+    `${file}: ${first} can't be loaded first, as its function would load it: ${message}`,
+    ...formatThrowingLine(stack, modules),
+    'It imports a file that imports it in turn. Move what it needs from there to a third file',
   ];
   return permanent('config-invalid', lines.join('\n'));
 }

@@ -138,6 +138,16 @@ describe('the code of a config', () => {
     expect(readProject(config).jobs).toHaveLength(1);
   });
 
+  it('may have files that import each other, if each of them can be loaded first', () => {
+    const config = writeProject({
+      'pay.ts': jobFile('pay', 'group: () => bill.name', "import { bill } from './bill.ts';"),
+      'bill.ts': jobFile('bill', 'group: () => pay.name', "import { pay } from './pay.ts';"),
+      ...configFile(['pay', 'bill']),
+    });
+
+    expect(Object.keys(readProject(config).entries)).toEqual(['pay', 'bill']);
+  });
+
   it('may have a hand-written entry', () => {
     const config = writeProject({
       'pay.ts': jobFile('pay'),
@@ -212,6 +222,58 @@ describe('a config that cannot be deployed', () => {
         ...configFile(['pay', 'bill']),
       },
       /is undefined.* declareJob.*\n {2}at .*bill\.ts:3/,
+    ],
+    [
+      'has a job that loads only after another one, which its own function would not load first',
+      {
+        'bill.ts': `${jobFile('bill', 'uses: [pay]', "import { pay } from './pay.ts';")} export const round = Math.round;`,
+        'pay.ts': jobFile(
+          'pay',
+          'group: () => String(round(1))',
+          "import { round } from './bill.ts';",
+        ),
+        ...configFile(['bill', 'pay']),
+      },
+      /pay\.ts can't be loaded first.* is undefined.*\n {2}at .*bill\.ts:3\n.*\n.*Move what/,
+    ],
+    [
+      'uses a job that has the name of another one',
+      {
+        ...payAndBill,
+        'refund.ts': `${imports} export const refund = ${formatJob('pay')};`,
+        ...configFile(['refund', 'bill']),
+      },
+      /bill\.ts uses job "pay" in .*pay\.ts, but the config lists job "pay" in .*refund\.ts.* Rename/,
+    ],
+    ...['group: String', 'limit: { concurrency: 1 }'].map((line): [string, Files, RegExp] => [
+      `uses a declaration that lacks the job's ${line}`,
+      {
+        'pay.ts': jobFile('pay', line),
+        'contract.ts': `${imports} import { declareJob } from 'lanekeeper';
+          export const pay = declareJob({ name: 'pay', input: v.null() });`,
+        'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './contract.ts';"),
+        ...configFile(['pay', 'bill']),
+      },
+      /bill\.ts uses job "pay" in .*contract\.ts, whose group or limit differs .*pay\.ts.* defineJob\(declaration/,
+    ]),
+    [
+      'has one limit with different settings',
+      {
+        'pay.ts': jobFile('pay', "limit: { name: 'bank', concurrency: 1 }"),
+        'bill.ts': jobFile('bill', "limit: { name: 'bank', concurrency: 2 }"),
+        ...configFile(['pay', 'bill']),
+      },
+      /the limit "bank" has .* in .*pay\.ts, but .* in .*bill\.ts\. Give both/,
+    ],
+    [
+      'has names that differ only in case, whose entries would be one file on macOS',
+      {
+        ...pay,
+        'other.ts': jobFile('Pay'),
+        'lanekeeper.config.ts':
+          "import { pay } from './pay.ts'; import { Pay } from './other.ts'; export default { jobs: [pay, Pay] };",
+      },
+      /the names "pay" and "Pay" differ only in case.* Rename/,
     ],
     [
       'has a timeout above the limit of Lambda',

@@ -4,7 +4,6 @@ import { parseStackOutputs } from '../../lib/aws/stack-outputs.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
-  copyJob,
   createLanekeeper,
   createStack,
   customStack,
@@ -21,11 +20,12 @@ import {
 const getTemplate = memoize(() => {
   const stack = createStack();
   const shared = { entry, tables: { own: importTable(stack) } };
+  const copy = defineEmptyJob('copy', { uses: [ownTable] });
   const lanekeeper = createLanekeeper(
     {
       monitoring: false,
-      jobs: [defineEmptyJob('copy', { uses: [ownTable] })],
-      consumers: [defineEmptyConsumer('audit', { uses: [ownTable, copyJob] })],
+      jobs: [copy],
+      consumers: [defineEmptyConsumer('audit', { uses: [ownTable, copy] })],
       tables: shared.tables,
       functions: {
         copy: { environment: { NODE_OPTIONS: '--import ./telemetry.mjs' } },
