@@ -11,11 +11,12 @@ import type { CheckedRequest } from '../jobs/job-request.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import type { Backend } from '../ports/backend.ts';
 import { checkWrites } from '../ports/check-writes.ts';
-import type { Row, Write } from '../ports/store.ts';
-import { type PrimaryKey, pickKey } from '../ports/table.ts';
+import type { Write } from '../ports/store.ts';
+import type { PrimaryKey } from '../ports/table.ts';
 import { convertCondition } from './conditions.ts';
-import { isTable, type Table } from './define-table.ts';
-import { parseItem, requireKey } from './reader.ts';
+import { isTable } from './define-table.ts';
+import { checkNewValues, convertItem } from './items.ts';
+import { requireKey } from './reader.ts';
 import { type Permissions, requireUse } from './uses.ts';
 
 /** Who commits the writes. */
@@ -140,16 +141,11 @@ async function convertRowWrite(
   if (kind === 'check' && condition === undefined) throw invalid('needs a condition as when');
 
   const when = convertCondition(condition, invalid);
+  if (parts['set'] !== undefined) await checkNewValues(table, subject, parts);
   const change = kind === 'put' ? await convertItem(table, subject, parts['item']) : parts;
   // The store would take a wrong key for a table that is deployed with other keys, and wait for a deployment.
   requireKey(table, change['key'] as PrimaryKey);
   return { ...change, kind, table: table.name, when } as Write;
-}
-
-/** A row that the schema refuses could never be read. */
-async function convertItem(table: Table, subject: string, item: unknown) {
-  await parseItem(table, item, `the item of ${subject}`);
-  return { key: pickKey(table, item as Row), fields: item };
 }
 
 function checkSubmission({ permissions }: WriteContext, subject: string, write: UncheckedWrite) {

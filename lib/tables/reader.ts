@@ -1,6 +1,5 @@
 import { type Cursor, createCursor } from '../core/cursor.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
-import { formatIssues } from '../core/schema.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../core/setting-names.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Row, RowQuery } from '../ports/store.ts';
@@ -14,6 +13,7 @@ import {
   pickKey,
 } from '../ports/table.ts';
 import { type ItemOf, isTable, type KeyOf, type Table } from './define-table.ts';
+import { parseItem } from './items.ts';
 import { type InUses, type Permissions, requireUse } from './uses.ts';
 
 /**
@@ -122,14 +122,3 @@ function isUserRow(table: Table, row: Row): boolean {
 }
 
 const parseRow = (table: Table, row: Row) => parseItem(table, row, 'a stored row');
-
-/** @throws Failure `item-invalid` */
-export async function parseItem(table: Table, item: unknown, subject: string): Promise<unknown> {
-  const result = await table.item['~standard'].validate(item);
-  if (result.issues === undefined) return result.value;
-  throw permanent(
-    'item-invalid',
-    `${subject} doesn't match the schema of table "${table.name}": ${formatIssues(result.issues)}. Correct the row or the schema`,
-    { facts: { table: table.name } },
-  );
-}

@@ -55,10 +55,14 @@ export function tablesContract(
       ]);
     });
 
-    it('stores the input of the schema, and reads its output', async () => {
+    it('stores the input of the schema with its defaults, and reads its output', async () => {
       await tables.commit([{ put: accounts, item: { id: 'a', day: '2026-01-02' } }]);
 
-      expect(await store.read('accounts', { id: 'a' })).toEqual({ id: 'a', day: '2026-01-02' });
+      expect(await store.read('accounts', { id: 'a' })).toEqual({
+        id: 'a',
+        n: 7,
+        day: '2026-01-02',
+      });
       expect(await tables.get(accounts, { id: 'a' })).toEqual({
         id: 'a',
         n: 7,
@@ -79,7 +83,7 @@ export function tablesContract(
           remove: ['isOpen'],
         },
       ]);
-      expect(await tables.get(accounts, key)).toEqual({ ...key, text: 't', n: 1, list: ['l'] });
+      expect(await tables.get(accounts, key)).toEqual({ ...key, text: 't', n: 8, list: ['l'] });
 
       await tables.commit([{ delete: accounts, key }]);
       expect(await tables.get(accounts, key)).toBeUndefined();

@@ -38,6 +38,10 @@ describe('a list of writes', () => {
     ],
     [[{ delete: accounts, key: { id: 7 } }], 'must be { id: string }, got { id: number }'],
     [[{ put: accounts, item: ada }], 'doesn\'t match the schema of table "accounts": balance: '],
+    [
+      [{ ...update, set: { balance: '1' } }],
+      "set of writes[0] of job.commit doesn't match the schema",
+    ],
     [[{ check: accounts, key: ada }], 'needs a condition as when'],
     [[withdrawal, update], 'two writes to the same row'],
     [[{ submit: plain, key: 'a', input: 1 }], 'the input of job "plain" is invalid'],
@@ -92,4 +96,12 @@ it('turns writes and submissions into the items of your own transaction', async 
       },
     },
   ]);
+});
+
+describe('a put', () => {
+  it('stores the defaults of the schema, so that an update can add to them', async () => {
+    const [prepared] = await prepare([{ put: accounts, item: { ...ada, balance: 1 } }]);
+
+    expect(prepared?.write).toMatchObject({ fields: { balance: 1, withdrawals: 0 } });
+  });
 });

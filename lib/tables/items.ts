@@ -1,0 +1,55 @@
+// Checks rows against the schema of their table. A row that the schema refuses could never be read, so writes are checked too.
+
+import { type Failure, permanent } from '../core/failure.ts';
+import { formatIssues, type Issue } from '../core/schema.ts';
+import type { Row } from '../ports/store.ts';
+import { pickKey } from '../ports/table.ts';
+import type { Table } from './define-table.ts';
+
+/** @throws Failure `item-invalid` */
+export async function parseItem(table: Table, item: unknown, subject: string): Promise<unknown> {
+  const result = await table.item['~standard'].validate(item);
+  if (result.issues === undefined) return result.value;
+  throw invalidItem(table, subject, result.issues);
+}
+
+/**
+ * Returns the key and the fields of a `put`. They include the schema's defaults for texts, numbers and booleans, because `add` and `when` see only what is
+ * stored. A default that is the result of a transform is no valid input, so in that case the item is stored as it is.
+ *
+ * @throws Failure `item-invalid`
+ */
+export async function convertItem(table: Table, subject: string, item: unknown) {
+  const parsed = await parseItem(table, item, `the item of ${subject}`);
+  const defaults = Object.entries(Object(parsed)).filter(
+    ([name, value]) => Object(item)[name] === undefined && isScalar(value),
+  );
+  const completed = { ...Object(item), ...Object.fromEntries(defaults) };
+  const isValid = (await table.item['~standard'].validate(completed)).issues === undefined;
+  return { key: pickKey(table, item as Row), fields: isValid ? completed : item };
+}
+
+const isScalar = (value: unknown) => ['string', 'number', 'boolean'].includes(typeof value);
+
+/** Checks the attributes that an `update` sets. Of the others we know nothing. @throws Failure `item-invalid` */
+export async function checkNewValues(
+  table: Table,
+  subject: string,
+  { key, set }: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const isSet = ({ path: [step] = [] }: Issue) =>
+    Object(set)[typeof step === 'object' ? step.key : (step ?? '')] !== undefined;
+  const { issues = [] } = await table.item['~standard'].validate({
+    ...Object(key),
+    ...Object(set),
+  });
+  if (issues.some(isSet)) throw invalidItem(table, `set of ${subject}`, issues.filter(isSet));
+}
+
+function invalidItem(table: Table, subject: string, issues: readonly Issue[]): Failure {
+  return permanent(
+    'item-invalid',
+    `${subject} doesn't match the schema of table "${table.name}": ${formatIssues(issues)}. Correct the row or the schema`,
+    { facts: { table: table.name } },
+  );
+}
