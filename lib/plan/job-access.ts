@@ -54,10 +54,15 @@ export function allowAllCalls(): Statement[] {
   ];
 }
 
-/** Allows all that `createJobs` can do with these jobs. @throws Failure `setting-invalid` if they are too many */
+/**
+ * Allows all that `createJobs` can do with these jobs. That includes all lines, because a job keeps its group and its
+ * limit when a deployment removes or renames them, and `notify`, `cancel` and `retry` write its entry there.
+ *
+ * @throws Failure `setting-invalid` if the jobs are too many
+ */
 export function allowCalls(jobs: Jobs, owner: string): Statement[] {
   if (jobs.length === 0) return [];
-  const rows = [...listJobRows(jobs), ...listLineRows(jobs)];
+  const rows = [...listJobRows(jobs), ...lineRows];
   checkPolicySize(rows, owner, jobs);
   return [
     ...allowJobRows(rows),
