@@ -3,6 +3,7 @@ import { permanent } from '../core/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue, type Jsonable } from '../core/values.ts';
+import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import { type ReleaseRequest, storeReleaseRequest } from '../queue/release-request.ts';
 import type { LocalParts } from './assemble.ts';
@@ -29,12 +30,18 @@ export interface LocalQueue<In = unknown> {
   release(group: string, request?: Partial<ReleaseRequest>): Promise<void>;
 }
 
-export function openLocalQueue(parts: LocalParts, name: string): LocalQueue {
+export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | string): LocalQueue {
   const { queueWorkers, random } = parts;
+  const name = typeof wanted === 'object' ? toQueueName(wanted) : wanted;
   const worker = queueWorkers.get(name);
   if (worker === undefined) {
     const names = [...queueWorkers.keys()].join(', ');
-    throw permanent('queue-unknown', `queue "${name}" does not exist. Use one of: ${names}`);
+    throw permanent(
+      'queue-unknown',
+      typeof wanted === 'object'
+        ? `${wanted.kind} "${wanted.name}" was not started. Add it to the ${wanted.kind}s of startLocal`
+        : `queue "${name}" does not exist. Use one of: ${names}`,
+    );
   }
   const { queue, deadLetters } = worker;
   return {

@@ -7,7 +7,7 @@ import { dueIndex, tables, targets } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, type Duration, hours, milliseconds } from '../core/time.ts';
-import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
+import type { Consumer, Queue } from '../definitions/definition.ts';
 import { createJobs, type JobClient } from '../jobs/client.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { createJobEvent, type EventOf } from '../jobs/job-event.ts';
@@ -160,7 +160,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
     tables: createLocalTables(backend),
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
-    queue: (queue) => openLocalQueue(parts, typeof queue === 'object' ? toQueueName(queue) : queue),
+    queue: (queue) => openLocalQueue(parts, queue),
     runUntilIdle: ({ timeout = hours(24) } = {}) => runUntilIdle(parts, driver, timeout),
     events: (job) => findPublishedEvents(parts, job),
     telemetry: <K>(kind: K) =>

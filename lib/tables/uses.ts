@@ -41,11 +41,16 @@ export function checkUses(owner: string, uses: readonly unknown[] = []): readonl
     throw settingFailure(`uses of ${owner} must be a list of tables and jobs, got ${typeof uses}`);
   const index = uses.findIndex((used) => !isTable(used) && used?.kind !== 'job');
   if (index < 0) return Object.freeze([...uses]);
-  const advice =
-    uses[index] === undefined
-      ? 'is undefined, probably because two files import each other. Describe one of their jobs with declareJob in a third file, and use that'
-      : `must be the result of defineTable, defineJob or declareJob, got ${typeof uses[index] === 'string' ? `the name "${uses[index]}"` : typeof uses[index]}`;
-  throw settingFailure(`uses[${index}] of ${owner} ${advice}`);
+  throw settingFailure(`uses[${index}] of ${owner} ${describeUnusable(uses[index])}`);
+}
+
+function describeUnusable(value: unknown): string {
+  if (value === undefined)
+    return 'is undefined, probably because two files import each other. Describe one of their jobs with declareJob in a third file, and use that';
+  const { kind, name } = Object(value);
+  if (kind === 'queue')
+    return `is queue "${name}", but uses takes only tables and jobs. Make that work a job, or send to the queue with the AWS SDK`;
+  return `must be the result of defineTable, defineJob or declareJob, got ${typeof value === 'string' ? `the name "${value}"` : typeof value}`;
 }
 
 /**

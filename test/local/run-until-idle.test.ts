@@ -1,7 +1,15 @@
 import { setTimeout as realSleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type Backend, defineJob, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
+import {
+  type Backend,
+  defineJob,
+  defineQueue,
+  fifoHandler,
+  hours,
+  minutes,
+  seconds,
+} from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 
@@ -152,6 +160,15 @@ describe('local.queue', () => {
         code: 'queue-unknown',
         message: 'queue "order" does not exist. Use one of: orders.fifo, plain',
       }),
+    );
+  });
+
+  it('says where to add a defined queue that was not started', async () => {
+    const orders = defineQueue({ name: 'orders', schema: v.object({}), handle: async () => {} });
+    await using local = await startLocal({});
+
+    expect(() => local.queue(orders)).toThrow(
+      'queue "orders" was not started. Add it to the queues of startLocal',
     );
   });
 });

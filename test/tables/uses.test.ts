@@ -111,6 +111,10 @@ it.each([
     [accounts, undefined],
     'uses[1] of job "ship" is undefined, probably because two files import each other',
   ],
+  [
+    [defineQueue({ name: 'mails', schema: z.null(), handle: async () => {} })],
+    'uses[0] of job "ship" is queue "mails", but uses takes only tables and jobs',
+  ],
 ])('refuses a wrong uses (%#)', (uses, message) => {
   const settings = { name: 'ship', input: z.null(), uses: uses as never, run: async () => {} };
 
