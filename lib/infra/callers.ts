@@ -5,6 +5,7 @@ import { permanent, settingFailure } from '../core/failure.ts';
 import { isName } from '../core/ids.ts';
 import { mapValues } from '../core/json.ts';
 import { environmentVariables, tables, targets } from '../core/resources.ts';
+import { formatEnvironment } from '../plan/environment.ts';
 import { allowAllCalls, allowCalls } from '../plan/job-access.ts';
 import type { JobDescription } from '../plan/project.ts';
 import { allowNamed } from '../plan/statements.ts';
@@ -82,8 +83,8 @@ function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
 }
 
 export function buildSubmitEnvironment(resources: CallerResources): Record<string, string> {
-  const addresses = JSON.stringify(listEarlyTargets(resources) ?? {});
-  return { ...buildStorageEnvironment(resources), [environmentVariables.targets]: addresses };
+  const addresses = formatEnvironment({ targets: listEarlyTargets(resources) ?? {} });
+  return { ...buildStorageEnvironment(resources), ...addresses };
 }
 
 /** Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks. */
@@ -99,13 +100,10 @@ function buildStorageEnvironment(
   { table, bucket }: LanekeeperAttributes,
   otherTables: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
-  return {
-    [environmentVariables.bucket]: bucket.bucketName,
-    [environmentVariables.tables]: JSON.stringify({
-      ...otherTables,
-      [tables.jobs]: table.tableName,
-    }),
-  };
+  return formatEnvironment({
+    bucket: bucket.bucketName,
+    tables: { ...otherTables, [tables.jobs]: table.tableName },
+  });
 }
 
 function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {

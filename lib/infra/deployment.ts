@@ -13,13 +13,13 @@ import type { DoctorEvent } from '../aws/doctor/doctor-handler.ts';
 import type { NameMap } from '../aws/settings.ts';
 import {
   canaryJobName,
-  containerMapping,
   environmentVariables,
   jobIndexes,
   storedNames,
   tables,
   targets,
 } from '../core/resources.ts';
+import { formatEnvironment, listMappings } from '../plan/environment.ts';
 import type { Plan, PlannedFunction } from '../plan/plan.ts';
 import { allowIndexes, type Statement } from '../plan/statements.ts';
 import { Addresses } from './addresses.ts';
@@ -104,7 +104,9 @@ export class Deployment {
 
     this.#resources = this.#listResources(props);
     this.addresses = new Addresses(plan, this.#resources, this.settings);
-    this.mappings = this.#listMappings();
+    this.mappings = listMappings(plan, (id) =>
+      String(this.#resources.readers?.[id]?.mapping.eventSourceMappingId),
+    );
     this.#connectWorkers();
     this.#connectBuiltIns(props);
   }
@@ -113,6 +115,11 @@ export class Deployment {
   get builtIns(): Readonly<Record<keyof Plan['builtIns'], lambda.Function | undefined>> {
     const { relay, timer, sweeper, schedules, doctor } = this;
     return { relay: relay?.function, timer: timer?.function, sweeper, schedules, doctor };
+  }
+
+  /** The workers, with that of the canary. */
+  get allWorkers(): readonly Worker[] {
+    return [...this.workers, ...(this.canary ? [this.canary.worker] : [])];
   }
 
   listTableNames({ tables: names }: Pick<PlannedFunction, 'tables'>): NameMap {
@@ -135,13 +142,9 @@ export class Deployment {
     return grantee.grantPrincipal === this.relay?.function.grantPrincipal;
   }
 
-  get #allWorkers(): readonly Worker[] {
-    return [...this.workers, ...(this.canary ? [this.canary.worker] : [])];
-  }
-
   #listResources({ eventBus }: LanekeeperProps): Resources {
     const { scope, relay, timer } = this;
-    const byId = this.#allWorkers.map(({ planned, construct }) => [planned.id, construct] as const);
+    const byId = this.allWorkers.map(({ planned, construct }) => [planned.id, construct] as const);
     const functions = byId.filter(([, construct]) => construct instanceof LambdaQueue);
     return {
       tables: this.tables,
@@ -159,21 +162,9 @@ export class Deployment {
     };
   }
 
-  #listMappings(): NameMap {
-    const readers = [
-      ...this.#allWorkers.map(({ planned, construct }) => [planned.id, construct] as const),
-      ...Object.entries({ relay: this.relay, [targets.wakeUps]: this.timer }),
-    ];
-    const ids: Record<string, string> = {};
-    for (const [name, reader] of readers)
-      if (reader !== undefined)
-        ids[name] = 'mapping' in reader ? reader.mapping.eventSourceMappingId : containerMapping;
-    return ids;
-  }
-
   /** Call this once all queues exist, because a worker may send to those of other jobs. */
   #connectWorkers(): void {
-    for (const worker of this.#allWorkers) {
+    for (const worker of this.allWorkers) {
       const { planned, construct } = worker;
       const topic = planned.topic && this.#resources.topics?.[planned.topic];
       if (topic) subscribe(construct, topic);
@@ -203,14 +194,15 @@ export class Deployment {
   }
 
   #addVariables(planned: PlannedFunction, handler: lambda.Function, jobs: object): void {
-    const add = (name: string, value: object) =>
-      handler.addEnvironment(name, handler.stack.toJsonString(value));
-    add(environmentVariables.tables, this.listTableNames(planned));
-    handler.addEnvironment(environmentVariables.bucket, this.bucket.bucketName);
-    add(environmentVariables.targets, this.addresses.listForFunction(planned.targets, handler));
-    if (!planned.needsDeployedJobs) return;
-    add(environmentVariables.jobs, jobs);
-    if (storedNames.entry in jobs) this.settings.grantRead(handler);
+    const values = {
+      tables: this.listTableNames(planned),
+      bucket: this.bucket.bucketName,
+      targets: this.addresses.listForFunction(planned.targets, handler),
+      jobs: planned.needsDeployedJobs ? jobs : undefined,
+    };
+    const environment = formatEnvironment(values, (value) => handler.stack.toJsonString(value));
+    for (const [name, value] of Object.entries(environment)) handler.addEnvironment(name, value);
+    if (planned.needsDeployedJobs && storedNames.entry in jobs) this.settings.grantRead(handler);
   }
 
   #grantBuiltIn({ statements }: PlannedFunction, handler: lambda.Function): void {

@@ -2,6 +2,7 @@ import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { assertRules } from '../core/queue-limits.ts';
 import { durations, relayStreamFilter } from '../core/resources.ts';
+import { relayMapping, timerMapping } from '../plan/built-ins.ts';
 import type { PlannedFunction } from '../plan/plan.ts';
 import { acknowledgeRule } from './grants.ts';
 import { createBuiltInFunction } from './node-function.ts';
@@ -27,17 +28,16 @@ export function createRelay(
     target: handler,
     eventSourceArn: streamArn,
     filters: [lambda.FilterCriteria.filter(relayStreamFilter)],
-    startingPosition: lambda.StartingPosition.TRIM_HORIZON,
+    startingPosition: lambda.StartingPosition[relayMapping.startingPosition],
     ...resolveBatching(props.relay),
-    // By default, a batch that crashes the relay would hold up its shard for a day. The timer finds what is dropped.
-    retryAttempts: 2,
+    retryAttempts: relayMapping.maximumRetryAttempts,
   });
   return { function: handler, mapping };
 }
 
 function resolveBatching({
-  batchSize = 100,
-  parallelizationFactor = 1,
+  batchSize = relayMapping.batchSize,
+  parallelizationFactor = relayMapping.parallelizationFactor,
 }: RelayProps = {}): Required<RelayProps> {
   const rules = [
     // Lambda allows 10,000, but the work of that many jobs could outlast the function's timeout.
@@ -60,13 +60,11 @@ export function createTimer(
   const queue = createWakeUpQueue(parent, props);
   const scope = new Construct(parent, 'Timer');
   const handler = createBuiltInFunction(scope, planned, props);
-  // A batching window would make each wake-up late.
   const mapping = new lambda.EventSourceMapping(scope, 'Mapping', {
     target: handler,
     eventSourceArn: queue.queueArn,
-    batchSize: 10,
-    // Many jobs can wake at once, and must not take the concurrency that the relay and the workers need.
-    maxConcurrency: 50,
+    batchSize: timerMapping.batchSize,
+    maxConcurrency: timerMapping.maximumConcurrency,
   });
   return { function: handler, mapping, queue };
 }

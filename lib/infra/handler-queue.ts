@@ -1,7 +1,8 @@
 import { Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { FunctionLimits } from '../core/queue-limits.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import { targets } from '../core/resources.ts';
+import { formatEnvironment } from '../plan/environment.ts';
 import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
 import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from './props.ts';
 import { QueuePair } from './queue-pair.ts';
@@ -45,13 +46,12 @@ export class HandlerQueue extends Construct {
 
   /** The variables that `onAws` reads. */
   get environment(): Readonly<Record<string, string>> {
-    const { bucket } = this.#props.storage;
-    return {
-      [environmentVariables.tables]: Stack.of(this).toJsonString(this.tableNames),
-      ...(bucket && { [environmentVariables.bucket]: bucket }),
-      [environmentVariables.targets]: this.formatTargets(),
-      [environmentVariables.function]: JSON.stringify(this.limits),
-    };
+    return formatEnvironment({
+      tables: Stack.of(this).toJsonString(this.tableNames),
+      bucket: this.#props.storage.bucket,
+      targets: this.formatTargets(),
+      function: this.limits,
+    });
   }
 
   /** Adds addresses that the handler sends to. The caller grants the permissions. */

@@ -3,6 +3,7 @@ import type { Construct } from 'constructs';
 import type { MonitoringSettings } from '../aws/settings.ts';
 import { assertRules } from '../core/queue-limits.ts';
 import { environmentVariables } from '../core/resources.ts';
+import { describeMonitoring, getMetricsSource } from '../plan/environment.ts';
 import { createAlarms, defineAlarms } from './alarms.ts';
 import { createDashboard } from './dashboard.ts';
 import type { Deployment } from './deployment.ts';
@@ -51,11 +52,11 @@ export function addMonitoring(
   return { alarms, dashboard: hasDashboard ? createDashboard(deployment, alarms) : undefined };
 }
 
-function enableMetrics({ scope, builtIns, canary, workers }: Deployment): void {
+function enableMetrics({ scope, builtIns, allWorkers }: Deployment): void {
   const sources = [
-    ...Object.entries({ ...builtIns, canary: canary?.worker.construct.function }),
-    ...workers.flatMap(({ planned, construct }) =>
-      'function' in construct ? [[planned.id, construct.function] as const] : [],
+    ...Object.entries(builtIns),
+    ...allWorkers.flatMap(({ planned, construct }) =>
+      'function' in construct ? [[getMetricsSource(planned), construct.function] as const] : [],
     ),
   ];
   for (const [name, handler] of sources)
@@ -64,7 +65,5 @@ function enableMetrics({ scope, builtIns, canary, workers }: Deployment): void {
 
 /** Returns what the doctor needs to check a monitored `Lanekeeper`. */
 export function getMonitoringSettings({ scope, plan }: Deployment): MonitoringSettings {
-  const containers = plan.workers.filter(({ runOn }) => runOn === 'container');
-  const timeouts = containers.map(({ id, timeout }) => [id, Math.ceil(timeout)]);
-  return { construct: getConstructName(scope), attemptTimeouts: Object.fromEntries(timeouts) };
+  return describeMonitoring(plan, getConstructName(scope));
 }

@@ -12,6 +12,7 @@ import {
   Stack,
 } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { sourceMapEnvironment } from '../plan/environment.ts';
 import type { PlannedFunction } from '../plan/plan.ts';
 import { resolveBundling } from './bundling.ts';
 import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
@@ -56,7 +57,7 @@ export function createFunction(
   if (vpc !== undefined) grantVpcAccess(role);
 
   const bundling = resolveBundling(options, scope.node.path);
-  const sourceMaps = bundling.sourceMap ? { NODE_OPTIONS: '--enable-source-maps' } : undefined;
+  const sourceMaps = bundling.sourceMap ? sourceMapEnvironment : undefined;
   const handler = new nodejs.NodejsFunction(scope, 'Function', {
     architecture: lambda.Architecture.ARM_64,
     ...options,

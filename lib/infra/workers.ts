@@ -1,6 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { formatWorker, type Plan, type PlannedWorker } from '../plan/plan.ts';
+import {
+  countSharingFunctions,
+  formatWorker,
+  type Plan,
+  type PlannedWorker,
+} from '../plan/plan.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
 import { LambdaQueue } from './lambda-queue.ts';
 import type { LanekeeperProps } from './props.ts';
@@ -25,14 +30,13 @@ export function createWorker(
   // The id doesn't depend on `runOn`, so that CloudFormation keeps the queue when that changes.
   const id = `${idPrefixes[kind]}-${name}`;
   const settings = { ...props, ...props.functions?.[name], fifo };
-  const functions = plan.workers.filter((other) => other.runOn === 'lambda');
   const construct =
     runOn === 'container'
       ? new HandlerQueue(scope, id, limits, settings)
       : new LambdaQueue(scope, id, {
           ...settings,
           ...toFunctionProps(planned),
-          functionCount: functions.filter((other) => other.kind !== 'canary').length,
+          functionCount: countSharingFunctions(plan),
         });
   if (kind === 'queue') checkQueueSenders(construct, construct);
   return { planned, construct };

@@ -129,6 +129,15 @@ function listAllTargets({ jobs }: Project, { canary }: PlanSettings): Targets {
   };
 }
 
+/** The event source mapping between the stream of the jobs table and the relay. */
+export const relayMapping = {
+  batchSize: 100,
+  startingPosition: 'TRIM_HORIZON',
+  parallelizationFactor: 1,
+  // By default, a batch that crashes the relay would hold up its shard for a day. The timer finds what is dropped.
+  maximumRetryAttempts: 2,
+} as const;
+
 function planRelay(allTargets: Targets): PlannedFunction {
   const streamActions = ['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams'];
   return {
@@ -151,6 +160,13 @@ const everyMinute = {
   interval: durations.timerInterval,
   timeout: durations.timerTimeout,
   memorySize: 256,
+} as const;
+
+/** The event source mapping of the timer's queue. It has no batching window, which would make each wake-up late. */
+export const timerMapping = {
+  batchSize: 10,
+  // Many jobs can wake at once, and must not take the concurrency that the relay and the workers need.
+  maximumConcurrency: 50,
 } as const;
 
 function planTimer(allTargets: Targets): PlannedFunction {

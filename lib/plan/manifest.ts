@@ -1,21 +1,25 @@
 // A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
 
 import { settingFailure } from '../core/failure.ts';
-import {
-  canaryJobName,
-  containerMapping,
-  durations,
-  jobIndexes,
-  relayStreamFilter,
-  tables,
-  targets,
-  environmentVariables as variables,
-} from '../core/resources.ts';
+import { durations, jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
+import { relayMapping, timerMapping } from './built-ins.ts';
+import {
+  describeMonitoring,
+  formatEnvironment,
+  getMetricsSource,
+  listMappings,
+  sourceMapEnvironment,
+} from './environment.ts';
 import { allowAllCalls, listCommandTargets } from './job-access.ts';
 import { formatAddresses, formatStatement, formatTableNames, refer } from './placeholders.ts';
-import type { Plan, PlannedFunction, PlannedWorker } from './plan.ts';
+import {
+  countSharingFunctions,
+  type Plan,
+  type PlannedFunction,
+  type PlannedWorker,
+} from './plan.ts';
 import { shareConcurrency } from './queue-access.ts';
 import { allowSends } from './statements.ts';
 
@@ -97,53 +101,40 @@ function describeQueues({ workers, builtIns }: Plan) {
 }
 
 function describeWorker(worker: PlannedWorker, plan: Plan) {
-  const sharingConcurrency = plan.workers.filter(
-    ({ kind, runOn }) => kind !== 'canary' && runOn === 'lambda',
-  );
-  const concurrency = shareConcurrency(worker.kind === 'canary' ? 1 : sharingConcurrency.length);
   return {
     ...describeFunction(worker, buildWorkerEnvironment(worker, plan)),
     mapping: {
-      ...describeQueueMapping(worker.id, worker.limits.batchSize, concurrency),
+      eventSourceArn: refer('queues', worker.id, 'arn'),
+      batchSize: worker.limits.batchSize,
+      maximumConcurrency: shareConcurrency(
+        worker.kind === 'canary' ? 1 : countSharingFunctions(plan),
+      ),
       functionResponseTypes: ['ReportBatchItemFailures'],
     },
   };
 }
 
-function describeQueueMapping(queue: string, batchSize: number, maximumConcurrency: number) {
-  return { eventSourceArn: refer('queues', queue, 'arn'), batchSize, maximumConcurrency };
-}
-
 function describeBuiltIn(builtIn: PlannedFunction, plan: Plan) {
-  const environment = {
-    ...buildEnvironment(builtIn, plan),
-    ...(builtIn.id === 'doctor' && { [variables.mappings]: formatMappings(plan) }),
-  };
-  return {
-    ...describeFunction(builtIn, environment, choosePayload(builtIn, plan)),
-    mapping: chooseMapping(builtIn),
-  };
+  const isDoctor = builtIn.id === 'doctor';
+  const environment = formatEnvironment({
+    ...listVariables(builtIn, plan),
+    mappings: isDoctor ? referToMappings(plan) : undefined,
+  });
+  const payload = isDoctor
+    ? { monitoring: describeMonitoring(plan, refer('deployment')) }
+    : undefined;
+  return { ...describeFunction(builtIn, environment, payload), mapping: chooseMapping(builtIn) };
 }
 
 function chooseMapping({ id }: PlannedFunction) {
-  if (id === 'timer') return describeQueueMapping(targets.wakeUps, 10, shareConcurrency(1));
+  if (id === 'timer')
+    return { eventSourceArn: refer('queues', targets.wakeUps, 'arn'), ...timerMapping };
   if (id !== 'relay') return null;
   return {
     eventSourceArn: refer('tables', tables.jobs, 'streamArn'),
-    batchSize: 100,
-    startingPosition: 'TRIM_HORIZON',
-    parallelizationFactor: 1,
-    // By default, a batch that crashes the relay would hold up its shard for a day. The timer finds what is dropped.
-    maximumRetryAttempts: 2,
+    ...relayMapping,
     filter: JSON.stringify(relayStreamFilter),
   };
-}
-
-function choosePayload({ id }: PlannedFunction, { workers }: Plan): object | undefined {
-  if (id !== 'doctor') return undefined;
-  const containers = workers.filter(({ runOn }) => runOn === 'container');
-  const attemptTimeouts = byId(containers, ({ timeout }) => Math.ceil(timeout));
-  return { monitoring: { construct: refer('deployment'), attemptTimeouts } };
 }
 
 function describeFunction(
@@ -156,7 +147,7 @@ function describeFunction(
     timeoutSeconds: toSeconds(timeout),
     memorySize,
     allowsRecursion,
-    environment: { NODE_OPTIONS: '--enable-source-maps', ...environment },
+    environment: { ...sourceMapEnvironment, ...environment },
     statements: statements.map((statement) => formatStatement(statement, id)),
     schedule: interval
       ? { minutes: interval / minutes(1), payload: payload ? JSON.stringify(payload) : null }
@@ -165,7 +156,7 @@ function describeFunction(
 }
 
 function describeContainer(worker: PlannedWorker, plan: Plan) {
-  const queue = { [variables.queue]: refer('queues', worker.id, 'url') };
+  const queue = formatEnvironment({ queue: refer('queues', worker.id, 'url') });
   return {
     environment: { ...buildWorkerEnvironment(worker, plan), ...queue },
     statements: worker.statements.map((statement) => formatStatement(statement, worker.id)),
@@ -174,39 +165,27 @@ function describeContainer(worker: PlannedWorker, plan: Plan) {
 
 function buildWorkerEnvironment(worker: PlannedWorker, plan: Plan): Record<string, string> {
   const deadLetters = { [targets.deadLetters]: refer('deadLetters', worker.id, 'url') };
-  return {
-    ...buildEnvironment(worker, plan),
-    [variables.targets]: JSON.stringify({ ...formatAddresses(worker.targets), ...deadLetters }),
-    [variables.function]: JSON.stringify(worker.limits),
-  };
-}
-
-function buildEnvironment(planned: PlannedFunction, plan: Plan): Record<string, string> {
-  const source = planned.id === targets.commands(canaryJobName) ? 'canary' : planned.id;
-  return {
-    ...buildStorageEnvironment(planned.tables),
-    [variables.targets]: JSON.stringify(formatAddresses(planned.targets)),
-    ...(planned.needsDeployedJobs && { [variables.jobs]: JSON.stringify(plan.deployedJobs) }),
-    [variables.metrics]: JSON.stringify({ construct: refer('deployment'), source }),
-  };
-}
-
-function buildStorageEnvironment(tableNames: readonly string[]): Record<string, string> {
-  return {
-    [variables.bucket]: refer('bucket', 'name'),
-    [variables.tables]: JSON.stringify(formatTableNames(tableNames)),
-  };
-}
-
-function formatMappings({ workers, builtIns }: Plan): string {
-  return JSON.stringify({
-    ...byId(workers, ({ id, runOn }) =>
-      runOn === 'container' ? containerMapping : refer('mappings', id, 'id'),
-    ),
-    ...(builtIns.relay && { relay: refer('mappings', 'relay', 'id') }),
-    ...(builtIns.timer && { [targets.wakeUps]: refer('mappings', 'timer', 'id') }),
+  return formatEnvironment({
+    ...listVariables(worker, plan),
+    targets: { ...formatAddresses(worker.targets), ...deadLetters },
+    function: worker.limits,
   });
 }
+
+function listVariables(planned: PlannedFunction, plan: Plan) {
+  return {
+    ...referToStorage(planned.tables),
+    targets: formatAddresses(planned.targets),
+    jobs: planned.needsDeployedJobs ? plan.deployedJobs : undefined,
+    metrics: { construct: refer('deployment'), source: getMetricsSource(planned) },
+  };
+}
+
+function referToStorage(tableNames: readonly string[]) {
+  return { bucket: refer('bucket', 'name'), tables: formatTableNames(tableNames) };
+}
+
+const referToMappings = (plan: Plan) => listMappings(plan, (id) => refer('mappings', id, 'id'));
 
 /** What the user's own code needs for `createJobs(onAws())`. */
 function describeCallers({ jobs }: Plan) {
@@ -214,10 +193,10 @@ function describeCallers({ jobs }: Plan) {
   const queues = listCommandTargets(jobs);
   const statements = [...allowAllCalls(), ...allowSends(queues, ['sqs:GetQueueUrl'])];
   return {
-    environment: {
-      ...buildStorageEnvironment([tables.jobs]),
-      [variables.targets]: JSON.stringify(formatAddresses(queues, 'arn')),
-    },
+    environment: formatEnvironment({
+      ...referToStorage([tables.jobs]),
+      targets: formatAddresses(queues, 'arn'),
+    }),
     statements: statements.map((statement) => formatStatement(statement)),
   };
 }
@@ -226,12 +205,12 @@ function describeCommandLine(plan: Plan) {
   const { doctor } = plan.builtIns;
   const queues = byId(plan.workers, ({ id }) => refer('queues', id, 'url'));
   return {
-    environment: {
-      ...buildStorageEnvironment(doctor.tables),
-      [variables.targets]: JSON.stringify({ ...formatAddresses(doctor.targets), ...queues }),
-      [variables.jobs]: JSON.stringify(plan.deployedJobs),
-      [variables.mappings]: formatMappings(plan),
-    },
+    environment: formatEnvironment({
+      ...referToStorage(doctor.tables),
+      targets: { ...formatAddresses(doctor.targets), ...queues },
+      jobs: plan.deployedJobs,
+      mappings: referToMappings(plan),
+    }),
   };
 }
 

@@ -185,6 +185,11 @@ function findHandlerAccess(id: string, worker: WorkerDescription, jobs: Project[
   };
 }
 
+/** Counts the functions that get an equal share of the concurrency. The canary needs hardly any. */
+export function countSharingFunctions({ workers }: Plan): number {
+  return workers.filter(({ kind, runOn }) => kind !== 'canary' && runOn === 'lambda').length;
+}
+
 export function selectJobs(jobs: Project['jobs'], names: readonly string[]): Project['jobs'] {
   return jobs.filter(({ name }) => names.includes(name));
 }
