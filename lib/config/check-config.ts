@@ -1,9 +1,10 @@
 import { type Failure, permanent } from '../core/failure.ts';
+import { busConsumerName, canaryJobName, targets } from '../core/resources.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
-import { groupByQueue } from '../jobs/shared-queues.ts';
+import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
 import { listKeyAttributes, type ResolvedTable } from '../ports/table.ts';
 import { isTable } from '../tables/define-table.ts';
 import type { Usable } from '../tables/uses.ts';
@@ -17,8 +18,9 @@ export type Listed = Job | Queue | Consumer;
 export type FormatName = (definition: Listed) => string;
 
 /**
- * Checks that the definitions of a config fit together. `startLocal`, `dev`, the synthesis and `build` all call it, so
- * they accept the same configs. Each definition has checked its own settings already, including `uses`.
+ * Checks that the definitions of a config fit together, and can be deployed. `startLocal`, `dev`, the synthesis and
+ * `build` all call it, so they refuse the same mistakes. Each definition has checked its own settings already. What
+ * depends on more than the config is checked later, such as the length of a queue's name with the prefix of `dev`.
  *
  * @param format - by default as in `job "payout"`. The synthesis and `build` add the definition's file
  * @throws Failure `config-invalid`, `setting-invalid` or `schedule-invalid`
@@ -28,14 +30,10 @@ export function checkConfig(config: Config, format: FormatName = formatName): vo
   const { jobs = [] } = config;
   const definitions = listDefinitions(config);
   checkNames(definitions, format);
-  const sharedQueues = [...groupByQueue(jobs).keys()];
-  for (const definition of definitions) {
-    if (definition.kind !== 'job' && sharedQueues.includes(definition.name))
-      throw configFailure(
-        `${format(definition)} has the name of a sharedQueue. Rename one of them`,
-      );
-    checkUsedJobs(definition, jobs, format);
-  }
+  for (const job of jobs) checkQueueName(job, definitions, format);
+  checkCase(definitions);
+  for (const sharers of groupByQueue(jobs).values()) checkRunOn(sharers, format);
+  for (const definition of definitions) checkUsedJobs(definition, jobs, format);
   checkTables(definitions, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
   describeJobs(jobs, format);
@@ -100,6 +98,8 @@ function checkList(list: string, entries: unknown, kind: string, factory: string
 function checkNames(definitions: readonly Listed[], format: FormatName): void {
   const byName = new Map<string, Listed>();
   for (const definition of definitions) {
+    if ([canaryJobName, busConsumerName].includes(definition.name))
+      throw configFailure(`the name of ${format(definition)} is reserved. Choose another`);
     const other = byName.get(definition.name);
     if (other === definition)
       throw configFailure(`the config lists ${format(definition)} twice. Remove one of them`);
@@ -111,7 +111,49 @@ function checkNames(definitions: readonly Listed[], format: FormatName): void {
   }
 }
 
+function checkQueueName(job: Job, definitions: readonly Listed[], format: FormatName): void {
+  const queueName = getQueueName(job);
+  if (queueName === busConsumerName)
+    throw configFailure(
+      `the sharedQueue "${queueName}" of ${format(job)} is reserved. Choose another`,
+    );
+  for (const handler of definitions.filter(({ kind }) => kind !== 'job')) {
+    if (handler.name === queueName)
+      throw configFailure(`${format(handler)} has the name of a sharedQueue. Rename one of them`);
+    if ([job.name, queueName].map(targets.commands).includes(handler.name))
+      throw configFailure(
+        `${format(handler)} has the name of the queue of ${format(job)}. Rename one of them`,
+      );
+  }
+}
+
+/** Where file names ignore case, one entry would replace the other, and its function would run the wrong code. */
+function checkCase(definitions: readonly Listed[]): void {
+  const names = definitions.map((each) => (each.kind === 'job' ? getQueueName(each) : each.name));
+  for (const name of names) {
+    const first = names.find((other) => other.toLowerCase() === name.toLowerCase());
+    if (first !== name)
+      throw configFailure(
+        `the names "${first}" and "${name}" differ only in case, so their functions would share a file on macOS and Windows. Rename one of them`,
+      );
+  }
+}
+
+/** One function or one kind of container reads a queue. */
+function checkRunOn(sharers: readonly Job[], format: FormatName): void {
+  const inContainer = sharers.find((job) => getDefinition(job).runOn === 'container');
+  const onLambda = sharers.find((job) => getDefinition(job).runOn === 'lambda');
+  if (inContainer && onLambda)
+    throw configFailure(
+      `${format(inContainer)} has runOn: 'container', but shares its queue with ${format(onLambda)}. Give both the same runOn, or another sharedQueue`,
+    );
+}
+
 function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatName): void {
+  if (definition.kind === 'consumer' && definition.fillsGaps && jobs.length === 0)
+    throw configFailure(
+      `${format(definition)} fills gaps from the jobs table, but the config has no jobs. Add them, or set another onGap`,
+    );
   for (const { kind, name } of getUses(definition))
     if (kind === 'job' && !jobs.some((job) => job.name === name))
       throw configFailure(
@@ -123,6 +165,11 @@ function checkTables(definitions: readonly Listed[], format: FormatName): void {
   const firstUses = new Map<string, { readonly keys: string; readonly definition: Listed }>();
   for (const definition of definitions) {
     for (const table of listTablesOf(definition)) {
+      // The name becomes part of a placeholder in the manifest.
+      if (!/^[A-Za-z][\w-]*$/.test(table.name))
+        throw configFailure(
+          `${format(definition)} uses the table "${table.name}". Give it a name that starts with a letter, and has only letters, digits, dashes and underscores`,
+        );
       const keys = formatKeys(table);
       const first = firstUses.get(table.name) ?? { keys, definition };
       firstUses.set(table.name, first);

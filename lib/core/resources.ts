@@ -48,6 +48,9 @@ export const schemaVersion = 1;
 /** The canary is a job that is submitted on a schedule, to show that jobs and their events still get through. */
 export const canaryJobName = 'lanekeeper-canary';
 
+/** The built-in consumer that forwards events to EventBridge. */
+export const busConsumerName = 'lanekeeper-bus';
+
 /** The filter of the relay's event source mapping: only writes that have left work for it. The relay checks this again. */
 export const relayStreamFilter = {
   eventName: ['INSERT', 'MODIFY'],

@@ -1,6 +1,5 @@
-import { checkConfig, listDefinitions, listTables } from '../config/check-config.ts';
+import { checkConfig, configFailure, listDefinitions, listTables } from '../config/check-config.ts';
 import type { Config } from '../config/config.ts';
-import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
 import { toQueueName } from '../definitions/definition.ts';
@@ -37,9 +36,12 @@ export const workerTimes = {
   restartDelay: seconds(2),
 } as const;
 
-/** @throws the failures of `checkConfig`, and `config-invalid` for an empty config or a name that no queue can have */
+/** @throws the failures of `checkConfig`, and `config-invalid` for an empty config */
 export function createPlan(config: Config): Plan {
   checkConfig(config);
+  const definitions = listDefinitions(config);
+  if (definitions.length === 0)
+    throw configFailure('the config needs at least one job, consumer or queue');
   const { jobs = [], consumers = [], queues = [] } = config;
   const commandQueues = [...groupByQueue(jobs)].map(([key, ownJobs]) => ({
     role: 'commands' as const,
@@ -52,31 +54,10 @@ export function createPlan(config: Config): Plan {
     key: definition.name,
     name: toQueueName(definition),
   }));
-  const plan = {
+  return {
     jobs: jobs.map(({ name }) => name),
     deployedJobs: describeJobs(jobs),
     queues: [...commandQueues, ...otherQueues],
-    tables: listTables(listDefinitions(config)),
+    tables: listTables(definitions),
   };
-  checkQueueNames(plan);
-  return plan;
-}
-
-function checkQueueNames({ jobs, queues }: Plan): void {
-  if (queues.length === 0)
-    throw permanent('config-invalid', 'the config needs at least one job, consumer or queue');
-
-  const sharedNames = queues.filter(({ role }) => role === 'commands').map(({ key }) => key);
-  const commandTargets = [...jobs, ...sharedNames].map(targets.commands);
-  for (const { role, key } of queues) {
-    if (role === 'commands') continue;
-    if (commandTargets.includes(key))
-      throw permanent('config-invalid', `two queues of the config are named "${key}"`);
-    // SQS allows 80 characters, which must include the prefix and `-dead.fifo`.
-    if (key.length > 48)
-      throw permanent(
-        'config-invalid',
-        `lanekeeper dev takes names of up to 48 characters for queues and consumers, got "${key}"`,
-      );
-  }
 }

@@ -2,10 +2,9 @@
 
 import { permanent, settingFailure } from '../core/failure.ts';
 import { assertRules } from '../core/queue-limits.ts';
-import { durations, environmentVariables, tables } from '../core/resources.ts';
+import { busConsumerName, durations, environmentVariables, tables } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../plan/plan.ts';
-import { busConsumerName } from '../plan/project.ts';
 import {
   checkDuration,
   checkFunctionValues,

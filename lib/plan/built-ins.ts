@@ -1,6 +1,13 @@
 // The part of a plan that is lanekeeper's own code.
 
-import { canaryJobName, dueIndex, durations, tables, targets } from '../core/resources.ts';
+import {
+  busConsumerName,
+  canaryJobName,
+  dueIndex,
+  durations,
+  tables,
+  targets,
+} from '../core/resources.ts';
 import { canaryKey } from '../core/table-keys.ts';
 import { hours, minutes, seconds } from '../core/time.ts';
 import {
@@ -16,7 +23,7 @@ import {
 } from './job-access.ts';
 import { getBuiltInEntry } from './own-files.ts';
 import type { Plan, PlannedFunction, PlannedWorker, PlanSettings } from './plan.ts';
-import { busConsumerName, type Project } from './project.ts';
+import type { Project } from './project.ts';
 import {
   allowHandling,
   allowMessageState,

@@ -11,13 +11,12 @@ import {
   listTables,
 } from '../config/check-config.ts';
 import { type Config, defineConfig } from '../config/config.ts';
-import { canaryJobName } from '../core/resources.ts';
 import { max } from '../core/time.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { describeJobs, listLineNames } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
-import { busConsumerName, type ConfigDescription, type WorkerDescription } from './project.ts';
+import type { ConfigDescription, WorkerDescription } from './project.ts';
 
 export interface Inspection {
   readonly description: ConfigDescription;
@@ -71,23 +70,14 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
   const definitions = listDefinitions(config);
   if (definitions.length === 0)
     throw configFailure('the config needs at least one job, queue or consumer');
-  const reserved = definitions.find(({ name }) => [canaryJobName, busConsumerName].includes(name));
-  if (reserved) throw configFailure(`the name of ${format(reserved)} is reserved. Choose another`);
-
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
-
-  const gapFiller = consumers.find(({ fillsGaps }) => fillsGaps);
-  if (gapFiller && jobs.length === 0)
-    throw configFailure(
-      `${format(gapFiller)} fills gaps from the jobs table, but the config has no jobs. Add them, or set another onGap`,
-    );
 
   const handlers = [...queues, ...consumers];
   const managed = handlers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
   return {
     workers: [
-      ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own, format)),
-      ...handlers.map((each) => describeWorker(each.kind, each.name, [each], format)),
+      ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own)),
+      ...handlers.map((each) => describeWorker(each.kind, each.name, [each])),
     ],
     jobs: jobs.map((job) => ({
       name: job.name,
@@ -133,15 +123,8 @@ function describeWorker(
   kind: Listed['kind'],
   name: string,
   listed: readonly Listed[],
-  format: FormatName,
 ): WorkerDescription {
   const definitions = listed.map((each) => (each.kind === 'job' ? getDefinition(each) : each));
-  const inContainer = definitions.find(({ runOn }) => runOn === 'container');
-  const onLambda = definitions.find(({ runOn }) => runOn === 'lambda');
-  if (inContainer && onLambda)
-    throw configFailure(
-      `${format(inContainer)} has runOn: 'container', but shares its queue with ${format(onLambda)}. Give both the same runOn, or another sharedQueue`,
-    );
   const used = definitions.flatMap(({ uses }) => uses);
   return {
     kind,
@@ -149,7 +132,7 @@ function describeWorker(
     definitions: definitions.map((each) => each.name),
     timeout: definitions.map(({ timeout }) => timeout).reduce((a, b) => max(a, b)),
     memorySize: Math.max(...definitions.map(({ memorySize }) => memorySize)),
-    runOn: inContainer ? 'container' : 'lambda',
+    runOn: definitions.some(({ runOn }) => runOn === 'container') ? 'container' : 'lambda',
     fifo: listed.every((each) => each.kind !== 'queue' || each.fifo),
     usedTables: Object.fromEntries(listTables(listed).map((table) => [table.name, table.access])),
     usedJobs: [...new Set(used.flatMap((each) => (each.kind === 'job' ? each.name : [])))],

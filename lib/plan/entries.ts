@@ -27,7 +27,6 @@ export function writeEntries(
       source,
       `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry, under that name`,
     );
-  checkFileNames(source, names);
   const entries = workers.map((worker) => [worker.name, chooseEntry(source, inspection, worker)]);
   const scheduled = jobs.filter(({ hasSchedules }) => hasSchedules).map(({ name }) => name);
   return {
@@ -35,18 +34,6 @@ export function writeEntries(
     schedulesEntry:
       scheduled.length > 0 ? writeSchedulesEntry(source, inspection, scheduled) : undefined,
   };
-}
-
-/** Where file names ignore case, one entry would replace the other, and its function would run the wrong code. */
-function checkFileNames(source: ConfigSource, names: readonly string[]): void {
-  for (const name of names) {
-    const first = names.find((other) => other.toLowerCase() === name.toLowerCase());
-    if (first !== name)
-      throw sourceFailure(
-        source,
-        `the names "${first}" and "${name}" differ only in case, so their functions would share a file on macOS and Windows. Rename one of them`,
-      );
-  }
 }
 
 function chooseEntry(source: ConfigSource, inspection: Inspection, worker: WorkerDescription) {

@@ -1,6 +1,5 @@
 // A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
 
-import { settingFailure } from '../core/failure.ts';
 import { durations, jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
@@ -23,7 +22,6 @@ import {
 import { shareConcurrency } from './queue-access.ts';
 import { allowSends } from './statements.ts';
 
-/** @throws Failure `setting-invalid` for a table whose name can't be part of a placeholder */
 export function createManifest(plan: Plan) {
   const onLambda = plan.workers.filter(({ runOn }) => runOn === 'lambda');
   const containers = plan.workers.filter(({ runOn }) => runOn === 'container');
@@ -57,10 +55,6 @@ function describeTables(plan: Plan) {
 }
 
 function describeTable({ name, partitionKey, sortKey, timeToLiveAttribute }: ResolvedTable) {
-  if (!/^[A-Za-z][\w-]*$/.test(name))
-    throw settingFailure(
-      `the manifest can't refer to the table "${name}". Give it a name that starts with a letter, and has only letters, digits, dashes and underscores`,
-    );
   const indexes = (name === tables.jobs ? jobIndexes : []).map((index) => ({
     name: index.index,
     partitionKey: { name: index.key.pk, type: 'S' },

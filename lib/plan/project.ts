@@ -2,9 +2,6 @@ import type { Duration } from '../core/time.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { KeyAttribute } from '../ports/table.ts';
 
-/** The built-in consumer that forwards events to EventBridge. */
-export const busConsumerName = 'lanekeeper-bus';
-
 /** A config as plain data, with the entry file of each function. `readProject` returns it. */
 export interface Project extends ConfigDescription {
   /** The absolute path of the config. */

@@ -59,7 +59,10 @@ export function defineTable<
 
 /** Options of {@link defineTable}. `Stored` is a row as DynamoDB holds it, and `Item` is what the schema makes of it. */
 export interface TableSettings<Name, Stored, Item, PK, SK> {
-  /** The name by which the `tables` of `Lanekeeper` know it. It need not be the name in DynamoDB. */
+  /**
+   * The name by which the `tables` of `Lanekeeper` know it: a letter, and then letters, digits, dashes and underscores.
+   * It need not be the name in DynamoDB.
+   */
   readonly name: Name;
   /** The schema of a row, with its keys. Its input is the type of what you write, and reads return its output. */
   readonly item: Schema<Stored, Item> &

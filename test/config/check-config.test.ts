@@ -12,6 +12,7 @@ import {
   deltaProjection,
 } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
+import { describeConfig } from '../../lib/plan/describe-config.ts';
 import type { Usable } from '../../lib/tables/uses.ts';
 
 const item = z.object({ id: z.string(), other: z.string() });
@@ -23,6 +24,14 @@ const job = (name: string, settings: object = {}) =>
 const queue = (name: string, uses: readonly Usable[] = []) =>
   defineQueue({ name, parse: String, uses, async handle() {} });
 const payout = job('payout');
+const sums = deltaProjection({
+  name: 'sums',
+  events: payout,
+  table: 'sums',
+  cursorTable: 'cursors',
+  change: () => ({ kind: 'skip' }),
+});
+const overview = defineConsumer({ name: 'overview', events: payout, projections: [sums] });
 
 describe('a config is refused', () => {
   it.each<[string, Config, string]>([
@@ -41,6 +50,46 @@ describe('a config is refused', () => {
       'a queue with the name of a shared queue',
       { jobs: [job('a', { sharedQueue: 'small' })], queues: [queue('small')] },
       'queue "small" has the name of a sharedQueue',
+    ],
+    [
+      'a queue with the name of a job’s queue',
+      { jobs: [payout], queues: [queue('commands-payout')] },
+      'queue "commands-payout" has the name of the queue of job "payout"',
+    ],
+    [
+      'two names that differ only in case',
+      { jobs: [payout], queues: [queue('Payout')] },
+      'the names "payout" and "Payout" differ only in case',
+    ],
+    [
+      'the name of the canary',
+      { jobs: [job('lanekeeper-canary')] },
+      'the name of job "lanekeeper-canary" is reserved',
+    ],
+    [
+      'the name of the consumer for EventBridge',
+      { queues: [queue('lanekeeper-bus')] },
+      'the name of queue "lanekeeper-bus" is reserved',
+    ],
+    [
+      'a shared queue with a reserved name',
+      { jobs: [job('a', { sharedQueue: 'lanekeeper-bus' })] },
+      'the sharedQueue "lanekeeper-bus" of job "a" is reserved',
+    ],
+    [
+      'one queue for a function and a container',
+      { jobs: ['lambda', 'container'].map((runOn) => job(runOn, { runOn, sharedQueue: 'mail' })) },
+      `job "container" has runOn: 'container', but shares its queue with job "lambda"`,
+    ],
+    [
+      'a consumer that fills gaps, but no jobs',
+      { consumers: [overview] },
+      'consumer "overview" fills gaps from the jobs table, but the config has no jobs',
+    ],
+    [
+      'a table with a dot in its name',
+      { queues: [queue('a', [defineTable({ name: 'a.b', item, partitionKey: 'id' })])] },
+      'queue "a" uses the table "a.b". Give it a name that starts with a letter',
     ],
     [
       'a job that a job uses, but that is not listed',
@@ -94,6 +143,7 @@ describe('a config is refused', () => {
     await expect(startLocal(config)).rejects.toThrow(message);
     await expect(simulate({ ...config, seeds: 1, async scenario() {} })).rejects.toThrow(message);
     expect(() => createPlan(config)).toThrow(message);
+    expect(() => describeConfig(config)).toThrow(message);
     expect(() => createProjectPlayground(config, 'shop')).toThrow(message);
   });
 
@@ -104,6 +154,16 @@ describe('a config is refused', () => {
       /^src\/webhooks\.ts uses job "payout"/,
     );
   });
+});
+
+it('accepts a name of 64 characters in every tool', async () => {
+  const name = 'a'.repeat(64);
+  const config = { queues: [queue(name)] };
+
+  await using _ = await startLocal(config);
+
+  expect(createPlan(config).queues).toMatchObject([{ key: name }]);
+  expect(describeConfig(config).workers).toMatchObject([{ name }]);
 });
 
 describe('the tables of a config', () => {
@@ -119,14 +179,6 @@ describe('the tables of a config', () => {
   });
 
   it('include those of inboxes and projections, but not the table messages', () => {
-    const sums = deltaProjection({
-      name: 'sums',
-      events: payout,
-      table: 'sums',
-      cursorTable: 'cursors',
-      change: () => ({ kind: 'skip' }),
-    });
-    const overview = defineConsumer({ name: 'overview', events: payout, projections: [sums] });
     const queues = [{ table: sellers }, true as const].map((inbox, index) =>
       defineQueue({ name: `q${index}`, parse: String, inbox, async handle() {} }),
     );

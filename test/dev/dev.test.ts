@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { createPlan } from '../../lib/dev/plan.ts';
-import { createJobs, defineJob, defineQueue, minutes, seconds } from '../../lib/index.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type Project, startProject, waitUntil } from './project.ts';
 
@@ -328,27 +327,11 @@ describe('a reload', () => {
 });
 
 describe('a config is rejected', () => {
-  const defineIdleQueue = (name: string) => defineQueue({ name, parse: String, async handle() {} });
-
   it.each([
     ['throws', `throw new Error('not today');`, /not today/],
     ['has no default export', 'export const other = 1;', /must export a config as its default/],
     ['is empty', 'export default defineConfig({});', /needs at least one job, consumer or queue/],
   ])('if it %s', async (_, source, message) => {
     await expect(startProject(source)).rejects.toThrow(message);
-  });
-
-  it('if two queues have the same name', () => {
-    const job = defineJob({ name: 'a', input: v.null(), run: () => Promise.reject(new Error()) });
-
-    expect(() => createPlan({ jobs: [job], queues: [defineIdleQueue('commands-a')] })).toThrow(
-      'two queues of the config are named "commands-a"',
-    );
-  });
-
-  it('if SQS would not accept a queue’s name', () => {
-    expect(() => createPlan({ queues: [defineIdleQueue('a'.repeat(49))] })).toThrow(
-      'takes names of up to 48 characters',
-    );
   });
 });
