@@ -10,7 +10,7 @@ import { environmentVariables, tables, targets } from '../core/resources.ts';
 import type { Backend } from '../ports/backend.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
 import { type DevEvent, toReason } from './events.ts';
-import type { Plan } from './plan.ts';
+import type { DevPlan } from './plan.ts';
 import { prepareResources, type ResourceSettings } from './resources.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
 import { type ProcessSettings, readPlan, superviseWorker } from './worker-process.ts';
@@ -50,7 +50,7 @@ export async function startDev(settings: DevSettings): Promise<DevServer> {
 /** Runs the built-in functions itself, and the project's code in workers, which it replaces at each reload. */
 export class DevServer implements AsyncDisposable {
   // `start` sets these three, and each reload replaces them.
-  plan!: Plan;
+  plan!: DevPlan;
   resources!: Resources;
   #backend!: Backend;
 
@@ -163,7 +163,7 @@ export class DevServer implements AsyncDisposable {
   }
 
   /** The new workers can fail although the plan was read, because the user may have saved again since then. */
-  async #replaceWorkers(plan: Plan, resources: Resources): Promise<void> {
+  async #replaceWorkers(plan: DevPlan, resources: Resources): Promise<void> {
     const oldWorkers = [...this.#workers];
     const { workers: length } = this.#settings;
     const settings = this.#buildProcessSettings(this.#buildEnvironment(plan, resources));
@@ -182,7 +182,7 @@ export class DevServer implements AsyncDisposable {
     for (const worker of workers) this.#workers.delete(worker);
   }
 
-  #buildEnvironment(plan: Plan, resources: Resources): Record<string, string> {
+  #buildEnvironment(plan: DevPlan, resources: Resources): Record<string, string> {
     return {
       AWS_ENDPOINT_URL: this.#settings.endpoint,
       [environmentVariables.tables]: JSON.stringify(resources.tables),

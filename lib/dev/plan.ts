@@ -9,7 +9,7 @@ import type { DeployedJobs } from '../ports/backend.ts';
 import type { TableReference } from '../ports/table.ts';
 
 /** A project's config without its code, so that a worker process can send it to the dev server. */
-export interface Plan {
+export interface DevPlan {
   readonly jobs: readonly string[];
   readonly deployedJobs: DeployedJobs;
   readonly queues: readonly QueueSpec[];
@@ -37,7 +37,7 @@ export const workerTimes = {
 } as const;
 
 /** @throws the failures of `checkConfig`, and `config-invalid` for an empty config */
-export function createPlan(config: Config): Plan {
+export function createDevPlan(config: Config): DevPlan {
   checkConfig(config);
   const definitions = listDefinitions(config);
   if (definitions.length === 0)

@@ -4,7 +4,7 @@ import { findResources } from '../aws/emulator/find-resources.ts';
 import { resolveTargets } from '../aws/settings.ts';
 import type { Failure } from '../core/failure.ts';
 import { environmentVariables, needsFifo, targets } from '../core/resources.ts';
-import { type Plan, workerTimes } from './plan.ts';
+import { type DevPlan, workerTimes } from './plan.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */
@@ -22,7 +22,10 @@ const maxReceiveCount = 1_000;
  *
  * @throws AggregateError with one Failure for each problem
  */
-export async function prepareResources(plan: Plan, settings: ResourceSettings): Promise<Resources> {
+export async function prepareResources(
+  plan: DevPlan,
+  settings: ResourceSettings,
+): Promise<Resources> {
   const { endpoint } = settings;
   const resources = await findOrCreateResources(plan, settings);
   const { tables, bucket } = resources;
@@ -30,7 +33,10 @@ export async function prepareResources(plan: Plan, settings: ResourceSettings): 
   return resources;
 }
 
-async function findOrCreateResources(plan: Plan, settings: ResourceSettings): Promise<Resources> {
+async function findOrCreateResources(
+  plan: DevPlan,
+  settings: ResourceSettings,
+): Promise<Resources> {
   const { endpoint, prefix, env } = settings;
   const visibilityTimeout = workerTimes.leaseDuration;
   const queues = plan.queues.map((spec) => ({ ...spec, visibilityTimeout, maxReceiveCount }));

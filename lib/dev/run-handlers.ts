@@ -12,13 +12,13 @@ import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedules } from './built-in-functions.ts';
 import { type DevEvent, toStack } from './events.ts';
-import { type Plan, type QueueSpec, workerTimes } from './plan.ts';
+import { type DevPlan, type QueueSpec, workerTimes } from './plan.ts';
 import { QueueReporter } from './queue-reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
 
 interface HandlerSettings extends WorkerTask {
   readonly config: Config;
-  readonly plan: Plan;
+  readonly plan: DevPlan;
   /** Starts the worker's shutdown. */
   readonly signal: AbortSignal;
   emit(event: DevEvent): void;

@@ -5,7 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { type DevEvent, toStack } from './events.ts';
 import { loadConfig } from './load-config.ts';
-import { createPlan } from './plan.ts';
+import { createDevPlan } from './plan.ts';
 import type { WorkerMessage } from './worker-process.ts';
 
 const [configFile = '', task] = process.argv.slice(2);
@@ -39,7 +39,7 @@ async function load() {
   const handlers = task === undefined ? undefined : await import('./run-handlers.ts');
   reportImports();
   const config = await loadConfig(pathToFileURL(configFile));
-  const plan = createPlan(config);
+  const plan = createDevPlan(config);
   const emit = (event: DevEvent) => send({ kind: 'event', event });
   const settings = { ...JSON.parse(task ?? '{}'), config, plan, signal: shutdown.signal, emit };
   const runHandlers = await handlers?.prepareHandlers(settings);

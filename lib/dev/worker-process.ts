@@ -11,7 +11,7 @@ import { escapeControlCharacters } from '../core/control-characters.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { addDuration, type Duration, formatDuration, seconds } from '../core/time.ts';
 import { type DevEvent, toReason } from './events.ts';
-import { type Plan, workerTimes } from './plan.ts';
+import { type DevPlan, workerTimes } from './plan.ts';
 
 export interface ProcessSettings {
   /** The path of the project's config file. */
@@ -33,7 +33,7 @@ export interface WorkerTask {
 
 /** A process sends these in the field `lanekeeper`, because the project's code can call `process.send` too. */
 export type WorkerMessage =
-  | { readonly kind: 'ready'; readonly plan: Plan }
+  | { readonly kind: 'ready'; readonly plan: DevPlan }
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'imported'; readonly file: string }
   | { readonly kind: 'event'; readonly event: DevEvent };
@@ -46,7 +46,7 @@ const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta
  *
  * @throws Error if the project's code can't be loaded, or not in time
  */
-export function readPlan(settings: ProcessSettings): Promise<Plan> {
+export function readPlan(settings: ProcessSettings): Promise<DevPlan> {
   const { child, ready } = startProcess(settings);
   return ready.finally(() => child.kill('SIGKILL'));
 }
@@ -138,7 +138,7 @@ function startProcess(settings: ProcessSettings, task?: WorkerTask) {
 
   onMessage(child, 'imported', ({ file }) => onImport(file));
   onMessage(child, 'event', ({ event }) => emit(event));
-  const ready = new Promise<Plan>((resolve, reject) => {
+  const ready = new Promise<DevPlan>((resolve, reject) => {
     onMessage(child, 'ready', ({ plan }) => resolve(plan));
     onMessage(child, 'failed', ({ reason }) => reject(new Error(reason)));
     const cancelAlarm = systemClock.alarm(addDuration(systemClock.now(), loadTimeout), () =>

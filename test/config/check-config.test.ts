@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
 import { createProjectPlayground } from '../../lib/console/playground.ts';
-import { createPlan } from '../../lib/dev/plan.ts';
+import { createDevPlan } from '../../lib/dev/plan.ts';
 import {
   type Config,
   defineConsumer,
@@ -142,7 +142,7 @@ describe('a config is refused', () => {
   ])('by every tool if it has %s', async (_, config, message) => {
     await expect(startLocal(config)).rejects.toThrow(message);
     await expect(simulate({ ...config, seeds: 1, async scenario() {} })).rejects.toThrow(message);
-    expect(() => createPlan(config)).toThrow(message);
+    expect(() => createDevPlan(config)).toThrow(message);
     expect(() => describeConfig(config)).toThrow(message);
     expect(() => createProjectPlayground(config, 'shop')).toThrow(message);
   });
@@ -162,7 +162,7 @@ it('accepts a name of 64 characters in every tool', async () => {
 
   await using _ = await startLocal(config);
 
-  expect(createPlan(config).queues).toMatchObject([{ key: name }]);
+  expect(createDevPlan(config).queues).toMatchObject([{ key: name }]);
   expect(describeConfig(config).workers).toMatchObject([{ name }]);
 });
 

@@ -9,7 +9,7 @@ import type { Context } from 'aws-lambda';
 import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
-import { createPlan } from '../../lib/dev/plan.ts';
+import { createDevPlan } from '../../lib/dev/plan.ts';
 import { prepareResources } from '../../lib/dev/resources.ts';
 import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
@@ -77,7 +77,7 @@ async function deploy() {
   // Only its queue is used.
   const audit = defineConsumer({ name: 'audit', events: exportJob, async handle() {} });
   const { tables, bucket, targets, queues } = await prepareResources(
-    createPlan({ jobs: [exportJob], consumers: [audit] }),
+    createDevPlan({ jobs: [exportJob], consumers: [audit] }),
     { endpoint, prefix: `kill-${process.pid}`, env: {} },
   );
   const backend = onAws({
