@@ -28,7 +28,8 @@ function writeProject(files: Files): string {
   return join(folder, 'lanekeeper.config.ts');
 }
 
-const imports = "import { defineJob, minutes } from 'lanekeeper'; import * as v from 'valibot';";
+const imports =
+  "import { defineJob, defineTable, minutes } from 'lanekeeper'; import * as v from 'valibot';";
 
 const formatJob = (name: string, settings = '') =>
   `defineJob({ name: '${name}', input: v.null(), run: async () => {}, ${settings} })`;
@@ -165,6 +166,13 @@ describe('a config that cannot be deployed', () => {
     ...pay,
     'bill.ts': jobFile('bill', 'uses: [pay]', "import { pay } from './pay.ts';"),
   };
+  const withSettings = (ofPay: string, ofBill: string) => ({
+    'pay.ts': jobFile('pay', ofPay),
+    'bill.ts': jobFile('bill', ofBill),
+    ...configFile(['pay', 'bill']),
+  });
+  const useTable = (key: string) =>
+    `uses: [defineTable({ name: 'sellers', item: v.any(), partitionKey: '${key}' })]`;
   const withEntry = (code: string) => ({
     ...payAndBill,
     'entry.ts': code,
@@ -208,6 +216,27 @@ describe('a config that cannot be deployed', () => {
         ...configFile(['pay', 'bill']),
       },
       /job "pay" in .*pay\.ts and job "pay" in .*bill\.ts have the same name/,
+    ],
+    [
+      'has one limit with different settings',
+      withSettings(
+        "limit: { name: 'bank', concurrency: 1 }",
+        "limit: { name: 'bank', concurrency: 2 }",
+      ),
+      /the limit "bank" has .* in job "pay" in .*pay\.ts, but .* in job "bill" in .*bill\.ts/,
+    ],
+    [
+      'has one group with different values of onFailure',
+      withSettings(
+        "group: { name: 'seller', key: String, onFailure: 'hold' }",
+        "group: { name: 'seller', key: String, onFailure: 'continue' }",
+      ),
+      /onFailure 'hold' in job "pay" in .*pay\.ts, but 'continue' in job "bill" in .*bill\.ts/,
+    ],
+    [
+      'has one table with different keys',
+      withSettings(useTable('id'), useTable('email')),
+      /table "sellers" has .* in job "pay" in .*pay\.ts, but .* in job "bill" in .*bill\.ts/,
     ],
     [
       'lacks a used job',
@@ -256,15 +285,6 @@ describe('a config that cannot be deployed', () => {
       },
       /bill\.ts uses job "pay" in .*contract\.ts, whose group or limit differs .*pay\.ts.* defineJob\(declaration/,
     ]),
-    [
-      'has one limit with different settings',
-      {
-        'pay.ts': jobFile('pay', "limit: { name: 'bank', concurrency: 1 }"),
-        'bill.ts': jobFile('bill', "limit: { name: 'bank', concurrency: 2 }"),
-        ...configFile(['pay', 'bill']),
-      },
-      /the limit "bank" has .* in .*pay\.ts, but .* in .*bill\.ts\. Give both/,
-    ],
     [
       'has names that differ only in case, whose entries would be one file on macOS',
       {
