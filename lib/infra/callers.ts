@@ -53,7 +53,7 @@ export function grantSubmit(
   grantee: iam.IGrantable,
   jobs: readonly JobDescription[] | undefined,
 ): iam.Grant {
-  const { table, bucket, queues } = resources;
+  const { jobsTable, bucket, queues } = resources;
   const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
   const handler: unknown = isQualified ? grantee.lambda : grantee;
   if (handler instanceof lambda.Function) addSubmitEnvironment(resources, handler);
@@ -67,7 +67,7 @@ export function grantSubmit(
     ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', sendsTo),
   ];
   const grants = grantStatements(grantee, statements, {
-    tables: { [tables.jobs]: table },
+    tables: { [tables.jobs]: jobsTable },
     bucket,
     queues: mapValues(queues, (queue) => ({ queue })),
   });
@@ -97,12 +97,12 @@ function listEarlyTargets({ queues }: CallerResources): NameMap | undefined {
 }
 
 function buildStorageEnvironment(
-  { table, bucket }: LanekeeperAttributes,
+  { jobsTable, bucket }: LanekeeperAttributes,
   otherTables: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
   return formatEnvironment({
     bucket: bucket.bucketName,
-    tables: { ...otherTables, [tables.jobs]: table.tableName },
+    tables: { ...otherTables, [tables.jobs]: jobsTable.tableName },
   });
 }
 

@@ -52,7 +52,7 @@ const lanekeeperNames: SettingNames<LanekeeperProps> = {
   config: true,
   tables: true,
   functionDefaults: true,
-  table: true,
+  jobsTable: true,
   bucket: true,
   topic: true,
   parameterName: true,
@@ -115,7 +115,7 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
   for (const [name, settings] of Object.entries(functions))
     if (settings !== undefined) checkNamedFunction(name, settings, plan, config);
 
-  const forJobs = ['table', 'relay', 'canary', 'parameterName'] as const;
+  const forJobs = ['jobsTable', 'relay', 'canary', 'parameterName'] as const;
   const forEvents = ['topic', 'eventBus', 'trustedSenders'] as const;
   const hasConsumers = plan.workers.some(({ topic, name }) => topic && name !== busConsumerName);
   const withoutEffect =
@@ -200,11 +200,11 @@ export function checkQueueFunctionProps(props: QueueFunctionProps): void {
 }
 
 export function checkAttributes(attributes: LanekeeperAttributes): void {
-  const names: SettingNames<LanekeeperAttributes> = { table: true, bucket: true, queues: true };
+  const names: SettingNames<LanekeeperAttributes> = { jobsTable: true, bucket: true, queues: true };
   checkSettings('', attributes, names);
-  const { table, bucket, queues } = attributes;
-  if (table && bucket && queues) return;
-  throw settingFailure('Lanekeeper.fromAttributes needs table, bucket and queues');
+  const { jobsTable, bucket, queues } = attributes;
+  if (jobsTable && bucket && queues) return;
+  throw settingFailure('Lanekeeper.fromAttributes needs jobsTable, bucket and queues');
 }
 
 function checkSettings(path: string, props: object, names: object): void {

@@ -18,9 +18,9 @@ const resourceSettings: readonly string[] = [
   'deadLetterQueue',
   'encryptionKey',
   'eventBus',
+  'jobsTable',
   'queue',
   'role',
-  'table',
   'topic',
   'vpc',
 ];

@@ -222,7 +222,7 @@ export class Deployment {
 }
 
 function provideJobsTable(scope: Construct, props: LanekeeperProps): dynamodb.ITable {
-  return (props.table ?? createJobsTable(scope, props)) as dynamodb.ITable;
+  return (props.jobsTable ?? createJobsTable(scope, props)) as dynamodb.ITable;
 }
 
 function provideTopic(scope: Construct, props: LanekeeperProps): LanekeeperProps['topic'] {

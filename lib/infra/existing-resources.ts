@@ -27,13 +27,13 @@ export function checkExistingResources(
   props: LanekeeperProps,
   plan: Plan,
 ): void {
-  const { table, bucket, topic, eventBus } = props;
+  const { jobsTable, bucket, topic, eventBus } = props;
   // These can't wait for the synthesis, because CDK would throw its own errors first.
   assertRules([
     {
-      holds: table === undefined || table.tableStreamArn !== undefined,
+      holds: jobsTable === undefined || jobsTable.tableStreamArn !== undefined,
       message:
-        'table has no stream, so no event would be published. Give it a stream with NEW_IMAGE. Import it with Table.fromTableAttributes and its tableStreamArn',
+        'jobsTable has no stream, so no event would be published. Give it a stream with NEW_IMAGE. Import it with Table.fromTableAttributes and its tableStreamArn',
     },
     {
       holds: topic === undefined || mayBeFifo(topic, topic.topicName),
@@ -42,7 +42,10 @@ export function checkExistingResources(
     ...listPolicyRules(lanekeeper, props, plan),
   ]);
   addRules(lanekeeper, () => [
-    ...listLocationRules(lanekeeper, 'table', { resource: table, arn: table?.tableArn }),
+    ...listLocationRules(lanekeeper, 'jobsTable', {
+      resource: jobsTable,
+      arn: jobsTable?.tableArn,
+    }),
     ...listLocationRules(lanekeeper, 'topic', { resource: topic, arn: topic?.topicArn }),
     ...listLocationRules(lanekeeper, 'bucket', { resource: bucket, arn: bucket?.bucketArn }, [
       'region',
@@ -62,10 +65,12 @@ export function checkExistingResources(
 
 /** Refuses a table, a bucket or a topic that can't be shared with the other `Lanekeeper` that uses it. */
 export function registerResources(deployment: Deployment, props: LanekeeperProps): void {
-  const { scope, jobsTable: table, bucket, topic } = deployment;
+  const { scope, jobsTable, bucket, topic } = deployment;
   const canShare = props.trustedSenders === undefined;
-  if (table) registerUse(scope, { setting: 'table', resource: table, name: table.tableName });
-  if (table) registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
+  if (jobsTable)
+    registerUse(scope, { setting: 'jobsTable', resource: jobsTable, name: jobsTable.tableName });
+  if (jobsTable)
+    registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
   if (topic)
     registerUse(scope, { setting: 'topic', resource: topic, name: topic.topicName, canShare });
 }
@@ -168,8 +173,8 @@ interface IndexProperties {
   readonly projection: dynamodb.CfnTable.ProjectionProperty;
 }
 
-function listTableRules({ table }: LanekeeperProps): Rule[] {
-  const resource = table?.node.defaultChild;
+function listTableRules({ jobsTable }: LanekeeperProps): Rule[] {
+  const resource = jobsTable?.node.defaultChild;
   if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
     return [];
   const { stack } = resource;
@@ -180,15 +185,15 @@ function listTableRules({ table }: LanekeeperProps): Rule[] {
   return [
     {
       holds: keys === 'pk (S), sk (S)',
-      message: `table has the keys ${keys}, but jobs need pk (S), sk (S). Pass another table, or none`,
+      message: `jobsTable has the keys ${keys}, but jobs need pk (S), sk (S). Pass another table, or none`,
     },
     {
       holds: viewType === NEW_IMAGE || viewType === NEW_AND_OLD_IMAGES,
-      message: `table has ${viewType ? `a stream of type ${viewType}` : 'no stream'}, so the relay can't find new events. Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES`,
+      message: `jobsTable has ${viewType ? `a stream of type ${viewType}` : 'no stream'}, so the relay can't find new events. Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES`,
     },
     {
       holds: timeToLive === 'ttl',
-      message: `table has ${timeToLive ? `the timeToLiveAttribute ${timeToLive}` : 'no timeToLiveAttribute'}, so expired jobs would never be deleted. Set it to ttl, or pass no table`,
+      message: `jobsTable has ${timeToLive ? `the timeToLiveAttribute ${timeToLive}` : 'no timeToLiveAttribute'}, so expired jobs would never be deleted. Set it to ttl, or pass no table`,
     },
     ...jobIndexes.flatMap((index) => listIndexRules(resource, index)),
   ];
@@ -208,11 +213,11 @@ function listIndexRules(
   return [
     {
       holds: actual === expected,
-      message: `table needs an index "${index}" with the keys ${expected}, but has ${actual || 'none'}. Add it with addGlobalSecondaryIndex and ${advice}, one index per deployment`,
+      message: `jobsTable needs an index "${index}" with the keys ${expected}, but has ${actual || 'none'}. Add it with addGlobalSecondaryIndex and ${advice}, one index per deployment`,
     },
     {
       holds: projection === undefined || projects.every(isProjected),
-      message: `the index "${index}" of table doesn't project ${projects.join(', ')}. Remove it in one deployment, and add it with ${advice} in the next`,
+      message: `the index "${index}" of jobsTable doesn't project ${projects.join(', ')}. Remove it in one deployment, and add it with ${advice} in the next`,
     },
   ];
 }

@@ -40,9 +40,9 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     checkAttributes(attributes);
     this.#attributes = attributes;
     this.#keys = keyArns.map((arn, index) => kms.Key.fromKeyArn(this, `Key${index}`, arn));
-    const { table } = attributes;
+    const { jobsTable } = attributes;
     addRules(this, () =>
-      listLocationRules(this, 'table', { resource: table, arn: table.tableArn }),
+      listLocationRules(this, 'jobsTable', { resource: jobsTable, arn: jobsTable.tableArn }),
     );
   }
 
@@ -91,12 +91,17 @@ const maxParameterBytes = 8_192;
 export function createLookupParameter(
   scope: Construct,
   parameterName: string,
-  { table, bucket, queues, formerEncryptionKeys = [] }: CallerResources,
+  { jobsTable, bucket, queues, formerEncryptionKeys = [] }: CallerResources,
 ): void {
   const queueKeys = Object.values(queues).map((queue) => queue.encryptionMasterKey);
-  const keys = [table.encryptionKey, bucket.encryptionKey, ...queueKeys, ...formerEncryptionKeys];
+  const keys = [
+    jobsTable.encryptionKey,
+    bucket.encryptionKey,
+    ...queueKeys,
+    ...formerEncryptionKeys,
+  ];
   const names: ResourceNames = {
-    table: table.tableName,
+    table: jobsTable.tableName,
     bucket: bucket.bucketName,
     queues: [...new Set(Object.values(queues))].map((queue) => {
       const jobs = Object.keys(queues).filter((job) => queues[job] === queue);
@@ -133,7 +138,7 @@ export function lookUpLanekeeper(
     for (const job of jobs) queues[job] = queue;
   }
   const attributes = {
-    table: dynamodb.Table.fromTableName(scope, 'Table', names.table),
+    jobsTable: dynamodb.Table.fromTableName(scope, 'Table', names.table),
     bucket: s3.Bucket.fromBucketName(scope, 'Bucket', names.bucket),
     queues,
   };

@@ -235,12 +235,12 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   get #callerResources(): CallerResources {
-    const { jobsTable: table, bucket, formerEncryptionKeys } = this;
+    const { jobsTable, bucket, formerEncryptionKeys } = this;
     const { plan, settings, addresses } = this.deployment;
     const jobs = this.#sendsEarly ? plan.jobs : [];
     const queues = Object.fromEntries(jobs.map(({ name }) => [name, this.queue(name)]));
     const stored = { settings, commandTargets: addresses.ofCommands };
-    return { table, bucket, queues, formerEncryptionKeys, stored };
+    return { jobsTable, bucket, queues, formerEncryptionKeys, stored };
   }
 
   #requireJobs<Value>(value: Value | undefined, what: string): Value {

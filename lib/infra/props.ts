@@ -31,7 +31,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    * to live, and the indexes that docs/guides/use-existing-resources.md lists.
    * @default a new table
    */
-  readonly table?: dynamodb.ITable | dynamodb.Table | dynamodb.TableV2;
+  readonly jobsTable?: dynamodb.ITable | dynamodb.Table | dynamodb.TableV2;
   /** An existing bucket. Its lifecycle rules must not remove lanekeeper's objects. @default a new bucket */
   readonly bucket?: s3.IBucket | s3.Bucket;
   /** An existing FIFO topic for the events. Consumers receive all of its messages. @default a new topic */
@@ -75,8 +75,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
 
 /** The resources of a `Lanekeeper` that its callers use. Import each with its KMS key, if it has one. */
 export interface LanekeeperAttributes {
-  /** The jobs table. */
-  readonly table: dynamodb.ITable;
+  readonly jobsTable: dynamodb.ITable;
   readonly bucket: s3.IBucket;
   /**
    * The queue of each job that the caller uses, by the job's name. List a shared queue for each of its jobs, and none if

@@ -6,7 +6,7 @@ import { permanent } from '../core/failure.ts';
 const conflicts = {
   queue: "They would take each other's messages. Give each handler its own queue",
   deadLetterQueue: 'A redrive would mix up their messages. Give each handler its own',
-  table: 'Each relay would publish the events of both. Give each its own table',
+  jobsTable: 'Each relay would publish the events of both. Give each its own table',
   bucket: "Their sweepers could delete each other's objects. Give each its own bucket",
   topic: "trustedSenders would refuse the other's events. Give each its own topic",
 } as const;

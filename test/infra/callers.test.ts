@@ -83,7 +83,7 @@ describe('callers in another app', () => {
 });
 
 const importAttributes = (stack: Stack) => ({
-  table: dynamodb.Table.fromTableArn(stack, 'Table', arn('dynamodb', 'table/shop')),
+  jobsTable: dynamodb.Table.fromTableArn(stack, 'Table', arn('dynamodb', 'table/shop')),
   bucket: s3.Bucket.fromBucketName(stack, 'Bucket', 'shop-files'),
   queues: { copy: importQueues(stack, 'copy').queue },
 });
@@ -125,11 +125,11 @@ describe('Lanekeeper.fromAttributes', () => {
     Lanekeeper.fromAttributes(stack, 'Jobs', attributes);
 
     expect(() => toTemplate(stack)).toThrow(
-      'table is in the account 123456789012, but the stack is in 210987654321',
+      'jobsTable is in the account 123456789012, but the stack is in 210987654321',
     );
     expect(() =>
       Lanekeeper.fromAttributes(stack, 'Empty', { ...attributes, queues: undefined as never }),
-    ).toThrow('needs table, bucket and queues');
+    ).toThrow('needs jobsTable, bucket and queues');
   });
 });
 

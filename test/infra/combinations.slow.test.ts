@@ -55,7 +55,7 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
         'own-1': { role: createRole(platform, 'Far') },
         doctor: { role: createRole(stack, 'Inspector') },
       },
-      table: importJobsTable(stack),
+      jobsTable: importJobsTable(stack),
       encryptionKey: new kms.Key(platform, 'Key'),
       trustedSenders: [],
       parameterName,
@@ -108,10 +108,10 @@ describe('two constructs in one app', () => {
     for (const stack of stacks) createLanekeeper({ monitoring: false, ...getProps(stack) }, stack);
     return stacks;
   }
-  const withTable: GetProps = (stack) => ({ table: importJobsTable(stack) });
+  const withTable: GetProps = (stack) => ({ jobsTable: importJobsTable(stack) });
 
   it.each<[string, GetProps]>([
-    ['table B/Table', withTable],
+    ['jobsTable B/Table', withTable],
     ['bucket B/Files', (stack) => ({ bucket: s3.Bucket.fromBucketName(stack, 'Files', 'files') })],
     ['queue B/copy', (stack) => ({ functions: { copy: importQueues(stack, 'copy') } })],
   ])('cannot both import the %s', (resource, getProps) => {
@@ -127,13 +127,13 @@ describe('two constructs in one app', () => {
 
   it('cannot use what the other has created, except to read its dead letters', () => {
     const stack = createStack();
-    const { jobsTable: table } = createLanekeeper({ monitoring: false }, stack);
+    const { jobsTable } = createLanekeeper({ monitoring: false }, stack);
     const { queue, deadLetters } = new QueueFunction(stack, 'Orders', { entry });
     const { deadLetterQueue } = importQueues(stack, 'last');
     const addWorker = (id: string, props: object) => () =>
       new QueueFunction(stack, id, { entry, ...props });
 
-    expect(() => createLanekeeper({ table }, stack, 'B')).toThrow('used twice');
+    expect(() => createLanekeeper({ jobsTable }, stack, 'B')).toThrow('used twice');
     expect(addWorker('C', { queue })).toThrow("take each other's messages");
     expect(addWorker('D', { deadLetterQueue: deadLetters })).toThrow('A redrive would mix up');
     expect(addWorker('E', { queue: deadLetters, deadLetterQueue })).not.toThrow();
@@ -176,7 +176,7 @@ describe('a caller with an imported role', () => {
       importQueues(stack, name.padEnd(70, 'x')).queue,
     ]);
     Lanekeeper.fromAttributes(stack, 'Jobs', {
-      table: importJobsTable(stack),
+      jobsTable: importJobsTable(stack),
       bucket: s3.Bucket.fromBucketName(stack, 'Files', 'files'),
       queues: Object.fromEntries(queues),
     }).grantSubmit(iam.Role.fromRoleName(stack, 'Api', 'api'));

@@ -74,7 +74,7 @@ export function createExistingStack(
       copy: { role: importRole('copier'), ...importQueues(stack, 'copy') },
       audit: importQueues(stack, 'audit'),
     },
-    table: dynamodb.Table.fromTableAttributes(stack, 'Table', {
+    jobsTable: dynamodb.Table.fromTableAttributes(stack, 'Table', {
       tableArn: arn('dynamodb', 'table/shop'),
       tableStreamArn,
     }),

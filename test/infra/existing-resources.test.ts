@@ -133,7 +133,7 @@ describe('existing resources of a Lanekeeper', () => {
     ];
 
     const template = synthesize((stack) => ({
-      table: createTable(stack),
+      jobsTable: createTable(stack),
       bucket: new s3.Bucket(stack, 'Bucket', { lifecycleRules }),
       topic: new sns.Topic(stack, 'Topic', { fifo: true }),
       functions: {
@@ -158,7 +158,7 @@ describe('existing resources of a Lanekeeper', () => {
   it('may be a table with its own KMS key, which a doctor with its own role can describe', () => {
     const keyArn = arn('kms', 'key/table');
     const template = synthesize((stack) => ({
-      table: dynamodb.Table.fromTableAttributes(stack, 'Table', {
+      jobsTable: dynamodb.Table.fromTableAttributes(stack, 'Table', {
         tableName: 'shop',
         tableStreamArn: arn('dynamodb', 'table/shop/stream/1'),
         encryptionKey: kms.Key.fromKeyArn(stack, 'Key', keyArn),
@@ -170,34 +170,36 @@ describe('existing resources of a Lanekeeper', () => {
 
   it.each<[string, GetProps]>([
     [
-      'table has no stream',
-      (stack) => ({ table: dynamodb.Table.fromTableName(stack, 'Table', 'shop') }),
+      'jobsTable has no stream',
+      (stack) => ({ jobsTable: dynamodb.Table.fromTableName(stack, 'Table', 'shop') }),
     ],
     [
-      'table has a stream of type KEYS_ONLY',
-      (stack) => ({ table: createTable(stack, { dynamoStream: KEYS_ONLY }) }),
+      'jobsTable has a stream of type KEYS_ONLY',
+      (stack) => ({ jobsTable: createTable(stack, { dynamoStream: KEYS_ONLY }) }),
     ],
     [
-      'table has the keys id (S), sk (S), but jobs need pk (S), sk (S)',
-      (stack) => ({ table: createTable(stack, { partitionKey: { name: 'id', type: STRING } }) }),
+      'jobsTable has the keys id (S), sk (S), but jobs need pk (S), sk (S)',
+      (stack) => ({
+        jobsTable: createTable(stack, { partitionKey: { name: 'id', type: STRING } }),
+      }),
     ],
     [
       'index "due" with the keys dueKey (S), dueAt (N), but has none',
       (stack) => ({
-        table: new dynamodb.Table(stack, 'Table', { ...keys, stream: NEW_IMAGE }),
+        jobsTable: new dynamodb.Table(stack, 'Table', { ...keys, stream: NEW_IMAGE }),
       }),
     ],
     [
-      `the index "due" of table doesn't project entry`,
+      `the index "due" of jobsTable doesn't project entry`,
       (stack) => {
         const projectionType = dynamodb.ProjectionType.KEYS_ONLY;
         const globalSecondaryIndexes = indexes.map((index) => ({ ...index, projectionType }));
-        return { table: createTable(stack, { globalSecondaryIndexes }) };
+        return { jobsTable: createTable(stack, { globalSecondaryIndexes }) };
       },
     ],
     [
-      'table has the timeToLiveAttribute expiresAt, so expired jobs would never be deleted',
-      (stack) => ({ table: createTable(stack, { timeToLiveAttribute: 'expiresAt' }) }),
+      'jobsTable has the timeToLiveAttribute expiresAt, so expired jobs would never be deleted',
+      (stack) => ({ jobsTable: createTable(stack, { timeToLiveAttribute: 'expiresAt' }) }),
     ],
     [
       'eventBus is in the region us-east-1',
