@@ -80,7 +80,8 @@ describe('the doctor’s check of alarms', () => {
     await putMetric('lanekeeper', 'group-parked', { construct });
     await putMetric('lanekeeper', 'group-parked', { construct, source: 'consumer-audit' });
     await putMetric('lanekeeper', 'gap-seen', { construct, source: 'consumer-mail' });
-    await putAlarm(construct);
+    // LocalStack evaluates a new alarm in the background. Its metric has no data, and that must not end the state below.
+    await putAlarm(construct, { TreatMissingData: 'breaching' });
     const AlarmName = `${construct}/GroupsAreParked`;
     await cloudWatch.send(
       new SetAlarmStateCommand({ AlarmName, StateValue: 'ALARM', StateReason: 'test' }),
