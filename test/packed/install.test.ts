@@ -48,7 +48,7 @@ describe('the package in an empty project', () => {
          assert(own.defineJob !== other.defineJob);
          assert(own.isFailure(other.permanent('a', 'b')));
          assert(new other.LongDecimal('0.1') instanceof own.LongDecimal);
-         const job = other.defineJob({ name: 'a', input: require('valibot').string(), run: async () => other.complete() });
+         const job = other.defineJob({ name: 'a', input: require('valibot').string(), run: async (job) => job.complete({ output: 1 }) });
          await using local = await require('lanekeeper/local').startLocal({ jobs: [job] });
          await local.jobs.submit(job, { key: 'a', input: '' });
          await local.runUntilIdle();

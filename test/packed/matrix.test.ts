@@ -50,7 +50,7 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
       expect(output).toContain(
         '{"batchItemFailures":[{"itemIdentifier":"a"},{"itemIdentifier":"b"}]}',
       );
-      expect(project.readFile(file)).not.toContain('job-not-defined');
+      expect(project.readFile(file)).not.toContain('steps-changed');
     });
 
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.
