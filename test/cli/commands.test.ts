@@ -22,7 +22,7 @@ describe('help', () => {
   it('shows placeholders, defaults and negated flags', async () => {
     const { stdout } = await runCli(['dev', '--help']);
 
-    expect(stdout).toContain('--timeout SECONDS');
+    expect(stdout).toContain('--prefix NAME');
     expect(stdout).toMatch(/--workers N +.* \(default: 2\)\n/);
     expect(stdout).toContain('--no-watch');
   });
