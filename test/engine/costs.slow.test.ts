@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
-import { defineJob, hours, type JobSettings, seconds } from '../../lib/index.ts';
+import { defineJob, hours, type JobSettings, permanent, seconds } from '../../lib/index.ts';
 import {
   byCustomer,
   print,
@@ -115,6 +115,37 @@ describe('a job', () => {
     print(`with ${count} children: ${JSON.stringify(local.meter)}`);
     expect(Math.round(requests / count)).toBeLessThanOrEqual(6);
     expect(Math.round(writeUnits / count)).toBeLessThanOrEqual(11);
+  });
+});
+
+describe('a parent with 1,100 failed children', () => {
+  it('counts them all, but reads only 1,000 of them again', async () => {
+    const child = defineWork({ run: () => Promise.reject(permanent('no-luck', 'oh no')) });
+    const requests = range(1_100).map((n) => request('ada', n));
+    let reads = 0;
+    const parent = defineJob({
+      name: 'parent',
+      input: task,
+      uses: [child],
+      async run(job) {
+        reads = 0;
+        const { failed } = await job.all('all', child, requests, { allowFailures: true });
+        return { failed, reads };
+      },
+    });
+    await using local = startMetered({ jobs: [parent, child] });
+    const { store } = local.parts;
+    const { read } = store;
+    store.read = (table, key) => {
+      if (String(key['pk']).startsWith(`job#${child.name}`)) reads += 1;
+      return read(table, key);
+    };
+    await local.jobs.submit(parent, request('ada', 0));
+
+    await local.runUntilIdle();
+
+    const view = await local.jobs.get(parent, 'ada-0');
+    expect(view).toMatchObject({ output: { failed: 1_100, reads: 1_000 } });
   });
 });
 
