@@ -83,7 +83,7 @@ it.each([
     const worker = { entry, timeout, ...limit.function, ...limit.queue };
     const { memorySize, ...options } = { ...limit.function, ...limit.queue };
     const size = { timeout: seconds(Math.max(timeout.toSeconds(), 3)), memorySize };
-    const consumer = name.toUpperCase();
+    const consumer = 'b'.repeat(name.length);
     const builtIn = { timeout, ...limit.function };
 
     createLanekeeper(
