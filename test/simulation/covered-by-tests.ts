@@ -67,6 +67,14 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // It does not use these options and operations.
+  'result queue/define-queue queue': [
+    'test/queue/define-queue.test.ts',
+    'runs from a config, and skips a message whose id its inbox has',
+  ],
+  'result consumers/delta-projection table': [
+    'test/consumers/delta-projection.test.ts',
+    'is not resynced if the cursor has moved in the meantime',
+  ],
   'result jobs/correct-input retry': [
     'test/jobs/correct-input.test.ts',
     'confirms only one of two corrections in the same millisecond',
