@@ -21,6 +21,7 @@ const layers = [
   'config',
   'index.ts',
   'backend',
+  'operations',
   'aws',
   'worker',
   'plan',

@@ -2,6 +2,7 @@ import { type DeadLetter, DeadLetterQueue } from '../aws/dead-letters.ts';
 import { permanent } from '../core/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import { elapsed, type Instant, milliseconds } from '../core/time.ts';
+import { formatCount } from '../operations/format.ts';
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import {
   type Arguments,
@@ -16,7 +17,7 @@ import {
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatCount, formatTable, formatTime } from './format.ts';
+import { formatTable, formatTime } from './format.ts';
 
 const queueArgument: Arguments = {
   usage: 'QUEUE',

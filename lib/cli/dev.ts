@@ -5,6 +5,7 @@ import { targets } from '../core/resources.ts';
 import type { DevServer } from '../dev/dev.ts';
 import { type DevEvent, formatDevEvent } from '../dev/events.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
+import { quoteForShell } from '../operations/format.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import {
   deploymentOptions,
@@ -13,7 +14,7 @@ import {
   setEmulatorDefaults,
 } from './deployment.ts';
 import { envFile, removePidFile, writeDevFiles } from './dev-files.ts';
-import { quoteForShell, splitAndIndent } from './format.ts';
+import { splitAndIndent } from './format.ts';
 
 const devOptions = {
   config: {

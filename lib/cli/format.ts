@@ -1,14 +1,6 @@
 import { escapeControlCharacters } from '../core/control-characters.ts';
-import {
-  type Duration,
-  days,
-  elapsed,
-  formatIsoTime,
-  hours,
-  type Instant,
-  minutes,
-  seconds,
-} from '../core/time.ts';
+import { elapsed, formatIsoTime, type Instant } from '../core/time.ts';
+import { formatAge } from '../operations/format.ts';
 
 type Cell = string | number | undefined;
 
@@ -43,22 +35,4 @@ export function formatTime(time: Instant, now: Instant): string {
   const distance =
     time > now ? `in ${formatAge(elapsed(now, time))}` : `${formatAge(elapsed(time, now))} ago`;
   return `${formatIsoTime(time)} (${distance})`;
-}
-
-/** Rounds down to the largest unit that fits twice: `90 s`, `15 min`, `47 h`, `3 days`. */
-export function formatAge(age: Duration): string {
-  if (age >= days(2)) return `${Math.floor(age / days(1))} days`;
-  if (age >= hours(2)) return `${Math.floor(age / hours(1))} h`;
-  if (age >= minutes(2)) return `${Math.floor(age / minutes(1))} min`;
-  return `${Math.floor(age / seconds(1))} s`;
-}
-
-/** For example `1 job` or `2 jobs`. */
-export function formatCount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
-
-/** Quotes a word of a command that the user is meant to copy. */
-export function quoteForShell(word: string): string {
-  return /^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -4,6 +4,7 @@ import { permanent } from '../core/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import { tables } from '../core/resources.ts';
 import { elapsed, type Instant } from '../core/time.ts';
+import { formatAge, formatCount } from '../operations/format.ts';
 import type { Store } from '../ports/store.ts';
 import {
   droppedPrefix,
@@ -27,7 +28,7 @@ import {
   type Shell,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { formatAge, formatCount, formatTable, formatTime } from './format.ts';
+import { formatTable, formatTime } from './format.ts';
 import { scanRows } from './scan.ts';
 
 const groupArguments: Arguments = {

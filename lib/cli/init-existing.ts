@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { permanent } from '../core/failure.ts';
-import { quoteForShell } from './format.ts';
+import { quoteForShell } from '../operations/format.ts';
 import {
   type InitPlan,
   type PackageJson,

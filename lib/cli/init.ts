@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'nod
 import { dirname, join, relative, resolve } from 'node:path';
 import { permanent } from '../core/failure.ts';
 import { configFileNames } from '../dev/load-config.ts';
+import { quoteForShell } from '../operations/format.ts';
 import { defineCommand } from './command.ts';
 import { usageError } from './errors.ts';
-import { quoteForShell } from './format.ts';
 import { planExistingProject } from './init-existing.ts';
 import { type InitPlan, packageRoot, planNewProject, readPackageJson } from './starter.ts';
 

@@ -7,6 +7,7 @@ import {
   type OperatorAction,
   previewChange,
 } from '../jobs/operator-actions.ts';
+import { formatCount } from '../operations/format.ts';
 import {
   type CommandResult,
   defineCommand,
@@ -16,7 +17,6 @@ import {
   type Shell,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { formatCount } from './format.ts';
 import { formatJob, jobArguments, parseJobArguments } from './jobs-show.ts';
 
 export const changeOptions = {

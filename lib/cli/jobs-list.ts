@@ -4,6 +4,7 @@ import { elapsed, type Instant } from '../core/time.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
 import { type JobFilter, listJobs } from '../jobs/list.ts';
 import { findJobRowDefect } from '../jobs/malformed-rows.ts';
+import { formatAge, formatCount } from '../operations/format.ts';
 import { MeteredStore } from '../outbox/read-usage.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
@@ -16,7 +17,7 @@ import {
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatAge, formatCount, formatTable } from './format.ts';
+import { formatTable } from './format.ts';
 import { formatWait } from './jobs-show.ts';
 import { formatReadUsage, scanRows } from './scan.ts';
 

@@ -6,6 +6,7 @@ import { createEngine } from '../jobs/early-send.ts';
 import type { Engine } from '../jobs/engine.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import { changeJob, checkReason, previewChange } from '../jobs/operator-actions.ts';
+import { formatCount, formatError } from '../operations/format.ts';
 import {
   type CommandResult,
   defineCommand,
@@ -14,8 +15,7 @@ import {
   type Shell,
 } from './command.ts';
 import { connect, type Deployment } from './deployment.ts';
-import { formatError, usageError } from './errors.ts';
-import { formatCount } from './format.ts';
+import { usageError } from './errors.ts';
 import {
   applyAction,
   changeOptions,

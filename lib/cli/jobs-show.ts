@@ -6,17 +6,11 @@ import { elapsed, formatIsoTime, type Instant } from '../core/time.ts';
 import { createJobId, type JobRow, type WaitingJob } from '../jobs/job-row.ts';
 import { listNeededKeys } from '../jobs/result-objects.ts';
 import { isUserRecordField } from '../jobs/steps/records.ts';
+import { formatAge, formatCount } from '../operations/format.ts';
 import { type Arguments, defineCommand } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import {
-  alignColumns,
-  formatAge,
-  formatCount,
-  formatTable,
-  formatTime,
-  splitAndIndent,
-} from './format.ts';
+import { alignColumns, formatTable, formatTime, splitAndIndent } from './format.ts';
 import {
   buildTimeline,
   type JobHistory,

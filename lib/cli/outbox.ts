@@ -14,13 +14,14 @@ import { buildTransition } from '../jobs/job-writes.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
 import { getEventTarget } from '../jobs/messages.ts';
+import { formatCount } from '../operations/format.ts';
 import { Publisher } from '../outbox/publisher.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Store } from '../ports/store.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatCount, formatTable, formatTime } from './format.ts';
+import { formatTable, formatTime } from './format.ts';
 
 const limitOption = {
   type: 'string',

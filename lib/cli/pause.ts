@@ -2,9 +2,10 @@ import { type Mapping, MappingClient } from '../aws/mappings.ts';
 import { listJobNames, type QueueAddress } from '../aws/queues.ts';
 import { permanent } from '../core/failure.ts';
 import { addDuration, type Duration, seconds } from '../core/time.ts';
+import { formatCount } from '../operations/format.ts';
 import { type Command, defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { formatCount, formatTable } from './format.ts';
+import { formatTable } from './format.ts';
 
 export const pause = defineMappingCommand('pause', 'Disabling', 'Disabled');
 export const resume = defineMappingCommand('resume', 'Enabling', 'Enabled');

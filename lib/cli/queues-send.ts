@@ -2,11 +2,11 @@ import { findQueue, listJobNames } from '../aws/queues.ts';
 import { permanent } from '../core/failure.ts';
 import { parseGroupId } from '../core/ids.ts';
 import { countBytes } from '../core/json.ts';
+import { formatCount } from '../operations/format.ts';
 import type { OutgoingMessage, Sender } from '../ports/sender.ts';
 import { defineCommand, dryRunOption, readTextOrFile } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatCount } from './format.ts';
 
 export const queuesSend = defineCommand({
   arguments: {

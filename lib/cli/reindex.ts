@@ -1,7 +1,7 @@
 import { reindexJobs } from '../jobs/reindex.ts';
+import { formatCount } from '../operations/format.ts';
 import { defineCommand, dryRunOption } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
-import { formatCount } from './format.ts';
 import { withReadProgress } from './scan.ts';
 
 export const reindex = defineCommand({

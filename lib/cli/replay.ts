@@ -1,8 +1,8 @@
+import { formatCount } from '../operations/format.ts';
 import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatCount } from './format.ts';
 import { jobArguments, parseJobArguments } from './jobs-show.ts';
 import { formatReadUsage, withReadProgress } from './scan.ts';
 

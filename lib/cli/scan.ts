@@ -1,11 +1,11 @@
 // A scan can be slow and expensive, so every command that scans a table shows its progress and its cost.
 import { type ScanFilter, scanTable } from '../aws/table-scan.ts';
+import { formatCount } from '../operations/format.ts';
 import { MeteredStore, type ReadUsage } from '../outbox/read-usage.ts';
 import { type Backend, overrideBackend } from '../ports/backend.ts';
 import type { Row } from '../ports/store.ts';
 import type { Shell } from './command.ts';
 import type { Deployment } from './deployment.ts';
-import { formatCount } from './format.ts';
 
 /** Scans a table until it has found `limit` items. `parse` returns `undefined` to skip a row. */
 export async function scanRows<Item>(

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseAge } from '../../lib/cli/command.ts';
-import { formatAge, formatTable, formatTime } from '../../lib/cli/format.ts';
+import { formatTable, formatTime } from '../../lib/cli/format.ts';
 import { hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
+import { formatAge } from '../../lib/operations/format.ts';
 import { testTime } from '../support/job-rows.ts';
 
 describe('parseAge', () => {

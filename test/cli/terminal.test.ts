@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { formatTable, quoteForShell } from '../../lib/cli/format.ts';
+import { formatTable } from '../../lib/cli/format.ts';
 import { createJobs, permanent } from '../../lib/index.ts';
+import { quoteForShell } from '../../lib/operations/format.ts';
 import { jsonLinesObserver } from '../../lib/telemetry/log-lines.ts';
 import { runCli, splitLines } from '../support/cli.ts';
 import { testTime } from '../support/job-rows.ts';

@@ -1,0 +1,41 @@
+import { isFailure } from '../core/failure.ts';
+import { type Duration, days, hours, minutes, seconds } from '../core/time.ts';
+
+/** Rounds down to the largest unit that fits twice: `90 s`, `15 min`, `47 h`, `3 days`. */
+export function formatAge(age: Duration): string {
+  if (age >= days(2)) return `${Math.floor(age / days(1))} days`;
+  if (age >= hours(2)) return `${Math.floor(age / hours(1))} h`;
+  if (age >= minutes(2)) return `${Math.floor(age / minutes(1))} min`;
+  return `${Math.floor(age / seconds(1))} s`;
+}
+
+/** For example `1 job` or `2 jobs`. */
+export function formatCount(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Quotes a word of a command that the user is meant to copy. */
+export function quoteForShell(word: string): string {
+  return /^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+export function formatError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (isFailure(error)) return `${error.code}: ${error.message}`;
+  const { name, message } = error;
+  // The SDK reports these if a response doesn't have the format of AWS.
+  if (/^UnknownError$|Deserialization error/.test(message))
+    return `the server responded with HTTP ${getHttpStatus(error)} and gave no reason. Check the endpoint and your permissions`;
+  if (message === '') return name;
+  // The message of an AWS error often says little without its name.
+  return name === 'Error' ? message : `${name}: ${message}`;
+}
+
+interface SdkError extends Error {
+  readonly $metadata?: { readonly httpStatusCode?: number };
+  readonly $response?: { readonly statusCode?: number };
+}
+
+function getHttpStatus({ $metadata, $response }: SdkError): number | string {
+  return $metadata?.httpStatusCode ?? $response?.statusCode ?? '(no status)';
+}

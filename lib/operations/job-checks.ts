@@ -1,0 +1,22 @@
+import { permanent } from '../core/failure.ts';
+import type { Job } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
+import { checkRequest } from '../jobs/job-request.ts';
+import { prepareNotification } from '../jobs/steps/notifications.ts';
+import type { JobChecks } from './source.ts';
+
+/** Creates the checks of a source, in a process that has loaded these jobs. */
+export function createJobChecks(jobs: readonly Job[]): JobChecks {
+  function findDefinition(name: string) {
+    const job = jobs.find((candidate) => candidate.name === name);
+    if (job !== undefined) return getDefinition(job);
+    throw permanent(
+      'job-unknown',
+      `the config has no job "${name}". Add it to "jobs" there, or pass another --config`,
+    );
+  }
+  return {
+    checkRequest: async (name, request) => checkRequest(findDefinition(name), request),
+    checkNotification: async (name, request) => prepareNotification(findDefinition(name), request),
+  };
+}

@@ -1,0 +1,92 @@
+// What an operator can ask for. `previewJobAction` and `applyJobAction` take the same request.
+
+import type { JobId } from '../../core/ids.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import type { Outcome, Preview } from '../action.ts';
+import type { JobSummary } from './views.ts';
+
+/** A job as the page showed it. An action is refused if its generation or its status has changed since. */
+export interface SeenJob {
+  readonly id: JobId;
+  readonly generation: number;
+  readonly status: JobRow['status'];
+}
+
+/** The command line has seen nothing, so it names only the id. */
+export type Target = SeenJob | { readonly id: JobId };
+
+export type JobAction =
+  /** For a copy, the page fills in the input of `readJobData`. */
+  | {
+      readonly kind: 'submit';
+      readonly name: string;
+      readonly key: string;
+      readonly input: unknown;
+    }
+  /** A job accepts each `id` once, so a dialog chooses it when it opens. */
+  | {
+      readonly kind: 'notify';
+      readonly job: Target;
+      readonly name: string;
+      readonly id: string;
+      readonly data: unknown;
+    }
+  /** `retry` also ends the delay before a retry or a start. `force` takes a running job from its worker. */
+  | {
+      readonly kind: 'retry' | 'cancel';
+      readonly job: Target;
+      readonly force?: boolean | undefined;
+      readonly reason?: string | undefined;
+    }
+  /** Retries a failed job with another input. */
+  | {
+      readonly kind: 'correct';
+      readonly job: Target;
+      readonly input: unknown;
+      readonly reason?: string | undefined;
+    }
+  /** Ends a sleep, or lets the wait for a notification time out. A deployment refuses it. */
+  | { readonly kind: 'skip'; readonly job: Target };
+
+export interface JobOutcome extends Outcome {
+  readonly id: JobId;
+}
+
+/** A button. The page adds what the operator types, and makes a {@link JobAction} of it. */
+export type Offer = { readonly label: string; readonly job: SeenJob } & (
+  | { readonly kind: 'retry' | 'cancel'; readonly force: boolean }
+  | { readonly kind: 'correct' | 'skip' }
+  /** `names` has the notifications that the job waits for first. */
+  | { readonly kind: 'notify'; readonly names: readonly string[] }
+  | { readonly kind: 'copy'; readonly name: string }
+);
+
+/** Selects the jobs to retry or cancel: those that the operator has ticked, or those of a tab. */
+export interface BulkSelection {
+  readonly kind: 'retry' | 'cancel';
+  readonly of:
+    | { readonly kind: 'jobs'; readonly jobs: readonly SeenJob[] }
+    | {
+        readonly kind: 'tab';
+        readonly tab: 'active' | 'waiting' | 'failed';
+        readonly name?: string | undefined;
+        readonly group?: string | undefined;
+      };
+}
+
+export interface BulkPreview extends Preview {
+  /** At most 1,000. Pass them to `applyBulkAction`, so that it changes no job that the operator has not counted. */
+  readonly jobs: readonly SeenJob[];
+  /** The first ten. */
+  readonly examples: readonly JobSummary[];
+}
+
+export interface BulkAction {
+  readonly kind: 'retry' | 'cancel';
+  readonly jobs: readonly SeenJob[];
+  readonly reason?: string | undefined;
+}
+
+export interface BulkOutcome extends Outcome {
+  readonly counts: Readonly<Record<Outcome['kind'], number>>;
+}

@@ -1,0 +1,244 @@
+// What the pages about jobs show. All of it is plain JSON, and only `JobData` has data that may be personal.
+
+import type { FailureText } from '../../core/failure-text.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Json } from '../../core/json.ts';
+import type { Duration, Instant } from '../../core/time.ts';
+import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
+import type { Findings } from '../findings.ts';
+import type { Section } from '../section.ts';
+import type { JobTab, Place, Text } from '../text.ts';
+import type { Offer, SeenJob } from './requests.ts';
+
+export interface JobSummary extends SeenJob {
+  readonly name: string;
+  readonly key: string;
+  readonly reason: WaitReason | undefined;
+  readonly isErased: boolean;
+  readonly group: LineName | undefined;
+  /** The code of its last failure. */
+  readonly code: string | undefined;
+  /** The status with its reason, such as "Waiting for a retry". */
+  readonly label: string;
+  /** What is happening, such as "For a slot of bank". It is empty for a job that has succeeded. */
+  readonly activity: Text;
+  readonly submittedAt: Instant;
+  /** When it began to wait, or ended. */
+  readonly changedAt: Instant;
+}
+
+/** Names a group, or one key of a limit. A limit without keys has the key `''`. */
+export interface LineName {
+  readonly name: string;
+  readonly key: string;
+}
+
+/** A job that an index or a line names, but whose row is malformed, missing or can't be read. */
+export interface UnreadJob {
+  readonly id: JobId;
+  readonly reason: string;
+}
+
+export interface JobsQuery {
+  /** @default 'all' */
+  readonly tab?: JobTab | undefined;
+  /** @default all names of the catalog */
+  readonly name?: string | undefined;
+  /** The key of a group. */
+  readonly group?: string | undefined;
+  /** The `next` of the page before. */
+  readonly after?: string | undefined;
+}
+
+export interface JobsView {
+  /** It is cut off if there is a next page. The index of a group has no status, so a page of a tab may then be empty. */
+  readonly jobs: Section<readonly JobSummary[]>;
+  readonly unread: readonly UnreadJob[];
+  readonly order: 'newest' | 'due';
+  readonly next: string | undefined;
+}
+
+/** Approximate, because they come from indexes. */
+export type JobCounts = Readonly<Record<Exclude<JobTab, 'all'>, Section<number>>>;
+
+/** The jobs, groups and keys of limits with exactly this name. */
+export type SearchView = Section<
+  readonly { readonly title: Text; readonly detail: Text; readonly to: Place }[]
+>;
+
+export interface JobDetails {
+  readonly job: JobSummary;
+  /** What the job does or waits for, who holds what it needs, and whom it holds up. */
+  readonly sentence: Text;
+  /** The most useful one comes first. */
+  readonly offers: readonly Offer[];
+  readonly parent: JobId | undefined;
+  readonly limit: LineName | undefined;
+  /** Oldest first. */
+  readonly waterfall: readonly Span[];
+  /** One item for each `job.all` or `job.call`. */
+  readonly children: readonly ChildrenView[];
+  /** Its submission, notifications, takeovers, events and what operators did, oldest first. */
+  readonly changes: readonly JobChange[];
+  readonly refusedWrites: Section<readonly JobChange[]>;
+}
+
+/** A row of the waterfall. */
+export interface Span {
+  /** Unique in its job, and the same in each read. It is also the key in the `spans` of {@link JobData}. */
+  readonly id: string;
+  readonly kind: 'step' | 'attempt' | 'queued' | WaitReason;
+  /** Such as "upload", "Attempt 3" or "Slot of sftp". */
+  readonly name: string;
+  /** Such as "step", "240 children" or the code of a failure. */
+  readonly note: string;
+  /** `stopped` is an attempt that lost its job, or a wait that timed out or was cut short. */
+  readonly state: 'open' | 'done' | 'failed' | 'stopped';
+  readonly start: Instant;
+  /** An open span has none. */
+  readonly end: Instant | undefined;
+  /** For the panel, such as the worker and the idempotency key. */
+  readonly facts: readonly { readonly name: string; readonly value: Text }[];
+  /** The attempts and waits of a step. */
+  readonly parts: readonly Span[];
+}
+
+export interface ChildrenView {
+  /** The id of its span. */
+  readonly span: string;
+  readonly name: string;
+  readonly count: number;
+  /** Missing above 500 children, unless `countsAllChildren` was set. */
+  readonly progress: Section<ChildrenProgress> | undefined;
+}
+
+export interface ChildrenProgress {
+  readonly succeeded: number;
+  /** Includes those that were cancelled. */
+  readonly failed: number;
+  readonly open: number;
+  /** A few of the failed children, and then of the open ones. */
+  readonly examples: readonly JobSummary[];
+  readonly unread: readonly UnreadJob[];
+}
+
+export interface JobChange {
+  readonly time: Instant;
+  /** Such as "Notified" or "Write refused". */
+  readonly title: string;
+  readonly detail: string;
+}
+
+/** The data of a job that may be personal. A large value is read from S3, which can fail. */
+export interface JobData {
+  /** An erased job has none. */
+  readonly input: Section<Json> | undefined;
+  readonly output: Json | undefined;
+  readonly file: JobRow['result'];
+  readonly progress: Json | undefined;
+  /** Why the job or its last attempt failed. */
+  readonly failure: FailureText | undefined;
+  /** What operators gave as their reasons. */
+  readonly reasons: Readonly<Partial<Record<'cancel' | 'retry' | 'erase', string | undefined>>>;
+  readonly notifications: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly data: Json;
+  }[];
+  /** By the id of a span. It is cut off if some large values were left out. */
+  readonly spans: Section<Readonly<Record<string, SpanData>>>;
+}
+
+/** The value of a step or the data of a notification, or else a failure. */
+export interface SpanData {
+  readonly value?: Json | undefined;
+  readonly failure?: FailureText | undefined;
+  readonly stack?: string | undefined;
+}
+
+/** The front of the line of a group or a limit. */
+export interface LineView extends LineName {
+  /** A group has at most one. */
+  readonly holders: readonly JobSummary[];
+  readonly unread: readonly UnreadJob[];
+  /** In the order in which they will run. */
+  readonly waiting: Section<readonly JobSummary[]>;
+}
+
+export interface Lane extends LineView {
+  /** Why it doesn't move, such as "Retry in 4 min". */
+  readonly cause: string;
+  /** Since when the holder has had the turn. */
+  readonly since: Instant | undefined;
+  /** Whether somebody has to act. A long wait alone is no such case. */
+  readonly isStuck: boolean;
+}
+
+/** The groups that failed jobs hold, and those of the jobs that have waited longest. */
+export type GroupsView = Section<readonly Lane[]>;
+
+export interface GroupView {
+  readonly lane: Lane;
+  /** The newest job before the holder that has ended, if it is among the last few. */
+  readonly lastEnded: JobSummary | undefined;
+  /** The line, what its holder waits for, and what that waits for. It is empty if the group has no open job. */
+  readonly causes: readonly Cause[];
+  /** The message groups of the same name that queues have parked. They may or may not be a cause. */
+  readonly parked: Section<readonly ParkedHint[]>;
+}
+
+/** A link in the chain of causes. */
+export interface Cause {
+  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'unread' | WaitReason;
+  readonly title: Text;
+  /** Ends with what happens if you do nothing. */
+  readonly detail: Text;
+  readonly offers: readonly Offer[];
+}
+
+export interface ParkedHint {
+  readonly queue: string;
+  readonly group: string;
+  readonly messages: number;
+  readonly code: string | undefined;
+  readonly title: Text;
+  readonly detail: Text;
+}
+
+export interface LimitsQuery {
+  /** @default all limits of the catalog */
+  readonly name?: string | undefined;
+  /** @default the keys of the jobs that have waited longest */
+  readonly key?: string | undefined;
+}
+
+export interface LimitView {
+  readonly name: string;
+  readonly concurrency: number;
+  /** The time between two starts, if it has a rate. */
+  readonly interval: Duration | undefined;
+  readonly hasKey: boolean;
+  /** Keys can't be listed, so a key for which no job waits is here only if the query names it. */
+  readonly lines: Section<readonly LimitLine[]>;
+}
+
+export interface LimitLine extends LineView {
+  /** The number of taken slots. `holders` may have only the first few. */
+  readonly used: number;
+}
+
+export interface Overview extends Findings {
+  readonly groups: GroupsView;
+  readonly jobs: readonly JobTotals[];
+  /** Without their `holders`. */
+  readonly limits: readonly LimitView[];
+}
+
+export interface JobTotals {
+  readonly name: string;
+  readonly active: Section<number>;
+  readonly inLine: Section<number>;
+  readonly failed: Section<number>;
+  /** When the job that has been in a line longest joined it. */
+  readonly inLineSince: Instant | undefined;
+}

@@ -1,0 +1,71 @@
+import type { Duration } from '../core/time.ts';
+import type { CheckedRequest } from '../jobs/job-request.ts';
+import type { Notification } from '../jobs/steps/notifications.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { QueueAdmin } from '../ports/queue-admin.ts';
+
+/** What the console and the command line read and change: the playground, `lanekeeper dev` or a deployment. */
+export interface Source {
+  readonly kind: 'playground' | 'dev' | 'deployment';
+  /** The name of the stack or the project. The operator types it to confirm a change that can't be undone. */
+  readonly name: string;
+  readonly backend: Backend;
+  readonly queues: QueueAdmin;
+  readonly catalog: Catalog;
+  /** The options with which a command reaches this source, such as `--stack shop`. @default no command can reach it */
+  readonly commandOptions?: readonly string[] | undefined;
+  /** @default nothing can be submitted, notified or corrected, because the project's config is not loaded */
+  readonly checks?: JobChecks | undefined;
+}
+
+/** The parts of a source that the pages and actions for one job need. */
+export type JobSource = Omit<Source, 'queues'>;
+
+/** The names and settings of a project, as plain data. No table can list them without a scan. */
+export interface Catalog {
+  readonly jobs: readonly CatalogJob[];
+  readonly queues: readonly CatalogQueue[];
+}
+
+export interface CatalogQueue {
+  /** The name of its definition, or the `sharedQueue`. */
+  readonly name: string;
+  readonly kind: 'job' | 'queue' | 'consumer';
+  /** Its URL, ARN or name in SQS. */
+  readonly address: string;
+  /** The names of the jobs whose commands it carries. */
+  readonly jobs: readonly string[];
+}
+
+export interface CatalogJob {
+  readonly name: string;
+  /** The name of its group. */
+  readonly group?: string | undefined;
+  readonly limit?: CatalogLimit | undefined;
+  /** The names of the notifications that it accepts. */
+  readonly notifications: readonly string[];
+}
+
+export interface CatalogLimit {
+  readonly name: string;
+  readonly concurrency: number;
+  /** The time between two starts, if it has a rate. */
+  readonly interval?: Duration | undefined;
+  /** Whether each key has its own slots. */
+  readonly hasKey: boolean;
+}
+
+/**
+ * Checks data against the schemas of a job. That runs the user's code, which may be in another process, so arguments and
+ * results are plain data. Both methods throw a Failure whose message says what is wrong.
+ */
+export interface JobChecks {
+  checkRequest(
+    jobName: string,
+    request: { readonly key: string; readonly input: unknown },
+  ): Promise<CheckedRequest>;
+  checkNotification(
+    jobName: string,
+    request: { readonly name: string; readonly id: string; readonly data: unknown },
+  ): Promise<Notification>;
+}

@@ -1,0 +1,71 @@
+import type { JobId } from '../core/ids.ts';
+import { formatIsoTime, type Instant } from '../core/time.ts';
+
+/** A sentence with links. The page renders its parts, and the command line prints it with {@link formatText}. */
+export type Text = readonly TextPart[];
+
+export type TextPart =
+  | string
+  /** A name from the user's code, such as that of a step or a failure. */
+  | { readonly kind: 'code'; readonly text: string }
+  | { readonly kind: 'link'; readonly text: string; readonly to: Place }
+  /** The page shows it in the browser's time zone. */
+  | { readonly kind: 'time'; readonly time: Instant };
+
+/** A page of the console. */
+export type Place =
+  | { readonly kind: 'job'; readonly id: JobId }
+  | {
+      readonly kind: 'jobs';
+      readonly tab?: JobTab;
+      readonly name?: string;
+      readonly group?: string;
+    }
+  | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
+  | { readonly kind: 'queue'; readonly name: string }
+  | { readonly kind: 'groups' | 'limits' | 'queues' | 'schedules' | 'events' };
+
+/** `active` means queued or running. */
+export type JobTab = 'all' | 'active' | 'waiting' | 'failed';
+
+/** Builds a text from a template, in which `undefined` and `false` stand for nothing. */
+export function say(
+  strings: TemplateStringsArray,
+  ...values: readonly (Text | TextPart | undefined | false)[]
+): Text {
+  const parts: TextPart[] = [];
+  for (const part of strings.flatMap((text, i) => [text, values[i] || []].flat())) {
+    const last = parts.at(-1);
+    if (typeof part === 'string' && typeof last === 'string') parts[parts.length - 1] = last + part;
+    else if (part !== '') parts.push(part);
+  }
+  return parts;
+}
+
+export const code = (text: string): TextPart => ({ kind: 'code', text });
+
+export const link = (text: string, to: Place): TextPart => ({ kind: 'link', text, to });
+
+export const time = (instant: Instant): TextPart => ({ kind: 'time', time: instant });
+
+/** Joins sentences with spaces, and leaves out the missing ones. */
+export function joinSentences(...sentences: readonly (Text | undefined | false)[]): Text {
+  const present = sentences.filter((sentence) => sentence && sentence.length > 0) as Text[];
+  return say`${present.flatMap((sentence, i) => (i === 0 ? sentence : [' ', ...sentence]))}`;
+}
+
+/** For example `a, b and c`, or `a, b, c and 4 more`. */
+export function listParts(parts: readonly TextPart[], word: 'and' | 'or' = 'and'): Text {
+  const shown = parts.length > 4 ? [...parts.slice(0, 3), `${parts.length - 3} more`] : parts;
+  const getSeparator = (i: number) => (i === shown.length - 1 ? ` ${word} ` : ', ');
+  return say`${shown.flatMap((part, i) => (i === 0 ? [part] : [getSeparator(i), part]))}`;
+}
+
+export function formatText(text: Text): string {
+  const formatPart = (part: TextPart) => {
+    if (typeof part === 'string') return part;
+    if (part.kind === 'time') return formatIsoTime(part.time);
+    return part.kind === 'code' ? `"${part.text}"` : part.text;
+  };
+  return text.map(formatPart).join('');
+}
