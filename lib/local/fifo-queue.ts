@@ -46,6 +46,7 @@ export class MemoryQueue {
   /** By message id: the function that cancels the alarm at the end of its visibility timeout. */
   readonly #cancelAlarms = new Map<string, () => void>();
   #lastSequence = 0;
+  #isPaused = false;
   /** No message was sent before this time, so most receives can skip the search for expired messages. */
   #oldestSentAt = Number.POSITIVE_INFINITY;
 
@@ -75,6 +76,7 @@ export class MemoryQueue {
     limit: number,
     timeout: Duration = this.#settings.visibilityTimeout,
   ): readonly SQSRecord[] {
+    if (this.#isPaused) return [];
     this.#removeExpired();
     this.#revealMessages();
     const messages: StoredMessage[] = [];
@@ -145,7 +147,17 @@ export class MemoryQueue {
 
   hasAvailableMessages(): boolean {
     this.#revealMessages();
-    return this.#groups.hasAvailable();
+    return !this.#isPaused && this.#groups.hasAvailable();
+  }
+
+  /** A paused queue delivers nothing. That stands in for a disabled mapping, whoever reads the queue. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#notifyListeners();
+  }
+
+  isPaused(): boolean {
+    return this.#isPaused;
   }
 
   /** Like SQS's `ApproximateNumberOfMessages`, it includes those that wait behind a hidden message of their group. */

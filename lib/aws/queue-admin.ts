@@ -1,0 +1,140 @@
+import type { LambdaClient } from '@aws-sdk/client-lambda';
+import {
+  ChangeMessageVisibilityBatchCommand,
+  DeleteMessageCommand,
+  ReceiveMessageCommand,
+  SQSClient,
+} from '@aws-sdk/client-sqs';
+import type { SQSRecord } from 'aws-lambda';
+import { permanent } from '../core/failure.ts';
+import {
+  inspectionTimeout,
+  type Mapping,
+  type QueueAdmin,
+  type QueueDescription,
+} from '../ports/queue-admin.ts';
+import { type Connection, createClientConfig, importOptional } from './clients.ts';
+import { getErrorName } from './errors.ts';
+import { findDeadLetterArn, readQueueAttributes } from './queues.ts';
+import { toLambdaRecord } from './receiver.ts';
+import { readQueueUrl, resolveQueueUrl } from './sqs-client.ts';
+
+const maxBatchSize = 10;
+
+/** The {@link QueueAdmin} for SQS and Lambda. Only the methods for mappings need `@aws-sdk/client-lambda`. */
+export class SqsQueueAdmin implements QueueAdmin {
+  readonly #connection: Connection;
+  readonly #sqs: SQSClient;
+  readonly #urls = new Map<string, string>();
+  #lambda: LambdaClient | undefined;
+
+  constructor(connection: Connection = {}) {
+    this.#connection = connection;
+    this.#sqs = new SQSClient(createClientConfig(connection));
+  }
+
+  async describe(queue: string): Promise<QueueDescription> {
+    const attributes = await readQueueAttributes(this.#sqs, await this.#findUrl(queue)).catch(
+      explainError('sqs:GetQueueAttributes', queue),
+    );
+    const delayed = Number(attributes.ApproximateNumberOfMessagesDelayed ?? 0);
+    return {
+      arn: attributes.QueueArn ?? '',
+      waiting: Number(attributes.ApproximateNumberOfMessages) + delayed,
+      inFlight: Number(attributes.ApproximateNumberOfMessagesNotVisible),
+      deadLetterQueue: findDeadLetterArn(attributes),
+    };
+  }
+
+  async receive(queue: string): Promise<readonly SQSRecord[]> {
+    const command = new ReceiveMessageCommand({
+      QueueUrl: await this.#findUrl(queue),
+      MaxNumberOfMessages: maxBatchSize,
+      VisibilityTimeout: inspectionTimeout / 1_000,
+      // Without long polling, SQS asks only some of its servers, and may miss messages.
+      WaitTimeSeconds: 1,
+      MessageSystemAttributeNames: ['All'],
+      MessageAttributeNames: ['All'],
+    });
+    const response = await this.#sqs.send(command).catch(explainError('sqs:ReceiveMessage', queue));
+    return (response.Messages ?? []).map((message) => toLambdaRecord(message, queue));
+  }
+
+  async delete(queue: string, ReceiptHandle: string): Promise<void> {
+    const command = new DeleteMessageCommand({
+      QueueUrl: await this.#findUrl(queue),
+      ReceiptHandle,
+    });
+    await this.#sqs.send(command).catch(explainError('sqs:DeleteMessage', queue));
+  }
+
+  async makeVisible(queue: string, receiptHandles: readonly string[]): Promise<void> {
+    for (let start = 0; start < receiptHandles.length; start += maxBatchSize) {
+      const Entries = receiptHandles.slice(start, start + maxBatchSize).map((handle, index) => ({
+        Id: String(index),
+        ReceiptHandle: handle,
+        VisibilityTimeout: 0,
+      }));
+      const QueueUrl = await this.#findUrl(queue);
+      await this.#sqs
+        .send(new ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries }))
+        .catch(explainError('sqs:ChangeMessageVisibility', queue));
+    }
+  }
+
+  async listMappings(EventSourceArn: string): Promise<readonly Mapping[]> {
+    const { sdk, client } = await this.#loadLambda();
+    const mappings: Mapping[] = [];
+    let Marker: string | undefined;
+    do {
+      const page = await client
+        .send(new sdk.ListEventSourceMappingsCommand({ EventSourceArn, Marker }))
+        .catch(explainError('lambda:ListEventSourceMappings', '*'));
+      for (const { UUID = '', FunctionArn = '', State = '' } of page.EventSourceMappings ?? [])
+        mappings.push({ id: UUID, functionArn: FunctionArn, state: State });
+      Marker = page.NextMarker;
+    } while (Marker);
+    return mappings;
+  }
+
+  async setMappingEnabled(UUID: string, Enabled: boolean): Promise<void> {
+    const { sdk, client } = await this.#loadLambda();
+    await client
+      .send(new sdk.UpdateEventSourceMappingCommand({ UUID, Enabled }))
+      .catch(explainError('lambda:UpdateEventSourceMapping', `the mapping ${UUID}`));
+  }
+
+  async #findUrl(queue: string): Promise<string> {
+    const lookUp = /^(https?|arn):/.test(queue) ? resolveQueueUrl : readQueueUrl;
+    const url =
+      this.#urls.get(queue) ??
+      (await lookUp(this.#sqs, queue).catch(explainError('sqs:GetQueueUrl', queue)));
+    this.#urls.set(queue, url);
+    return url;
+  }
+
+  async #loadLambda() {
+    const sdk = await importOptional(
+      '@aws-sdk/client-lambda',
+      () => import('@aws-sdk/client-lambda'),
+    );
+    this.#lambda ??= new sdk.LambdaClient(createClientConfig(this.#connection));
+    return { sdk, client: this.#lambda };
+  }
+}
+
+function explainError(action: string, resource: string): (cause: unknown) => never {
+  return (cause) => {
+    const name = getErrorName(cause);
+    if (/NonExistentQueue|QueueDoesNotExist/.test(name))
+      throw permanent(
+        'queue-unknown',
+        `SQS has no queue "${resource}", or you may not call ${action} on it`,
+        { cause },
+      );
+    if (!/^(kms\.?)?AccessDenied/i.test(name)) throw cause;
+    const denied = /^kms/i.test(name) ? 'kms:Decrypt on the key of' : `${action} on`;
+    const message = `you may not call ${denied} ${resource}. Allow it for your user or role`;
+    throw permanent('access-denied', message, { cause });
+  };
+}

@@ -1,0 +1,47 @@
+import type { SQSRecord } from 'aws-lambda';
+import { type Duration, minutes } from '../core/time.ts';
+
+/**
+ * What operators do with queues: count messages, take out dead letters, and pause the readers. To send a dead letter
+ * back, they use the `Sender`. A `queue` is a queue's name, URL or ARN.
+ *
+ * Each method throws the Failure `queue-unknown` for a missing queue, and `access-denied` for a missing permission.
+ */
+export interface QueueAdmin {
+  /** Takes one request, and changes nothing. */
+  describe(queue: string): Promise<QueueDescription>;
+  /**
+   * Receives up to ten messages, in order within each group, or none if no more are visible.
+   *
+   * SQS can't show a message without hiding it for {@link inspectionTimeout}, so pass each to `delete` or `makeVisible`.
+   */
+  receive(queue: string): Promise<readonly SQSRecord[]>;
+  delete(queue: string, receiptHandle: string): Promise<void>;
+  /** Takes any number of handles, and ignores those that have expired. */
+  makeVisible(queue: string, receiptHandles: readonly string[]): Promise<void>;
+  /** Returns the event source mappings that read a queue. One that only containers read has none. */
+  listMappings(queueArn: string): Promise<readonly Mapping[]>;
+  /** Lambda takes a while to apply the change. `listMappings` shows when it has. */
+  setMappingEnabled(id: string, isEnabled: boolean): Promise<void>;
+}
+
+export const inspectionTimeout: Duration = minutes(2);
+
+/** A queue with its approximate counts. */
+export interface QueueDescription {
+  readonly arn: string;
+  /** The messages that are visible or delayed, including those behind a hidden message of their group. */
+  readonly waiting: number;
+  /** The messages that were received and are hidden: they are being processed, or wait for a retry. */
+  readonly inFlight: number;
+  /** The ARN in its redrive policy. */
+  readonly deadLetterQueue: string | undefined;
+}
+
+/** An event source mapping, which makes Lambda poll a queue. */
+export interface Mapping {
+  readonly id: string;
+  readonly functionArn: string;
+  /** `Enabled`, `Disabled`, or a transitional state such as `Enabling`. */
+  readonly state: string;
+}
