@@ -1,89 +1,89 @@
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { createProjectPlayground } from '../console/playground.ts';
-import { type ConsoleSource, startConsoleServer } from '../console/server.ts';
-import { ConsoleSession } from '../console/session.ts';
-import { createShopPlayground } from '../console/shop-playground.ts';
+import { createProjectPlayground, type Playground } from '../console/playground/playground.ts';
+import { PlaygroundSession } from '../console/playground/session.ts';
+import { startConsoleServer } from '../console/server.ts';
+import type { ConsoleSource } from '../console/source.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
-import { findRunningDev } from './dev-files.ts';
 import { usageError } from './errors.ts';
 
-const consoleOptions = {
-  playground: { type: 'boolean', default: false, help: 'run the tutorials, even while dev runs' },
-  config: { type: 'string', value: 'FILE', help: 'run your own handlers instead of the tutorials' },
-  seed: { type: 'string', value: 'N', default: '1', help: "the playground's random seed" },
-  stack: { type: 'string', value: 'NAME', help: 'show this CloudFormation stack' },
-  endpoint: { type: 'string', value: 'URL', help: 'show a deployment in an emulator' },
-  region: { type: 'string', value: 'NAME', help: 'show a deployment in this region' },
-  limit: { type: 'string', value: 'N', default: '1000', help: 'maximum jobs and groups to read' },
+export const serverOptions = {
   port: { type: 'string', value: 'N', default: '0', help: 'the port, or 0 for a free one' },
   open: { type: 'boolean', default: true, help: "print the URL, but don't open a browser" },
 } as const;
 
+const consoleOptions = {
+  stack: { type: 'string', value: 'NAME', help: 'show this CloudFormation stack' },
+  endpoint: { type: 'string', value: 'URL', help: 'show a deployment in an emulator' },
+  region: { type: 'string', value: 'NAME', help: 'show a deployment in this region' },
+  write: { type: 'boolean', default: false, help: 'allow the page to change the deployment' },
+  config: {
+    type: 'string',
+    value: 'FILE',
+    help: 'run this config in a playground, or check what the page submits to a deployment',
+  },
+  ...serverOptions,
+} as const;
+
+type Terminal = Omit<Shell, 'cwd' | 'nodeCommand'>;
+type ServerOptions = OptionValues<typeof serverOptions>;
 type ConsoleOptions = OptionValues<typeof consoleOptions>;
 
 export const consoleCommand = defineCommand({
   options: consoleOptions,
-  notes: `It shows the first of these: the stack of --stack, the deployment in LANEKEEPER_TABLES, _BUCKET and _TARGETS,
-the "lanekeeper dev" that is running in this folder, or a playground in memory. Only a playground can be changed.`,
+  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, or a playground,
+which runs your config in memory with a manual clock and faults. With only --config, it is always the playground.`,
   async run(shell, options) {
-    const port = parseInteger('--port', options.port, { min: 0, max: 65_535 });
-    const deploymentName = selectDeployment(shell, options);
-    const source =
-      deploymentName === undefined
-        ? await openPlayground(shell, options)
-        : await openDeployment(shell, options, deploymentName);
-    await using server = await startConsoleServer(source, port);
-    const interrupt = shell.waitForInterrupt();
-    shell.print(server.url);
-    using _redirectPage = options.open ? openBrowser(server.url, shell.env) : undefined;
-    shell.progress.end();
-    shell.log("This URL contains an access token, so don't share it. Press Ctrl-C to stop.");
-    await interrupt;
-    if (source instanceof ConsoleSession) await source.close();
-    return 'succeeded';
+    if (isDeploymentMeant(shell, options))
+      return serve(shell, await openDeployment(shell, options), options);
+    if (options.write)
+      throw usageError(
+        '--write is for a deployment, so it needs --stack or the LANEKEEPER_* variables',
+      );
+    const file = findConfigFile(options.config, shell.cwd);
+    const config = await loadConfig(pathToFileURL(file));
+    const createPlayground = () => createProjectPlayground(config, basename(dirname(file)));
+    return servePlayground(shell, createPlayground, options);
   },
 });
 
-/** Returns the name of the deployment to show, if any. For a running `lanekeeper dev`, it also sets its variables. */
-function selectDeployment({ env, cwd, log }: Shell, options: ConsoleOptions): string | undefined {
-  const requestedName = options.stack ?? options.endpoint ?? options.region;
-  if (requestedName !== undefined) return requestedName;
-  if (options.playground || options.config !== undefined) return undefined;
-  if (env[environmentVariables.tables] === undefined) Object.assign(env, findRunningDev(cwd));
-  if (env[environmentVariables.tables] === undefined) return undefined;
-  const name = env['AWS_ENDPOINT_URL'] ?? 'AWS';
-  log(`Showing the resources at ${name}. For the tutorials, pass --playground.`);
-  return name;
+function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
+  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return true;
+  return options.config === undefined && env[environmentVariables.tables] !== undefined;
 }
 
-async function openPlayground(shell: Shell, options: ConsoleOptions): Promise<ConsoleSession> {
-  const seed = parseInteger('--seed', options.seed, { min: 0 });
-  if (options.config === undefined) return new ConsoleSession(createShopPlayground, seed);
-  const file = findConfigFile(options.config, shell.cwd);
-  const config = await loadConfig(pathToFileURL(file));
-  return new ConsoleSession(() => createProjectPlayground(config, basename(file)), seed);
-}
-
-async function openDeployment(
-  shell: Shell,
-  options: ConsoleOptions,
-  name: string,
-): Promise<ConsoleSource> {
-  if (options.playground || options.config !== undefined)
-    throw usageError(
-      `${options.playground ? '--playground' : '--config'} runs handlers in memory, so it can't be combined with --stack, --endpoint or --region`,
-    );
-  const limit = parseInteger('--limit', options.limit);
-  // These modules load the AWS SDK, which would slow down the start of a playground.
+async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
+  // This module loads the AWS SDK, which would slow down the start of a playground.
   const { connect } = await import('./deployment.ts');
-  const { createDeploymentSource } = await import('./console-deployment.ts');
-  return createDeploymentSource(await connect(shell, options), name, limit);
+  const { source } = await connect(shell, options);
+  return { getSource: () => source, canWrite: options.write };
+}
+
+export async function servePlayground(
+  shell: Terminal,
+  createPlayground: () => Playground,
+  options: ServerOptions,
+) {
+  await using session = new PlaygroundSession(createPlayground);
+  return await serve(shell, session, options);
+}
+
+/** Serves the console until Ctrl-C. */
+async function serve(shell: Terminal, source: ConsoleSource, options: ServerOptions) {
+  const port = parseInteger('--port', options.port, { min: 0, max: 65_535 });
+  await using server = await startConsoleServer(source, { port });
+  const interrupt = shell.waitForInterrupt();
+  shell.print(server.url);
+  using _redirectPage = options.open ? openBrowser(server.url, shell.env) : undefined;
+  shell.progress.end();
+  shell.log("This URL contains an access token, so don't share it. Press Ctrl-C to stop.");
+  await interrupt;
+  return 'succeeded' as const;
 }
 
 /**

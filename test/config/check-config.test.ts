@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
-import { createProjectPlayground } from '../../lib/console/playground.ts';
+import { createProjectPlayground } from '../../lib/console/playground/playground.ts';
 import { createDevPlan } from '../../lib/dev/plan.ts';
 import {
   type Config,

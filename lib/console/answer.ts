@@ -1,0 +1,39 @@
+import { type Duration, type Instant, max, milliseconds, seconds } from '../core/time.ts';
+import { meterReads } from '../operations/read-units.ts';
+import type { Source } from '../operations/source.ts';
+import type { ConsoleSource } from './source.ts';
+
+/** What the server returns for a page. */
+export interface Answer<Data> {
+  readonly data: Data;
+  /** When it was read, on the clock of the source. In the playground, that is not the real time. */
+  readonly now: Instant;
+  /** What it cost in DynamoDB. Reads in memory cost nothing, so they have none. */
+  readonly readUnits: number | undefined;
+  /** After how much real time the page may ask again. */
+  readonly pollAfter: Duration;
+}
+
+/** The shortest time between two reads of a page from DynamoDB. */
+export const intervals = { overview: seconds(15), list: seconds(10), detail: seconds(5) } as const;
+
+const memoryInterval = milliseconds(250);
+
+/** At $0.125 for a million read units, this is about one cent an hour. */
+const maxUnitsPerSecond = 20;
+
+/** Reads a page, and calculates what that cost and how often it can be repeated. */
+export async function readAnswer<Data>(
+  consoleSource: ConsoleSource,
+  interval: Duration,
+  read: (source: Source) => Data | Promise<Data>,
+): Promise<Answer<Data>> {
+  const { source, getUnits } = meterReads(consoleSource.getSource());
+  const data = await read(source);
+  const now = source.backend.clock.now();
+  if (consoleSource.memory !== undefined)
+    return { data, now, readUnits: undefined, pollAfter: memoryInterval };
+  const readUnits = Math.ceil(getUnits());
+  const pollAfter = max(interval, seconds(Math.ceil(readUnits / maxUnitsPerSecond)));
+  return { data, now, readUnits, pollAfter };
+}

@@ -1,0 +1,88 @@
+// What only services in memory can show: SQS can't list waiting messages, and DynamoDB would need a scan.
+
+import { tryParseJson } from '../core/json.ts';
+import type { Instant } from '../core/time.ts';
+import type { MemoryQueue } from '../local/fifo-queue.ts';
+import type { MemoryStore } from '../local/memory-store.ts';
+import type { StoredMessage } from '../local/queue-messages.ts';
+import type { Row } from '../ports/store.ts';
+import {
+  isRecordKey,
+  listKeyAttributes,
+  pickKey,
+  resolveTable,
+  type TableReference,
+} from '../ports/table.ts';
+import { releaseAttribute } from '../queue/release-request.ts';
+
+export interface Memory {
+  readonly store: MemoryStore;
+  /** The user's own tables. */
+  listTables(): readonly TableReference[];
+  listQueues(): readonly MemoryQueue[];
+}
+
+const maxGroups = 20;
+const maxMessagesPerGroup = 6;
+const maxRows = 100;
+
+/** Lists the first messages of the first groups of each queue, in the order of their delivery. */
+export function listWaitingMessages(memory: Memory, now: Instant) {
+  return memory.listQueues().map((queue) => {
+    const groups = new Map<string, StoredMessage[]>();
+    for (const message of queue.messages()) {
+      const messages = groups.get(message.group) ?? [];
+      messages.push(message);
+      groups.set(message.group, messages);
+    }
+    const firstGroups = [...groups].slice(0, maxGroups).map(([group, messages]) => ({
+      group,
+      count: messages.length,
+      messages: messages.slice(0, maxMessagesPerGroup).map((one) => describeMessage(one, now)),
+    }));
+    return { queue: queue.name, groupCount: groups.size, groups: firstGroups };
+  });
+}
+
+function describeMessage(message: StoredMessage, now: Instant) {
+  const { id, body, dedupId, attributes, receiveCount, visibleAt } = message;
+  const isRelease = attributes?.[releaseAttribute] !== undefined;
+  const label = isRelease ? 'release' : (findLabel(body) ?? dedupId);
+  return { id, label, receiveCount, isInFlight: receiveCount > 0 && visibleAt > now };
+}
+
+/** Returns the job key of a command or an event, or else the `id` in a body. */
+export function findLabel(body: string): string | undefined {
+  const { jobkey, id } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
+  const label = jobkey ?? id;
+  return typeof label === 'string' ? label : undefined;
+}
+
+/** Lists the first rows of the user's tables as text, without the rows and fields that lanekeeper keeps there. */
+export function listTableRows(memory: Memory) {
+  const tables = new Map(
+    memory
+      .listTables()
+      .map(resolveTable)
+      .map((one) => [one.name, one]),
+  );
+  return [...tables.values()].map((table) => {
+    const rows = memory.store
+      .rawRows(table.name)
+      .filter((row) => !isRecordKey(pickKey(table, row)));
+    const firstRows = rows.slice(0, maxRows);
+    const keyNames = listKeyAttributes(table).map(({ name }) => name);
+    const fields = firstRows.flatMap(Object.keys).filter((name) => !name.startsWith('_'));
+    const columns = [...new Set([...keyNames, ...fields])];
+    const cells = firstRows.map((row) => columns.map((name) => formatCell(row[name])));
+    return { name: table.name, count: rows.length, columns, rows: cells };
+  });
+}
+
+function formatCell(value: Row[string]): string {
+  if (typeof value !== 'object') return String(value ?? '');
+  return JSON.stringify(value, (_, item) => {
+    if (typeof item === 'bigint') return String(item);
+    return item instanceof Set ? [...item] : item;
+  });
+}

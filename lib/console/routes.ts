@@ -1,0 +1,141 @@
+// What the page can call. Each route only checks its request and calls one function of lib/operations.
+
+import { type Context, Hono, type TypedResponse } from 'hono';
+import { isFailure, permanent } from '../core/failure.ts';
+import type { Duration } from '../core/time.ts';
+import { formatError } from '../operations/format.ts';
+import { applyJobAction } from '../operations/jobs/actions.ts';
+import { applyBulkAction, previewBulkAction } from '../operations/jobs/bulk.ts';
+import { countJobs } from '../operations/jobs/counts.ts';
+import { readJobData } from '../operations/jobs/data.ts';
+import { readJob } from '../operations/jobs/details.ts';
+import { readJobs } from '../operations/jobs/list.ts';
+import { previewJobAction } from '../operations/jobs/preview.ts';
+import { search } from '../operations/jobs/search.ts';
+import { readGroup, readGroups } from '../operations/lines/groups.ts';
+import { readLimits } from '../operations/lines/limits.ts';
+import { readOverview } from '../operations/overview.ts';
+import type { Source } from '../operations/source.ts';
+import { intervals, readAnswer } from './answer.ts';
+import { listTableRows, listWaitingMessages } from './memory.ts';
+import { playgroundRequestSchema } from './playground/requests.ts';
+import * as schemas from './schemas.ts';
+import { validate } from './schemas.ts';
+import { type ConsoleSource, describeSource } from './source.ts';
+
+/** The type for Hono's client. Any route can also return a {@link Refusal}. */
+export type ConsoleApi = ReturnType<typeof createApi>;
+
+export interface Refusal {
+  readonly error: { readonly code: string; readonly message: string };
+}
+
+export function createApi(consoleSource: ConsoleSource) {
+  return (
+    new Hono()
+      .route('/', createReadRoutes(consoleSource))
+      .route('/', createMemoryRoutes(consoleSource))
+      .route('/previews', createPreviewRoutes(consoleSource))
+      .route('/actions', createActionRoutes(consoleSource))
+      // A refusal has the status 200, because browsers log any other as an error of the page.
+      .onError((error, c) => c.json(toRefusal(error)))
+  );
+}
+
+function createReadRoutes(consoleSource: ConsoleSource) {
+  const { overview, list, detail } = intervals;
+  const answer = createAnswerer(consoleSource);
+  return (
+    new Hono()
+      .get('/source', (c) => answer(c, overview, () => describeSource(consoleSource)))
+      .get('/overview', (c) => answer(c, overview, readOverview))
+      .get('/jobs', validate('query', schemas.jobsQuery), (c) =>
+        answer(c, list, (source) => readJobs(source, c.req.valid('query'))),
+      )
+      .get('/counts', validate('query', schemas.nameQuery), (c) =>
+        answer(c, overview, (source) => countJobs(source, c.req.valid('query'))),
+      )
+      .get('/search', validate('query', schemas.searchQuery), (c) =>
+        answer(c, list, (source) => search(source, c.req.valid('query').text)),
+      )
+      .get('/job', validate('query', schemas.jobQuery), (c) => {
+        const { id, countsAllChildren } = c.req.valid('query');
+        const options = { countsAllChildren: countsAllChildren === 'true' };
+        return answer(c, detail, (source) => readJob(source, id, options));
+      })
+      // No other GET returns data that may be personal.
+      .get('/job/data', validate('query', schemas.jobQuery), (c) =>
+        answer(c, detail, (source) => readJobData(source, c.req.valid('query').id)),
+      )
+      .get('/groups', (c) => answer(c, list, readGroups))
+      .get('/group', validate('query', schemas.groupQuery), (c) =>
+        answer(c, detail, (source) => readGroup(source, c.req.valid('query'))),
+      )
+      .get('/limits', validate('query', schemas.limitsQuery), (c) =>
+        answer(c, list, (source) => readLimits(source, c.req.valid('query'))),
+      )
+  );
+}
+
+function createMemoryRoutes(consoleSource: ConsoleSource) {
+  const answer = createAnswerer(consoleSource);
+  const getMemory = () => consoleSource.memory ?? refuse('the playground and "lanekeeper dev"');
+  const getPlayground = () => consoleSource.playground ?? refuse('the playground');
+  return new Hono()
+    .get('/messages', (c) =>
+      answer(c, intervals.list, ({ backend }) =>
+        listWaitingMessages(getMemory(), backend.clock.now()),
+      ),
+    )
+    .get('/tables', (c) => answer(c, intervals.list, () => listTableRows(getMemory())))
+    .get('/playground', (c) => answer(c, intervals.list, () => getPlayground().describe()))
+    .post('/playground', validate('json', playgroundRequestSchema), (c) =>
+      reply(c, getPlayground().handle(c.req.valid('json'))),
+    );
+}
+
+/** A preview changes nothing, so a read-only console has it too. It contains the command for the terminal. */
+function createPreviewRoutes(consoleSource: ConsoleSource) {
+  return new Hono()
+    .post('/job', validate('json', schemas.jobAction), (c) =>
+      reply(c, previewJobAction(consoleSource.getSource(), c.req.valid('json'))),
+    )
+    .post('/jobs', validate('json', schemas.bulkSelection), (c) =>
+      reply(c, previewBulkAction(consoleSource.getSource(), c.req.valid('json'))),
+    );
+}
+
+function createActionRoutes(consoleSource: ConsoleSource) {
+  return new Hono()
+    .use(async (c, next) => {
+      if (consoleSource.canWrite) return next();
+      const message = 'this console is read-only. Start it again with --write, or use the terminal';
+      return c.json(toRefusal(permanent('read-only', message)), 403);
+    })
+    .post('/job', validate('json', schemas.jobAction), (c) =>
+      reply(c, applyJobAction(consoleSource.getSource(), c.req.valid('json'))),
+    )
+    .post('/jobs', validate('json', schemas.bulkAction), (c) =>
+      reply(c, applyBulkAction(consoleSource.getSource(), c.req.valid('json'))),
+    );
+}
+
+function createAnswerer(consoleSource: ConsoleSource) {
+  return <Data>(c: Context, interval: Duration, read: (source: Source) => Data | Promise<Data>) =>
+    reply(c, readAnswer(consoleSource, interval, read));
+}
+
+/** The operations return plain JSON, so the client gets their own types. Hono would derive new ones, field by field. */
+async function reply<Body>(c: Context, body: Promise<Body>) {
+  const response: Response = c.json((await body) as object);
+  return response as Response & TypedResponse<Body, 200, 'json'>;
+}
+
+function refuse(sources: string): never {
+  throw permanent('request-invalid', `this exists only in ${sources}`);
+}
+
+function toRefusal(error: Error): Refusal {
+  if (isFailure(error)) return { error: { code: error.code, message: error.message } };
+  return { error: { code: 'unexpected', message: formatError(error) } };
+}

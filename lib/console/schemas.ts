@@ -1,0 +1,70 @@
+// The shapes of what the page sends. The operations check what the values mean.
+
+import { vValidator } from '@hono/valibot-validator';
+import * as v from 'valibot';
+import { permanent } from '../core/failure.ts';
+import type { JobId } from '../core/ids.ts';
+
+/** Checks the query or the body of a request. @throws Failure `request-invalid` */
+export function validate<Target extends 'query' | 'json', Schema extends v.GenericSchema>(
+  target: Target,
+  schema: Schema,
+) {
+  return vValidator(target, schema, ({ issues }): void => {
+    if (issues === undefined) return;
+    const field = v.getDotPath(issues[0]) ?? target;
+    throw permanent('request-invalid', `"${field}" is invalid. ${issues[0].message.slice(0, 200)}`);
+  });
+}
+
+const text = v.string();
+const optionalText = v.optional(text);
+const jobId = v.pipe(
+  text,
+  v.nonEmpty(),
+  v.transform((id) => id as JobId),
+);
+
+export const nameQuery = v.object({ name: optionalText });
+export const searchQuery = v.object({ text });
+export const jobQuery = v.object({ id: jobId, countsAllChildren: v.optional(v.literal('true')) });
+export const groupQuery = v.object({ name: text, key: text });
+export const limitsQuery = v.object({ name: optionalText, key: optionalText });
+export const jobsQuery = v.object({
+  tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'])),
+  name: optionalText,
+  group: optionalText,
+  after: optionalText,
+});
+
+/** Unlike the command line, the page must always say what it saw, so that a stale page changes nothing. */
+const job = v.object({
+  id: jobId,
+  generation: v.number(),
+  status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled']),
+});
+const jobs = v.pipe(v.array(job), v.maxLength(1000), v.readonly());
+const retryOrCancel = v.picklist(['retry', 'cancel']);
+
+export const jobAction = v.variant('kind', [
+  v.object({ kind: v.literal('submit'), name: text, key: text, input: v.unknown() }),
+  v.object({ kind: v.literal('notify'), job, name: text, id: text, data: v.unknown() }),
+  v.object({ kind: retryOrCancel, job, force: v.optional(v.boolean()), reason: optionalText }),
+  v.object({ kind: v.literal('correct'), job, input: v.unknown(), reason: optionalText }),
+  v.object({ kind: v.literal('skip'), job }),
+]);
+
+export const bulkSelection = v.object({
+  kind: retryOrCancel,
+  of: v.variant('kind', [
+    v.object({ kind: v.literal('jobs'), jobs }),
+    v.object({
+      kind: v.literal('tab'),
+      tab: v.picklist(['active', 'waiting', 'failed']),
+      name: optionalText,
+      group: optionalText,
+    }),
+  ]),
+});
+
+export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });

@@ -1,0 +1,42 @@
+import type { Source } from '../operations/source.ts';
+import type { Memory } from './memory.ts';
+import type { PlaygroundSession } from './playground/session.ts';
+
+/** What a console shows: the playground, `lanekeeper dev` or a deployment. */
+export interface ConsoleSource {
+  /** Every request calls this, because a reset of the playground and a reload of `dev` replace the source. */
+  getSource(): Source;
+  /** Without this, the server refuses every action. */
+  readonly canWrite: boolean;
+  readonly account?: string | undefined;
+  readonly region?: string | undefined;
+  /** Only `dev` reloads code. */
+  getLoadState?(): LoadState;
+  /** Only services in memory can list their waiting messages and their tables. */
+  readonly memory?: Memory | undefined;
+  readonly playground?: PlaygroundSession;
+}
+
+export interface LoadState {
+  /** When the running code was loaded. */
+  readonly loadedAt: number | undefined;
+  /** Why the newest code could not be loaded. The last good code keeps running. */
+  readonly loadError: string | undefined;
+}
+
+export type SourceDescription = ReturnType<typeof describeSource>;
+
+/** Returns the facts that all pages need, such as those in the header. */
+export function describeSource(consoleSource: ConsoleSource) {
+  const { canWrite, account, region, memory } = consoleSource;
+  const { kind, name, catalog, checks } = consoleSource.getSource();
+  const { loadedAt, loadError } = consoleSource.getLoadState?.() ?? {};
+  const abilities = {
+    canWrite,
+    canSubmit: checks !== undefined,
+    isInMemory: memory !== undefined,
+    /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
+    isDataHidden: kind === 'deployment',
+  };
+  return { kind, name, account, region, catalog, loadedAt, loadError, ...abilities };
+}
