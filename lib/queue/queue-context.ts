@@ -11,6 +11,7 @@ import {
   retryLater,
 } from '../batch/answers.ts';
 import type { HandlerContext } from '../batch/handler-context.ts';
+import { Requests } from '../batch/requests.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { copyArgument } from '../core/copy-argument.ts';
 import type { JobClient } from '../jobs/client.ts';
@@ -34,7 +35,11 @@ type OrVoid<A> = A | void;
  * branches return nothing.
  */
 export interface QueueContext<in Used = never> extends HandlerContext {
-  /** Submits, reads and changes the jobs in `uses`. To submit one only if your writes are committed, use `done`. */
+  /**
+   * Submits, reads and changes the jobs in `uses`. To submit one only if your writes are committed, use `done`.
+   *
+   * If the handler doesn't await a change, the message waits for it, and its error counts as one of the handler.
+   */
   readonly jobs: JobClient<Used>;
   /** Reads the tables in `uses`. */
   readonly tables: Tables<Used>;
@@ -99,15 +104,19 @@ export function bindCode<Item, Used>(
   const tables = createTables(backend, permissions);
   async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
     const answers = new AnswerTracker();
+    const requests = new Requests();
     const returned = await call({
       signal: parent.signal,
       remaining: parent.remaining,
       context: parent.context,
-      jobs: jobs as JobClient<Used>,
+      jobs: trackChanges(jobs, requests) as JobClient<Used>,
       tables: tables as Tables<Used>,
       done: (settings) => answers.track('done({ writes })', done(copyArgument(settings))),
       retryLater: (settings) => answers.track('retryLater(…)', retryLater(settings)),
     });
+    // A call inside `forEach(async …)` counts as awaited, although the handler hasn't waited for it.
+    await requests.waitForAll();
+    requests.throwDroppedError();
     answers.requireReturned(returned);
     return returned;
   }
@@ -120,6 +129,22 @@ export function bindCode<Item, Used>(
     handle: async (message, parent) =>
       requireAnswer(await run(parent, (context) => code.handle(toItem(message), context))),
   };
+}
+
+/** Lets `requests` know the calls that change a job. Once the message is deleted, nothing would repeat one that is lost. */
+function trackChanges(jobs: JobClient, requests: Requests): JobClient {
+  const track =
+    <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
+    (...args: Arguments) =>
+      requests.add(method(...copyArgument(args)));
+  return {
+    ...jobs,
+    submit: track(jobs.submit),
+    submitMany: track(jobs.submitMany),
+    notify: track(jobs.notify),
+    cancel: track(jobs.cancel),
+    retry: track(jobs.retry),
+  } as JobClient;
 }
 
 /** The client comes from a job in `uses`, so that the bundle of a handler without jobs doesn't contain their code. */

@@ -85,6 +85,23 @@ describe('a parent', () => {
     expect(await local.getParent()).toMatchObject({ output: [4, 20] });
   });
 
+  it('waits for a child that it has not awaited', async () => {
+    const parent = defineParent(async (job) => void job.call('one', double, request('slow', 1)));
+    await using local = await runParent(parent);
+    expect(await describeJob(local, parent, 'ada-0')).toBe('waiting for children');
+
+    await local.clock.advance(days(1.1));
+
+    expect(await describeJob(local, parent, 'ada-0')).toBe('succeeded');
+  });
+
+  it('fails with children that it has not awaited', async () => {
+    const parent = defineParent(async (job) => void job.all('all', double, inputs('broken', 2)));
+    await using local = await runParent(parent);
+
+    expect(await local.getParent()).toMatchObject({ failure: { code: 'child-failed' } });
+  });
+
   it('can race a child against a timeout', async () => {
     const parent = defineParent((job) =>
       Promise.race([

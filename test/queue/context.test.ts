@@ -73,6 +73,59 @@ describe('the context of a queue', () => {
     });
   });
 
+  it('acknowledges a message only after a submission that is not awaited, also if that has to be repeated', async () => {
+    const orders = defineQueue({
+      name: 'orders',
+      parse: String,
+      uses: [payout],
+      handle: async (_, { jobs }) => void jobs.submit(payout, { key: 'a', input: '' }),
+    });
+    await using local = await startLocal({ jobs: [payout], queues: [orders] });
+    local.faults.outage('dynamodb', minutes(1));
+
+    await local.queue(orders).send('', { group: 'A' });
+    await local.runUntilIdle();
+
+    expect(local.events(payout)).toHaveLength(1);
+  });
+
+  it.each<[string, Work]>([
+    ['job-key-invalid', async ({ jobs }) => void jobs.submit(payout, { key: '', input: '' })],
+    ['job-key-invalid', async ({ jobs }) => void jobs.submitMany(payout, [{ key: '', input: '' }])],
+    ['job-missing', async ({ jobs }) => void jobs.cancel(payout, 'a')],
+  ])('fails the message with %s if a call that is not awaited does', async (code, work) => {
+    expect(await runMessage([payout], work)).toMatchObject({ codes: [code] });
+  });
+
+  it('lets the handler catch the error of a call', async () => {
+    const cancel: Work = async ({ jobs }) => void (await jobs.cancel(payout, 'a').catch(() => {}));
+
+    expect(await runMessage([payout], cancel)).toMatchObject({ codes: [] });
+  });
+
+  it('commits the writes of done only after the submissions of an async forEach', async () => {
+    const seen: unknown[] = [];
+    const orders = defineQueue({
+      name: 'orders',
+      parse: String,
+      uses: [payout, sellers],
+      async handle(_, context) {
+        // biome-ignore lint/nursery/noMisusedPromises: this is the mistake under test.
+        ['a', 'b'].forEach(async (key) => {
+          await context.jobs.submit(payout, { key, input: '' });
+          seen.push(await context.tables.get(sellers, { id: 'ann' }));
+        });
+        return save(context);
+      },
+    });
+    await using local = await startLocal({ jobs: [payout], queues: [orders] });
+
+    await local.queue(orders).send('', { group: 'A' });
+    await local.runUntilIdle();
+
+    expect(seen).toEqual([undefined, undefined]);
+  });
+
   it('fails only the message whose answer handleBatch has not returned', async () => {
     const orders = defineQueue({
       name: 'orders',

@@ -32,6 +32,8 @@ export interface ChildSteps<in Used = never> {
    * Starts children, and returns when all of them have ended. Meanwhile this job is `waiting`: it keeps its group's
    * turn, and frees its worker and the slot of its limit. Cancelling it cancels the children.
    *
+   * If `run` returns without having awaited the call, the job still waits, and the error counts as one of `run`.
+   *
    * To recover from `child-failed`, retry the failed children, and then this job.
    *
    * @throws Failure `child-failed` once all have ended, if one failed or was cancelled and `allowFailures` is not set.

@@ -1,10 +1,11 @@
 import { AsyncResource } from 'node:async_hooks';
+import type { Call } from '../../batch/call.ts';
 import { type Failure, permanent } from '../../core/failure.ts';
 import { elapsed, maxTime, toDate } from '../../core/time.ts';
 import type { AttemptState } from '../attempt.ts';
 import { haveAllEnded } from '../children/batches.ts';
 import type { JobDefinition } from '../define-job.ts';
-import { type Call, resolveWith } from './call.ts';
+import { resolveWith } from './call.ts';
 import { readNotification } from './notifications.ts';
 import { findRecord, recordField, type WaitRecord } from './records.ts';
 import type { ResultQueue } from './result-queue.ts';

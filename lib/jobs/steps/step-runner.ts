@@ -1,6 +1,8 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { type Call, createCall } from '../../batch/call.ts';
 import { hasTimeLeft } from '../../batch/handler-context.ts';
 import { Pace } from '../../batch/pace.ts';
+import { Requests } from '../../batch/requests.ts';
 import { createFailureText, type FailureText } from '../../core/failure-text.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { elapsed, zero } from '../../core/time.ts';
@@ -11,21 +13,13 @@ import { type EndingPolicy, findFinalFailure } from '../end-attempt.ts';
 import type { JobRow } from '../job-row.ts';
 import { emitFailedStep } from '../telemetry.ts';
 import type { StepContext, WaitSettings } from './api.ts';
-import {
-  type Call,
-  continueWhenAwaited,
-  createCall,
-  rejectWith,
-  resolveWith,
-  type Settle,
-} from './call.ts';
+import { Chains, rejectWith, resolveWith, type Settle } from './call.ts';
 import { FailedSteps } from './failed-steps.ts';
 import { getNotificationSchema } from './notifications.ts';
 import { OpenWaits, type WaitCall } from './open-waits.ts';
 import { Patience } from './patience.ts';
 import { createStepKey, loadStepValue } from './read-step.ts';
 import { findRecord, type StepRecord } from './records.ts';
-import { Requests } from './requests.ts';
 import { ResultQueue } from './result-queue.ts';
 import { StepNames } from './step-names.ts';
 import { StepStore } from './step-store.ts';
@@ -71,6 +65,7 @@ export class StepRunner {
   readonly #workBetweenSteps: WorkBetweenSteps;
   readonly #patience: Patience;
   readonly #requests = new Requests();
+  readonly #chains = new Chains();
   /** Tells a nested step from a parallel one, and work between steps from work inside them. */
   readonly #caller = new AsyncLocalStorage<Caller | undefined>();
   readonly #givenUp: JobRow['givenUp'];
@@ -114,6 +109,7 @@ export class StepRunner {
     this.#attempt.onNotification = () => this.#markChanged();
     void this.#runTask(async () => {
       const answer = await this.#caller.run({ kind: 'run' }, code);
+      await this.#chains.awaitDropped();
       this.#end ??= { kind: 'returned', answer };
     });
     // The code may return without having awaited a step.
@@ -185,9 +181,9 @@ export class StepRunner {
     return this.#waits.holdDuring(this.step(name, read));
   }
 
-  /** See {@link continueWhenAwaited}. The new promise is ours, so it is no work between steps. */
+  /** See {@link Chains.add}. The new promise is ours, so it is no work between steps. */
   chain<A, B>(first: Promise<A>, next: (value: A) => Promise<B>): Promise<B> {
-    return this.#caller.run(undefined, () => continueWhenAwaited(first, next));
+    return this.#caller.run(undefined, () => this.#chains.add(first, next));
   }
 
   /** For `job.progress`. The job doesn't begin to wait before the note is sent, but may end without it. */

@@ -1,11 +1,11 @@
 import { type Call, createCall } from './call.ts';
 
-/** The calls of `job.writeFile` and `job.jobs` in one attempt. A missing `await` loses neither their work nor their errors. */
+/** The calls of `jobs` and `job.writeFile` in one run of the user's code. A missing `await` loses neither their work nor their errors. */
 export class Requests {
   readonly #running = new Map<Call, Promise<void>>();
   readonly #errors = new Map<Call, unknown>();
 
-  /** Returns the promise for the job's code, which never causes an unhandled rejection. */
+  /** Returns the promise for the code, which never causes an unhandled rejection. */
   add<T>(request: Promise<T>): Promise<T> {
     const call = createCall();
     const onError = (error: unknown) => {
@@ -20,6 +20,10 @@ export class Requests {
   /** Waits for the requests that the code has not awaited. */
   async waitForDropped(): Promise<void> {
     for (const [call, end] of this.#running) if (!call.promise.isAwaited) await end;
+  }
+
+  async waitForAll(): Promise<void> {
+    for (const end of this.#running.values()) await end;
   }
 
   /** @throws the first error of a request that the code has not awaited */

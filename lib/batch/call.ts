@@ -1,0 +1,38 @@
+/** One call by the user's code, for example of `job.step`. If a job's attempt ends first, its promise stays pending. */
+export interface Call {
+  readonly promise: Promise<unknown> & { readonly isAwaited: boolean; onFirstAwait?: () => void };
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+export function createCall(): Call {
+  let settlers!: Omit<Call, 'promise'>;
+  const promise = new WatchedPromise((resolve, reject) => {
+    settlers = { resolve, reject };
+  });
+  // The code may await the promise later. An unhandled rejection would kill the process, with all its other jobs.
+  promise.catch(() => {});
+  promise.isAwaited = false;
+  return { promise, ...settlers };
+}
+
+/** Knows whether the user's code has asked for its result: `await`, `catch` and `Promise.all` all call `then`. */
+class WatchedPromise extends Promise<unknown> {
+  isAwaited = false;
+  onFirstAwait?: () => void;
+
+  /** `then` returns a plain promise. One made by this constructor would look like work between steps. */
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: this is a promise.
+  override then<A, B>(
+    onValue?: ((value: unknown) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    if (!this.isAwaited) this.onFirstAwait?.();
+    this.isAwaited = true;
+    return super.then(onValue, onError);
+  }
+}
