@@ -8,7 +8,7 @@ import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, type Duration, hours, milliseconds } from '../core/time.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
-import { createJobs, type JobClient } from '../jobs/client.ts';
+import type { JobClient } from '../jobs/client.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { createJobEvent, type EventOf } from '../jobs/job-event.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
@@ -18,11 +18,12 @@ import type { Row } from '../ports/store.ts';
 import type { PrimaryKey, TableReference } from '../ports/table.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
 import type { Faults, TriggeredFault } from './faults.ts';
+import { createLocalJobs } from './local-jobs.ts';
 import { type LocalQueue, openLocalQueue } from './local-queue.ts';
 import { createLocalTables, type LocalTables } from './local-tables.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './rules.ts';
-import { createTestClock, isInSandbox } from './test-clock.ts';
+import { createTestClock } from './test-clock.ts';
 import { TimeDriver } from './time-driver.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
@@ -93,6 +94,7 @@ const settingNames: SettingNames<LocalSettings<string, unknown>> = {
 export interface LocalEnvironment<Queues extends string = never, ClockKind = 'manual'>
   extends AsyncDisposable {
   readonly backend: Backend;
+  /** Its `submit` and `submitMany` throw the Failure `job-unknown` for a job that is not in `jobs`. */
   readonly jobs: JobClient;
   readonly tables: LocalTables;
   readonly faults: Faults;
@@ -156,7 +158,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
   const rules = startRules(parts);
   return {
     backend,
-    jobs: createLocalJobs(backend, driver),
+    jobs: createLocalJobs(parts, driver),
     tables: createLocalTables(backend),
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
@@ -182,15 +184,6 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
       }
     },
   };
-}
-
-/** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */
-function createLocalJobs(backend: Backend, driver: TimeDriver | undefined): JobClient {
-  const jobs = createJobs(backend);
-  if (driver === undefined) return jobs;
-  const sleep: Clock['sleep'] = (duration) =>
-    isInSandbox() ? backend.clock.sleep(duration) : driver.advance(duration);
-  return { ...jobs, wait: createJobs({ ...backend, clock: { ...backend.clock, sleep } }).wait };
 }
 
 function listBuiltInFunctions({ relay, sweeper, timer, waker, scheduler }: LocalParts) {

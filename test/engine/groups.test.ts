@@ -3,6 +3,7 @@ import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { tables } from '../../lib/core/resources.ts';
 import {
   type Attempt,
+  createJobs,
   days,
   defineJob,
   type GroupSettings,
@@ -184,7 +185,7 @@ describe('the jobs of a group', () => {
     const { payout, ended } = defineOrdered(undefined, group);
     const removed = defineJob({ name: 'removed', input: task, group, run: async () => {} });
     await using local = await startLocal({ jobs: [payout] });
-    await local.jobs.submit(removed, request('ada', 0));
+    await createJobs(local.backend).submit(removed, request('ada', 0));
     await local.jobs.submit(payout, request('ada', 1));
     await local.clock.advance(hours(2.5));
     expect(local.telemetry('job-stuck')[0]?.job).toBe(createJobId('removed', 'ada-0'));

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, fifoHandler } from '../../lib/index.ts';
+import { createJobs, defineJob, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { FifoHandlerSettings } from '../../lib/queue/fifo-handler.ts';
 import {
@@ -46,9 +46,18 @@ describe('a mistake that types would have caught', () => {
     );
   });
 
+  it('is refused: submitting a job that was not started', async () => {
+    await using local = await startLocal({ jobs: [job('known')] });
+    const request = { key: 'a', input: {} };
+    const message = 'job "other" was not started. Add it to the jobs of startLocal';
+
+    await expect(local.jobs.submit(job('other'), request)).rejects.toThrow(message);
+    await expect(local.jobs.submitMany(job('other'), [request])).rejects.toThrow(message);
+  });
+
   it('is named when the local environment is stuck: a job without a worker', async () => {
     await using local = await startLocal({ jobs: [job('known')] });
-    await local.jobs.submit(job('other'), { key: 'a', input: {} });
+    await createJobs(local.backend).submit(job('other'), { key: 'a', input: {} });
 
     const result = await local.runUntilIdle();
 

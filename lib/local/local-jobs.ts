@@ -1,0 +1,40 @@
+import { permanent } from '../core/failure.ts';
+import { createJobs, type JobClient } from '../jobs/client.ts';
+import type { Job } from '../jobs/define-job.ts';
+import { getDefinition } from '../jobs/get-definition.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { LocalParts } from './assemble.ts';
+import { isInSandbox } from './test-clock.ts';
+import type { TimeDriver } from './time-driver.ts';
+
+/** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
+export function createLocalJobs(
+  { backend, deployed }: LocalParts,
+  driver: TimeDriver | undefined,
+): JobClient {
+  const jobs = createJobs(backend);
+  const ifStarted =
+    <Rest extends unknown[], Result>(submit: (job: Job, ...rest: Rest) => Promise<Result>) =>
+    async (job: Job, ...rest: Rest) => {
+      const { name } = getDefinition(job);
+      if (Object.hasOwn(deployed, name)) return submit(job, ...rest);
+      throw permanent(
+        'job-unknown',
+        `job "${name}" was not started. Add it to the jobs of startLocal`,
+      );
+    };
+  return {
+    ...jobs,
+    submit: ifStarted(jobs.submit<Job>),
+    submitMany: ifStarted(jobs.submitMany<Job>),
+    wait: driver ? createAdvancingWait(backend, driver) : jobs.wait,
+  } as JobClient;
+}
+
+/** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */
+function createAdvancingWait(backend: Backend, driver: TimeDriver): JobClient['wait'] {
+  const sleep: Clock['sleep'] = (duration) =>
+    isInSandbox() ? backend.clock.sleep(duration) : driver.advance(duration);
+  return createJobs({ ...backend, clock: { ...backend.clock, sleep } }).wait;
+}
