@@ -33,6 +33,7 @@ export class TimeDriver {
   readonly #isBusy: () => boolean;
   /** How many open resources belong to other code. Timers are not counted, because they can end at any moment. */
   #unrelatedResources = countFilesAndSockets();
+  readonly #timersOfJest = countTimersOfJest();
 
   constructor(
     clock: VirtualClock,
@@ -89,7 +90,7 @@ export class TimeDriver {
         poolTime = measureThreadPool();
         quietSince = Math.min(hostTimers.now(), start + maxWait.withOpenResource);
       }
-      const resources = process.getActiveResourcesInfo().length;
+      const resources = process.getActiveResourcesInfo().length - this.#timersOfJest;
       if (hostTimers.now() - quietSince <= this.#chooseMaxWait(resources)) continue;
       // Waiting for these resources did not help, so they are ignored from now on.
       this.#unrelatedResources = Math.max(this.#unrelatedResources, resources);
@@ -118,6 +119,16 @@ function measureThreadPool(): number {
 
 function countFilesAndSockets(): number {
   return process.getActiveResourcesInfo().filter((kind) => kind !== 'Timeout').length;
+}
+
+/**
+ * While a test runs, Jest has a timer for its timeout, and one for the reporter if that is in the same process. If we
+ * took them for timers of a handler, a mock that never settles would cost the longer {@link maxWait}.
+ */
+function countTimersOfJest(): number {
+  // biome-ignore lint/style/noProcessEnv: this is no setting. Jest sets it in every test.
+  if (process.env['JEST_WORKER_ID'] === undefined) return 0;
+  return Math.min(2, process.getActiveResourcesInfo().length - countFilesAndSockets());
 }
 
 /** Whether the process is waiting for the file system or a DNS lookup. Such requests always end by themselves. */

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { addDuration, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { TimeDriver } from '../../lib/local/time-driver.ts';
 import { VirtualClock } from '../../lib/local/virtual-clock.ts';
@@ -76,6 +76,19 @@ describe('advancing the manual clock', () => {
 
   it('lets a handler that never settles run into its timeout', async () => {
     expect(await measureVirtualTime(() => new Promise(() => {}))).toBe('work timed out');
+  });
+
+  it("does not take the timer of Jest's test timeout for one of a handler that never settles", async () => {
+    vi.stubEnv('JEST_WORKER_ID', '1');
+    const onTimeout = vi.fn();
+    const testTimeout = globalThis.setTimeout(onTimeout, seconds(25));
+    onTestFinished(() => {
+      globalThis.clearTimeout(testTimeout);
+      vi.unstubAllEnvs();
+    });
+
+    expect(await measureVirtualTime(() => new Promise(() => {}))).toBe('work timed out');
+    expect(onTimeout).not.toHaveBeenCalled();
   });
 
   it('works in a test that uses fake timers', async () => {
