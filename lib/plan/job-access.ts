@@ -21,7 +21,12 @@ export const getJobIdPattern = (jobName: string): string => `${jobName}-${anyHas
 
 export const jobRows: readonly string[] = ['job#*'];
 
-/** An existing table may hold other data too, and `group#*` would match a key as common as `group#admins`. */
+/**
+ * Whoever may change a job gets all lines. A job keeps its group and its limit when a deployment removes or renames
+ * them, and `notify`, `cancel` and `retry` write its entry there.
+ *
+ * An existing table may hold other data too, and `group#*` would match a key as common as `group#admins`.
+ */
 const lineRows: readonly string[] = [`group#*#${anyHash}`, `limit#*#${anyHash}`];
 
 export const batchRows: readonly string[] = ['children#*#*'];
@@ -55,9 +60,7 @@ export function allowAllCalls(): Statement[] {
 }
 
 /**
- * Allows all that `createJobs` can do with these jobs. That includes all lines, because a job keeps its group and its
- * limit when a deployment removes or renames them, and `notify`, `cancel` and `retry` write its entry there.
- *
+ * Allows all that `createJobs` can do with these jobs.
  * @throws Failure `setting-invalid` if the jobs are too many
  */
 export function allowCalls(jobs: Jobs, owner: string): Statement[] {
@@ -89,8 +92,6 @@ export interface WorkerReach {
   readonly called: Jobs;
   /** The jobs whose rows it writes and whose commands it sends: those that it calls, or gives a turn or a slot. */
   readonly written: Jobs;
-  /** The jobs whose lines it writes. */
-  readonly lineOwners: Jobs;
 }
 
 /**
@@ -102,7 +103,7 @@ export function findWorkerReach(ownJobs: Jobs, usedJobs: Jobs, allJobs: Jobs): W
   const inGroups = unite(ownJobs, findSharers('group', ownJobs, allJobs));
   const inLimits = findSharers('limit', inGroups, allJobs);
   const written = unite(called, inGroups, inLimits);
-  return { ownJobs, called, written, lineOwners: unite(called, inGroups) };
+  return { ownJobs, called, written };
 }
 
 const unite = (...lists: readonly Jobs[]): Jobs => [...new Set(lists.flat())];
@@ -117,9 +118,9 @@ function findSharers(line: 'group' | 'limit', jobs: Jobs, allJobs: Jobs): Jobs {
  * @throws Failure `setting-invalid` if the keys don't fit into one IAM policy
  */
 export function allowWork(reach: WorkerReach, allJobs: Jobs, owner: string): Statement[] {
-  const { ownJobs, called, written, lineOwners } = reach;
+  const { ownJobs, called, written } = reach;
   const batches = ownJobs.map((job) => getBatchPattern(job, allJobs));
-  const rows = [...listJobRows(written), ...listLineRows(lineOwners), ...batches];
+  const rows = [...listJobRows(written), ...lineRows, ...batches];
   checkPolicySize(rows, owner, written);
   const usedJobs = called.filter((job) => !ownJobs.includes(job));
   const ownObjects = [...listObjects('inputs', called), ...listObjects('results', ownJobs)];

@@ -39,6 +39,7 @@ const casesByRole: Readonly<Record<string, readonly Case[]>> = {
     ['GetObject', 'ResultsBucket', `parked/${ownQueue}/1.json`, `parked/${otherQueue}/1.json`],
   ],
   Jobcopy: [
+    ['DeleteItem', 'TablesJobs', `group#removed#${'0'.repeat(32)}`, 'group#admins'],
     ['PutItem', 'TablesMessages', history('copy'), group(ownQueue)],
     ['PutItem', 'TablesMessages', history('copy'), history('copy-all')],
     ['PutObject', 'ResultsBucket', result('copy'), result('copy-all')],

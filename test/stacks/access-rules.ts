@@ -32,7 +32,7 @@ export function listAccessRules(names: Names, { functions }: Account): readonly 
     ...Object.entries(names.targets).flatMap(([name, url]) => listTargetRules(names, name, url)),
     ...listConsumerRules(names, 'OrdersWorker', 'orders.fifo', 'orders.fifo'),
     ...deadLetterRules,
-    ...listSharedRules(names),
+    ...listSharedRules(names, [...functions.keys()]),
   ];
 }
 
@@ -103,13 +103,14 @@ function listQueueRules(url: string, reader: string, senders: readonly string[])
   ];
 }
 
-function listSharedRules(names: Names): readonly Rule[] {
+function listSharedRules(names: Names, functionIds: readonly string[]): readonly Rule[] {
   const { table, rows, objects } = createBuilders(names);
-  const lineWriters = ['Jobcopy', 'Jobarchive', ...callers, ...publishers];
+  const workers = functionIds.filter((id) => id.startsWith('Job'));
+  const lineWriters = [...workers, ...callers, ...publishers];
   return [
     [rows('jobs', `group#archive#${hash}`, rowActions), lineWriters],
     [rows('jobs', `limit#disk#${hash}`, rowActions), lineWriters],
-    [rows('jobs', `group#other#${hash}`, rowActions), [...callers, ...publishers]],
+    [rows('jobs', `group#other#${hash}`, rowActions), lineWriters],
     // An existing table or bucket holds other data too.
     [rows('jobs', 'customer#1', rowActions), []],
     [rows('jobs', 'group#admins', rowActions), []],
