@@ -160,7 +160,9 @@ export async function markFollowedUp(
   const retention = findRetention(run.deployed, job.kind);
   const hadOutage = isQueueDown || failure?.kind === 'outage';
   const facts = { now: run.clock.now(), retention, hadOutage };
-  const write = buildMark(job, { published, toRelease: undefined, needsRelay: undefined }, facts);
+  const publishError = failure?.reason.slice(0, 200);
+  const done = { published, publishError, toRelease: undefined, needsRelay: undefined };
+  const write = buildMark(job, done, facts);
   if (write !== undefined) await tryCommit(run, [write], run.scope);
   return true;
 }

@@ -131,6 +131,8 @@ export interface JobFields extends JobState {
   readonly result?: ObjectInfo;
   /** The outbox: one event for each time that the job has ended. Erasing the job removes them. */
   readonly events: readonly StoredEvent[];
+  /** For operators: why the target didn't accept the first unpublished event at the last try. */
+  readonly publishError?: string | undefined;
 
   /** The last attempt. It stays after the attempt's end, so that a write without a response is recognized later. */
   readonly attemptId?: string;

@@ -148,7 +148,7 @@ async function uploadRecord({ backend, message }: Delivery, record: string): Pro
 /** Commits a parked message together with the new state of its group. */
 async function commitParking(
   { backend, context }: Delivery,
-  writes: readonly [message: Write, group: Write],
+  writes: readonly [message: Write, ...group: Write[]],
 ): Promise<'parked' | 'already-parked' | 'superseded'> {
   const commit = await tryCommit(backend, writes, context.invocationScope);
   if (commit.kind === 'committed') return 'parked';
@@ -210,6 +210,15 @@ export interface ParkedMessage {
 export const groupKey = ({ queue, groupId }: GroupLocation): Key => ({
   pk: `group#${queue}#${groupId}`,
   sk: 'state',
+});
+
+/**
+ * The key of a group's entry in the list of its queue's parked groups. The transactions that park and reopen the group
+ * write and delete it. No group has an empty id, so the list's `pk` is that of no group, and needs no other permission.
+ */
+export const parkedListKey = ({ queue, groupId }: GroupLocation): Key => ({
+  pk: groupKey({ queue, groupId: '' }).pk,
+  sk: groupId,
 });
 
 export const parkedPrefix = 'parked#';
@@ -294,7 +303,7 @@ export const buildParkGroupWrites = (
   group: GroupState,
   parkedMessage: ParkedMessage,
   failure: Failure,
-): readonly [Write, Write] => [
+): readonly [Write, Write, Write] => [
   buildStoreMessageWrite(group, parkedMessage),
   buildUpdateGroupWrite(group, {
     set: {
@@ -308,6 +317,7 @@ export const buildParkGroupWrites = (
     },
     remove: ['ttl'],
   }),
+  { table: tables.messages, key: parkedListKey(group), when: [], kind: 'put', fields: {} },
 ];
 
 /** Builds the writes that store a message behind the others of a parked group. */

@@ -42,7 +42,7 @@ import {
   buildClaimGroupWrite,
   buildDropMessageWrites,
   buildRemoveMessageWrites,
-  buildReopenGroupWrite,
+  buildReopenGroupWrites,
   buildSetAttemptsWrite,
   buildUpdateReasonWrite,
 } from './release-writes.ts';
@@ -292,7 +292,7 @@ async function endRelease(release: Release, writes: readonly Write[] = []): Prom
 async function reopenGroup(release: Release): Promise<Outcome> {
   const { backend, group } = release;
   const now = backend.clock.now();
-  const update = await commit(release, [buildReopenGroupWrite(group, now)]);
+  const update = await commit(release, buildReopenGroupWrites(group, now));
   if (update.kind === 'refused') {
     const current = parseGroup(group, update.row);
     if (current.epoch === group.epoch) return endWithInconsistentGroup(release, current);

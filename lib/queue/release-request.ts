@@ -39,11 +39,16 @@ export interface StoredRequest extends ReleaseRequest {
   readonly sequenceNumber: string;
 }
 
-/** Stores a request, and returns the message to send to the group's queue. Returns `undefined` if the group is open. */
+/**
+ * Stores a request, and returns the message to send to the group's queue. Returns `undefined` if the group is open.
+ *
+ * @param requestId - 26 digits or capital letters. Requests with the same id run once. By default, it is a new one
+ */
 export async function storeReleaseRequest(
   backend: Pick<Backend, 'store' | 'clock' | 'random'>,
   location: GroupLocation,
   request: ReleaseRequest,
+  requestId?: string,
 ): Promise<OutgoingMessage | undefined> {
   const { store, clock, random } = backend;
   const { state, parkedAt } = await readGroup(store, location);
@@ -52,7 +57,7 @@ export async function storeReleaseRequest(
   // The release deletes the row when it ends. The time to live is for a request whose message never arrives.
   const ttl = timeToLive(clock.now(), durations.recordRetention);
   const fields = { ...request, parkedAt, sequenceNumber, ttl };
-  const id = random.ulid();
+  const id = requestId ?? random.ulid();
   const key = requestKey(location, id);
   await tryCommit(backend, [{ table: tables.messages, key, when: [], kind: 'put', fields }]);
   return buildReleaseMessage(location, id, id);

@@ -8,6 +8,7 @@ import {
   failureFields,
   type GroupState,
   type ParkedMessage,
+  parkedListKey,
   parkedMessageKey,
 } from './parked-group.ts';
 
@@ -68,18 +69,22 @@ export const buildDropMessageWrites = (
   },
 ];
 
-/** Builds the write that reopens a group. It is refused while messages are parked. */
-export function buildReopenGroupWrite(group: GroupState, now: Instant): Write {
+/** Builds the writes that reopen a group and take it off the list. They are refused while messages are parked. */
+export function buildReopenGroupWrites(group: GroupState, now: Instant): readonly [Write, Write] {
   const ttl = timeToLive(now, durations.recordRetention);
   const update = buildUpdateGroupWrite(group, {
     set: { state: 'open', epoch: group.epoch + 1, ttl },
     remove: ['code', 'reason', 'parkedAt'],
   });
-  return {
+  const reopening: Write = {
     ...update,
     when: [
       ...update.when,
       { kind: 'equals', field: 'parkedCount', value: 0, guard: 'group-empty' },
     ],
   };
+  return [
+    reopening,
+    { table: tables.messages, key: parkedListKey(group), when: [], kind: 'delete' },
+  ];
 }

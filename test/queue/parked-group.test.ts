@@ -18,7 +18,7 @@ import {
   buildClaimGroupWrite,
   buildDropMessageWrites,
   buildRemoveMessageWrites,
-  buildReopenGroupWrite,
+  buildReopenGroupWrites,
   buildSetAttemptsWrite,
   buildUpdateReasonWrite,
 } from '../../lib/queue/release-writes.ts';
@@ -74,7 +74,7 @@ guardContract('updating the reason of a parked group', {
   ...parkedGuards,
 });
 guardContract('reopening a group', {
-  write: () => buildReopenGroupWrite(parkedAtEpoch(7), now),
+  write: () => buildReopenGroupWrites(parkedAtEpoch(7), now)[0],
   on: [empty],
   refused: {
     'group-state': { ...empty, state: 'open' },
@@ -139,7 +139,7 @@ describe('a group’s row', () => {
     expect(store.row()).toMatchObject({ code: 'worse', reason: 'it is worse' });
 
     await store.commit(buildRemoveMessageWrites(parkedAtEpoch(8), message(1)));
-    await store.commit(buildReopenGroupWrite(parkedAtEpoch(8), 3_000 as Instant));
+    await store.commit(buildReopenGroupWrites(parkedAtEpoch(8), 3_000 as Instant));
     expect(store.row()).toEqual({
       ...row,
       ...open,
@@ -203,7 +203,7 @@ describe('a group’s row', () => {
     await commitAndRecordEpoch(buildParkGroupWrites(store.group(), message(1), failure));
     await commitAndRecordEpoch(buildClaimGroupWrite(store.group()));
     await commitAndRecordEpoch(buildRemoveMessageWrites(store.group(), message(1)));
-    await commitAndRecordEpoch(buildReopenGroupWrite(store.group(), now));
+    await commitAndRecordEpoch(buildReopenGroupWrites(store.group(), now));
 
     expect(epochs).toEqual([1, 2, 2, 3]);
   });

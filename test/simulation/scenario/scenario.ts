@@ -9,7 +9,7 @@ import type {
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
 import { commitWithRetry } from '../../../lib/queue/commit.ts';
-import { groupKey } from '../../../lib/queue/parked-group.ts';
+import { groupKey, parkedListKey } from '../../../lib/queue/parked-group.ts';
 import type { Action, SendAction } from './actions.ts';
 import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';
@@ -181,7 +181,11 @@ class ScenarioRun implements ScenarioInstance<Action> {
     const local = this.#local;
     let problemsAtLastRelease: number | undefined;
     await this.#advanceWhile(async () => {
-      if (local.row('messages', groupKey({ queue, groupId }))?.['state'] !== 'parked') return false;
+      const isParked = local.row('messages', groupKey({ queue, groupId }))?.['state'] === 'parked';
+      const isListed = local.row('messages', parkedListKey({ queue, groupId })) !== undefined;
+      if (isListed !== isParked)
+        throw new Error(`the list of parked groups is wrong about group ${groupId}`);
+      if (!isParked) return false;
       const problems = local.triggeredFaults().length + local.telemetry('message-failed').length;
       if (problems === problemsAtLastRelease)
         throw new Error(`group ${groupId} is still parked after a release in which nothing failed`);
