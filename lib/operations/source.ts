@@ -44,6 +44,14 @@ export interface CatalogJob {
   readonly limit?: CatalogLimit | undefined;
   /** The names of the notifications that it accepts. */
   readonly notifications: readonly string[];
+  /** @default unknown, so all that have a row in the table `messages` are shown */
+  readonly schedules?: readonly CatalogSchedule[] | undefined;
+}
+
+export interface CatalogSchedule {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
 }
 
 export interface CatalogLimit {

@@ -142,7 +142,8 @@ async function isLastJobOpen({ run, schedule, row }: Position): Promise<boolean>
   return job !== undefined && !hasEnded(parseJobRowOrThrow(job));
 }
 
-const formatJobKey = ({ name }: Schedule, tick: Instant) => `${name}/${formatIsoTime(tick)}`;
+export const formatJobKey = ({ name }: Pick<Schedule, 'name'>, tick: Instant) =>
+  `${name}/${formatIsoTime(tick)}`;
 
 async function createRequest(schedule: Schedule, tick: Instant): Promise<CheckedRequest> {
   const { job, id, overlap } = schedule;

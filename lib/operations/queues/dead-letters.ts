@@ -1,0 +1,144 @@
+import type { SQSRecord } from 'aws-lambda';
+import { permanent } from '../../core/failure.ts';
+import { toMessageGroupId } from '../../core/ids.ts';
+import type { Instant } from '../../core/time.ts';
+import type { QueueAdmin } from '../../ports/queue-admin.ts';
+import { copyAttributes, parseDeadLetterReason } from '../../queue/dead-letter.ts';
+import { type Found, found } from '../section.ts';
+import { findQueue, type QueueSource } from './find-queue.ts';
+import { shortenBody } from './parked-groups.ts';
+import type { DeadLetterView } from './views.ts';
+
+/** Which dead letters to visit. All filters must match, and the bounds of the time are inclusive. */
+export interface DeadLetterSelection {
+  /** The queue from which they came. */
+  readonly queue: string;
+  readonly limit: number;
+  readonly id?: string | undefined;
+  readonly group?: string | undefined;
+  readonly code?: string | undefined;
+  readonly since?: number | undefined;
+  readonly until?: number | undefined;
+}
+
+export interface Visit {
+  readonly matched: number;
+  readonly passedOver: number;
+  /** Why it ended before the queue did. */
+  readonly stop?: 'limit' | 'passed-over';
+}
+
+export interface Visitor {
+  /** Returns `remove` to delete the dead letter. */
+  visit(letter: DeadLetterView, record: SQSRecord): Promise<'remove' | 'keep'>;
+  onRemoved?: ((letter: DeadLetterView) => void) | undefined;
+  onProgress?: ((visit: Visit) => void) | undefined;
+}
+
+/** Bounds the memory of a visit, and ends one that is so slow that SQS keeps delivering the same messages again. */
+export const maxPassedOver = 20_000;
+
+/**
+ * Lists the first dead letters of a queue with their bodies. That hides them from others for a moment, so never poll it.
+ * It is cut off if SQS counts more than it has delivered, as it does if a group has more than ten.
+ */
+export async function listDeadLetters(
+  source: QueueSource,
+  queue: string,
+): Promise<Found<readonly DeadLetterView[]>> {
+  const { count } = await findDeadLetterQueue(source, queue);
+  const letters: DeadLetterView[] = [];
+  await visitDeadLetters(
+    source,
+    { queue, limit: 50 },
+    {
+      async visit(letter) {
+        letters.push({ ...letter, body: shortenBody(letter.body) });
+        return 'keep';
+      },
+    },
+  );
+  return found(letters, count > letters.length);
+}
+
+/** @throws Failure `queue-unknown` or `no-dead-letters` */
+export async function findDeadLetterQueue(source: QueueSource, name: string) {
+  const { address } = await findQueue(source, name);
+  const { arn: sourceArn, deadLetterQueue } = await source.queues.describe(address);
+  if (deadLetterQueue === undefined) {
+    const message = `queue "${name}" has no dead-letter queue. Pass the source queue, not the dead-letter queue itself`;
+    throw permanent('no-dead-letters', message);
+  }
+  const { arn, waiting, inFlight } = await source.queues.describe(deadLetterQueue);
+  return { arn, sourceArn, count: waiting + inFlight };
+}
+
+/**
+ * Calls the visitor once for each selected dead letter.
+ *
+ * Receiving a message hides it, so all that stay in the queue are made visible again at the end, even after an error.
+ */
+export async function visitDeadLetters(
+  source: QueueSource,
+  selection: DeadLetterSelection,
+  { visit, onRemoved, onProgress }: Visitor,
+): Promise<Visit> {
+  const { queues } = source;
+  const { arn } = await findDeadLetterQueue(source, selection.queue);
+  const limit = selection.id === undefined ? selection.limit : 1;
+  // By message id. The messages themselves are not kept, because their bodies can be large.
+  const receiptHandles = new Map<string, string>();
+  const counts = { matched: 0, passedOver: 0 };
+  try {
+    for await (const { record, isRepeat } of receiveAll(queues, arn, receiptHandles)) {
+      const letter = toView(record);
+      const isMatch = !isRepeat && isSelected(letter, selection);
+      counts[isMatch ? 'matched' : 'passedOver'] += 1;
+      if (isMatch && (await visit(letter, record)) === 'remove') {
+        await queues.delete(arn, record.receiptHandle);
+        receiptHandles.delete(letter.id);
+        onRemoved?.(letter);
+      }
+      onProgress?.(counts);
+      if (counts.matched === limit) return selection.id ? counts : { ...counts, stop: 'limit' };
+      if (counts.passedOver === maxPassedOver) return { ...counts, stop: 'passed-over' };
+    }
+    return counts;
+  } finally {
+    await queues.makeVisible(arn, [...receiptHandles.values()]);
+  }
+}
+
+/** Records the handles of a batch before yielding it, because the caller may stop in the middle of a batch. */
+async function* receiveAll(queues: QueueAdmin, arn: string, receiptHandles: Map<string, string>) {
+  for (let batch = await queues.receive(arn); batch.length > 0; batch = await queues.receive(arn)) {
+    yield* batch.map((record) => {
+      const isRepeat = receiptHandles.has(record.messageId);
+      receiptHandles.set(record.messageId, record.receiptHandle);
+      return { record, isRepeat };
+    });
+  }
+}
+
+function toView(record: SQSRecord): DeadLetterView {
+  const { MessageGroupId = '', SequenceNumber = '', ...system } = record.attributes;
+  return {
+    id: record.messageId,
+    groupId: MessageGroupId,
+    sequenceNumber: SequenceNumber,
+    failedAt: Number(system.SentTimestamp) as Instant,
+    ...parseDeadLetterReason(copyAttributes(record), system.MessageDeduplicationId),
+    body: record.body,
+  };
+}
+
+function isSelected(letter: DeadLetterView, selection: DeadLetterSelection): boolean {
+  const { id, group, code, since = 0, until = Infinity } = selection;
+  return (
+    (id === undefined || id === letter.id) &&
+    (group === undefined || toMessageGroupId(group) === letter.groupId) &&
+    (code === undefined || code === letter.code) &&
+    letter.failedAt >= since &&
+    letter.failedAt <= until
+  );
+}

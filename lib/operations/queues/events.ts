@@ -1,0 +1,160 @@
+import type { StoredEvent } from '../../core/cloud-event.ts';
+import type { JobId } from '../../core/ids.ts';
+import { dueIndex, tables, targets } from '../../core/resources.ts';
+import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import { elapsed } from '../../core/time.ts';
+import { readDeployedJobs } from '../../jobs/deployment.ts';
+import { listDueKeys } from '../../jobs/due.ts';
+import { type FollowUpRun, followUp } from '../../jobs/follow-up.ts';
+import { type JobRow, parseJobId } from '../../jobs/job-row.ts';
+import { SharedFills } from '../../jobs/lines/shared-fills.ts';
+import { readWellFormedJob } from '../../jobs/malformed-rows.ts';
+import { getEventTarget } from '../../jobs/messages.ts';
+import { Publisher } from '../../outbox/publisher.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Store } from '../../ports/store.ts';
+import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { type Findings, reportUnread } from '../findings.ts';
+import { formatAge, formatCount } from '../format.ts';
+import { cutOff, type Found, found, mapSection, readSection, type Section } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import { say } from '../text.ts';
+import type { TargetBacklog, UnpublishedEvent } from './views.ts';
+
+/** How many jobs are read. Each costs a read unit. */
+const limits = { overview: 5, page: 40, resend: 1_000 } as const;
+
+/** Reads the backlog of each target. A project without jobs has no targets. */
+export async function readEvents(source: JobSource): Promise<Section<readonly TargetBacklog[]>> {
+  if (source.catalog.jobs.length === 0) return found([]);
+  return mapSection(await readSection(() => readBacklog(source, limits.page)), (events) =>
+    [...new Set([targets.events, ...events.map(({ target }) => target)])].map((target) => ({
+      target,
+      events: events.filter((event) => event.target === target),
+    })),
+  );
+}
+
+export async function checkEvents(source: JobSource): Promise<Findings> {
+  if (source.catalog.jobs.length === 0) return { alerts: [], checks: [] };
+  const backlog = await readSection(() => readBacklog(source, limits.overview));
+  if (backlog.kind === 'failed')
+    return { alerts: [reportUnread('the backlog of events', backlog.reason)], checks: [] };
+  const [oldest] = backlog.value;
+  if (oldest === undefined) {
+    // If the backlog is cut off without an event, we have still read all jobs that have ended, because they come first.
+    const detail = backlog.kind === 'read' ? 'none is late' : 'none of an ended job is late';
+    return { alerts: [], checks: [{ name: 'Events', detail }] };
+  }
+  const age = formatAge(elapsed(oldest.time, source.backend.clock.now()));
+  const alert = {
+    kind: 'events',
+    severity: 'warning',
+    title: say`The events of ${countJobs(backlog)} are late`,
+    detail: say`One has waited ${age} for the target ${oldest.target}, and the timer keeps trying. ${oldest.error}`,
+    link: { label: 'Open events', to: { kind: 'events' } },
+  } as const;
+  return { alerts: [alert], checks: [] };
+}
+
+/** Reads up to `limit` jobs from the index `due`, and returns their unpublished events, oldest first. */
+export async function readBacklog(
+  { backend: { store } }: JobSource,
+  limit: number,
+): Promise<Found<readonly UnpublishedEvent[]>> {
+  const { kind, value: ids } = cutOff(await listDueJobs(store, limit + 1), limit);
+  const jobs = await Promise.all(ids.map((id) => readWellFormedJob(store, id)));
+  const events = jobs.flatMap((job) => {
+    // While a job has `needsRelay`, nobody has tried to publish its event yet.
+    const event = job && !job.needsRelay && findUnpublished(job);
+    if (!event) return [];
+    const { id, jobKey, dueAt: nextTry, publishError: error } = job;
+    const { type, time } = event;
+    const target = getEventTarget(job);
+    return { event: event.id, job: id, jobKey, type, target, time, nextTry, error };
+  });
+  return { kind, value: events.sort((a, b) => a.time - b.time) };
+}
+
+/** A job that was retried before its event went out is in `check`, and all others are in `send`. */
+async function listDueJobs(store: Store, limit: number): Promise<readonly JobId[]> {
+  // A job that changes while we read can turn up twice.
+  const ids = new Set<JobId>();
+  for (const pk of [...listDueKeys('send'), ...listDueKeys('check')]) {
+    const query = { index: dueIndex.index, pk, limit: limit - ids.size };
+    for await (const entry of store.query(tables.jobs, query)) ids.add(parseJobId(entry));
+    if (ids.size === limit) break;
+  }
+  return [...ids];
+}
+
+export function findUnpublished({ events, published }: JobRow): StoredEvent | undefined {
+  return events.find(({ sequence }) => sequence > published);
+}
+
+function countJobs({ kind, value }: Found<readonly unknown[]>): string {
+  return `${kind === 'cut-off' ? 'at least ' : ''}${formatCount(value.length, 'job')}`;
+}
+
+const noBacklog = 'No event waits for its target.';
+
+export async function previewResend(source: JobSource): Promise<Preview> {
+  const backlog = await readBacklog(source, limits.page);
+  const isPossible = backlog.value.length > 0;
+  const effects = [
+    say`This sends the events of ${countJobs(backlog)} now, oldest first, instead of at the timer's next try.`,
+    say`An event that is still not accepted stays in the backlog.`,
+  ];
+  return {
+    title: 'Send the late events again?',
+    button: 'Resend',
+    effects: isPossible ? effects : [say`${noBacklog}`],
+    isPossible,
+    command: formatCommand(source, ['outbox', 'retry']),
+  };
+}
+
+export async function applyResend(source: JobSource): Promise<Outcome> {
+  const { value: backlog } = await readBacklog(source, limits.resend);
+  if (backlog.length === 0) return { kind: 'unchanged', message: say`${noBacklog}` };
+  const { published, unsent } = await resendEvents(source, backlog);
+  const problem = unsent[0] && ` The target did not accept the others: ${unsent[0].reason}`;
+  return {
+    kind: published > 0 ? 'done' : 'refused',
+    message: say`Published the events of ${String(published)} of ${formatCount(backlog.length, 'job')}.${problem}`,
+  };
+}
+
+/** Follows the jobs up as the timer would, but one after the other, so that the events of a group keep their order. */
+export async function resendEvents(
+  { backend }: JobSource,
+  backlog: readonly UnpublishedEvent[],
+  onPublished?: (jobCount: number) => void,
+) {
+  const unsent: { readonly event: string; readonly reason: string }[] = [];
+  const run = await createFollowUpRun(backend, (report) => {
+    if (report.kind === 'publish-delayed' || report.kind === 'event-rejected')
+      unsent.push({ event: report.event, reason: report.failure.message });
+  });
+  let published = 0;
+  for (const { job: id } of backlog) {
+    const failuresBefore = unsent.length;
+    const job = await readWellFormedJob(run.store, id);
+    if (job !== undefined) await followUp(run, job);
+    if (unsent.length === failuresBefore) published += 1;
+    onPublished?.(published);
+  }
+  return { published, unsent };
+}
+
+/** The follow-up also sets a job's expiry, so it needs the deployed retentions. */
+async function createFollowUpRun(
+  backend: Backend,
+  observe: (event: TelemetryEvent) => void,
+): Promise<FollowUpRun> {
+  const { store, clock, random } = backend;
+  const deployed = await readDeployedJobs(backend)();
+  const send = new Publisher(backend).open(undefined);
+  const engine = { store, clock, random, observe, deployed, send };
+  return { ...engine, caller: 'timer', fills: new SharedFills(engine), hasTimeLeft: () => true };
+}

@@ -1,0 +1,38 @@
+import { isFailure, permanent } from '../../core/failure.ts';
+import { targets } from '../../core/resources.ts';
+import type { CatalogQueue, Source } from '../source.ts';
+
+export type QueueSource = Pick<Source, 'queues' | 'catalog'>;
+
+/**
+ * Finds the queue that an operator means: by its name in the catalog, one of its jobs, its name in alarms such as
+ * `consumer-audit`, or its name, URL or ARN in SQS. With the last three, it need not be in the catalog.
+ *
+ * @throws Failure `queue-unknown`
+ */
+export async function findQueue(
+  { queues, catalog }: QueueSource,
+  name: string,
+): Promise<CatalogQueue> {
+  const named = catalog.queues.find((queue) => listNames(queue).includes(name));
+  if (named !== undefined) return named;
+  const { arn } = await queues.describe(name).catch((cause: unknown) => {
+    if (!isFailure(cause) || cause.code !== 'queue-unknown') throw cause;
+    const known = catalog.queues.flatMap((queue) => [queue.name, ...queue.jobs]);
+    const choices = known.length > 0 ? `one of ${[...new Set(known)].join(', ')}, or ` : '';
+    const message = `there is no queue "${name}". Pass ${choices}the name, URL or ARN of a queue in SQS`;
+    throw permanent('queue-unknown', message, { cause });
+  });
+  const other: CatalogQueue = { name, kind: 'queue', address: arn, jobs: [] };
+  return catalog.queues.find((queue) => getSqsName(queue) === getSqsName(other)) ?? other;
+}
+
+function listNames({ name, kind, jobs }: CatalogQueue): readonly string[] {
+  const formatTarget = kind === 'job' ? targets.commands : targets[kind];
+  return [name, ...jobs].flatMap((each) => [each, formatTarget(each)]);
+}
+
+/** A queue's URL and its ARN both end in its name. */
+export function getSqsName({ address }: CatalogQueue): string {
+  return address.split(/[/:]/).at(-1) ?? address;
+}

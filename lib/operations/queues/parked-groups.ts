@@ -1,0 +1,138 @@
+import { toMessageGroupId } from '../../core/ids.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { tables } from '../../core/resources.ts';
+import type { Store } from '../../ports/store.ts';
+import {
+  droppedPrefix,
+  findGroupRowFailure,
+  type GroupLocation,
+  groupKey,
+  parkedListKey,
+  parkedPrefix,
+  parseParkedGroup,
+  parseParkedMessage,
+} from '../../queue/parked-group.ts';
+import { cutOff, type Found, found, readSection } from '../section.ts';
+import type { CatalogQueue, JobSource, Source } from '../source.ts';
+import { findQueue, getSqsName } from './find-queue.ts';
+import type { ParkedGroupData, ParkedGroupView, ParkedMessageView } from './views.ts';
+
+export type ParkedGroupWithReason = NonNullable<ParkedGroupData['parked']>;
+
+/** Lists up to `limit` parked groups of a queue, without the messages of their failures. */
+export async function listParkedGroups(
+  source: JobSource,
+  queue: CatalogQueue,
+  limit: number,
+): Promise<Found<readonly ParkedGroupView[]>> {
+  const { kind, value } = await listParkedGroupsWithReasons(source, queue, limit);
+  return { kind, value: value.map(hideReason) };
+}
+
+/** Reads the first `limit` groups by their ids, and sorts them oldest first. */
+export async function listParkedGroupsWithReasons(
+  { backend }: JobSource,
+  queue: CatalogQueue,
+  limit: number,
+): Promise<Found<readonly ParkedGroupWithReason[]>> {
+  if (!canPark(queue) || !backend.store.knows(tables.messages)) return found([]);
+  const { pk } = parkedListKey(locateGroup(queue, ''));
+  const ids: string[] = [];
+  for await (const { sk } of backend.store.query(tables.messages, { pk, limit: limit + 1 }))
+    ids.push(String(sk));
+  const { kind, value } = cutOff(ids, limit);
+  const groups = await Promise.all(value.map((id) => readParkedGroup(backend.store, queue, id)));
+  // A group that was reopened after the query is left out.
+  const parked = groups.filter((group) => group !== undefined);
+  return { kind, value: parked.sort((a, b) => a.parkedAt - b.parkedAt) };
+}
+
+/** Finds the queues that have parked a group with this key. It takes one read for each queue that can park. */
+export async function listParkedGroupsNamed(
+  { backend, catalog }: JobSource,
+  key: string,
+): Promise<readonly ParkedGroupView[]> {
+  const groups = await Promise.all(
+    catalog.queues
+      .filter(canPark)
+      .map((queue) => readParkedGroup(backend.store, queue, toMessageGroupId(key))),
+  );
+  return groups.filter((group) => group !== undefined).map(hideReason);
+}
+
+/** Reads why a group is parked, and its first messages. @throws Failure `queue-unknown` */
+export async function readParkedGroupData(
+  source: Source,
+  request: { readonly queue: string; readonly group: string; readonly limit?: number },
+): Promise<ParkedGroupData> {
+  const { store } = source.backend;
+  const { limit = 20 } = request;
+  const queue = await findQueue(source, request.queue);
+  const group = toMessageGroupId(request.group);
+  return {
+    parked: await readParkedGroup(store, queue, group),
+    messages: await readSection(async () =>
+      cutOff(await readMessages(store, locateGroup(queue, group), limit + 1), limit),
+    ),
+  };
+}
+
+/** Returns `undefined` if the group is open. A malformed row holds up its group too, so it counts as parked. */
+export async function readParkedGroup(
+  store: Store,
+  queue: CatalogQueue,
+  group: string,
+): Promise<ParkedGroupWithReason | undefined> {
+  const key = groupKey(locateGroup(queue, group));
+  const stored = await store.read(tables.messages, key);
+  if (stored === undefined) return undefined;
+  const row = { ...stored, ...key };
+  const failure = findGroupRowFailure(row);
+  const parked = parseParkedGroup(
+    failure ? { ...row, state: 'parked', code: failure.code, reason: failure.message } : row,
+  );
+  if (parked === undefined) return undefined;
+  const { parkedCount, parkedAt, code, reason } = parked;
+  const version = `${parkedAt}-${stored['epoch']}`;
+  return { queue: queue.name, group, messages: parkedCount, parkedAt, code, reason, version };
+}
+
+export function locateGroup(queue: CatalogQueue, groupId: string): GroupLocation {
+  return { queue: getSqsName(queue), groupId };
+}
+
+/** Jobs wait in their own rows, and a standard queue has no order to keep. */
+const canPark = ({ kind, address }: CatalogQueue) => kind !== 'job' && address.endsWith('.fifo');
+
+const hideReason = ({ reason: _, ...view }: ParkedGroupWithReason): ParkedGroupView => view;
+
+async function readMessages(store: Store, location: GroupLocation, limit: number) {
+  const { pk } = groupKey(location);
+  const messages: ParkedMessageView[] = [];
+  for (const [state, prefix] of [
+    ['parked', parkedPrefix],
+    ['dropped', droppedPrefix],
+  ] as const) {
+    if (messages.length === limit) break;
+    const query = { pk, prefix, limit: limit - messages.length };
+    for await (const row of store.query(tables.messages, query)) {
+      const message = parseParkedMessage(row, prefix);
+      if (message === undefined) continue;
+      const { sequenceNumber, messageId, attempts, parkedAt, record = '' } = message;
+      const { body } = Object(tryParseJson(record));
+      messages.push({
+        ...{ state, sequenceNumber, messageId, attempts, parkedAt },
+        dropReason: state === 'dropped' ? String(row['dropReason']) : undefined,
+        body: typeof body === 'string' ? shortenBody(body) : undefined,
+      });
+    }
+  }
+  return messages;
+}
+
+const maxBodyLength = 10_000;
+
+/** A body can have 1 MiB, and a list has many. */
+export function shortenBody(body: string): string {
+  return body.length > maxBodyLength ? `${body.slice(0, maxBodyLength)} …` : body;
+}

@@ -1,0 +1,69 @@
+import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { formatCount } from '../format.ts';
+import type { Source } from '../source.ts';
+import { code, listParts, say, type Text } from '../text.ts';
+import { findQueue } from './find-queue.ts';
+import type { PauseAction } from './views.ts';
+
+/** The states through which Lambda takes a mapping. */
+export const mappingStates = {
+  pause: { pending: 'Disabling', final: 'Disabled' },
+  resume: { pending: 'Enabling', final: 'Enabled' },
+} as const;
+
+export async function previewPauseAction(source: Source, action: PauseAction): Promise<Preview> {
+  const { kind } = action;
+  const { queue, waiting, obstacle } = await planChange(source, action);
+  const button = kind === 'pause' ? 'Pause' : 'Resume';
+  const messages = `about ${formatCount(waiting, 'waiting message')}`;
+  const effects =
+    kind === 'pause'
+      ? [
+          say`Nothing reads ${queue.name} until you resume it. Running invocations finish.`,
+          say`It has ${messages}. They stay for up to 14 days, and no failures are counted.`,
+        ]
+      : [say`The handler of ${queue.name} reads its queue again, which has ${messages}.`];
+  if (queue.jobs.length > 1)
+    effects.push(say`The queue is shared, so this affects ${listParts(queue.jobs.map(code))}.`);
+  return {
+    title: `${button} the queue ${queue.name}?`,
+    button,
+    effects: obstacle ? [obstacle.message] : effects,
+    isPossible: obstacle === undefined,
+    command: formatCommand(source, [kind, action.queue]),
+  };
+}
+
+/** Disables or enables the event source mappings of a queue. It doesn't wait for Lambda to apply that. */
+export async function applyPauseAction(source: Source, action: PauseAction): Promise<Outcome> {
+  const { queue, updates, obstacle } = await planChange(source, action);
+  if (obstacle !== undefined) return obstacle;
+  for (const { id } of updates) await source.queues.setMappingEnabled(id, action.kind === 'resume');
+  const shared = queue.jobs.length > 1 && `, which ${queue.jobs.join(' and ')} share`;
+  return {
+    kind: 'done',
+    message: say`Sent a request to ${action.kind} the queue ${queue.name}${shared}.`,
+  };
+}
+
+async function planChange(source: Source, { kind, queue: name }: PauseAction) {
+  const queue = await findQueue(source, name);
+  const { arn, waiting } = await source.queues.describe(queue.address);
+  const mappings = await source.queues.listMappings(arn);
+  const { pending, final } = mappingStates[kind];
+  // Lambda rejects an update while the same change is under way.
+  const updates = mappings.filter(({ state }) => state !== pending && state !== final);
+  const refuse = (outcome: Outcome['kind'], message: Text) => ({ kind: outcome, message });
+  let obstacle: Outcome | undefined;
+  if (mappings.length === 0)
+    obstacle = refuse(
+      'refused',
+      say`No event source mapping reads ${queue.name}, so there is nothing to ${kind}. If containers read it, scale their service instead.`,
+    );
+  else if (updates.length === 0)
+    obstacle = refuse(
+      'unchanged',
+      say`There is nothing to ${kind}: that is already done or under way.`,
+    );
+  return { queue, waiting, updates, obstacle };
+}

@@ -1,0 +1,110 @@
+import type { SQSRecord } from 'aws-lambda';
+import { transient } from '../../core/failure.ts';
+import type { GroupId } from '../../core/ids.ts';
+import type { Duration } from '../../core/time.ts';
+import type { OutgoingMessage } from '../../ports/sender.ts';
+import { buildRedrivenAttributes, copyAttributes } from '../../queue/dead-letter.ts';
+import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { formatCount } from '../format.ts';
+import type { Source } from '../source.ts';
+import { say } from '../text.ts';
+import {
+  type DeadLetterSelection,
+  findDeadLetterQueue,
+  type Visit,
+  type Visitor,
+  visitDeadLetters,
+} from './dead-letters.ts';
+import type { DeadLetterAction } from './views.ts';
+
+/** How many dead letters one click removes, so that the page gets its answer within a minute or so. */
+const maxPerAction = 1_000;
+
+/** It only counts, because listing the dead letters would hide them. */
+export async function previewDeadLetterAction(
+  source: Source,
+  { kind, queue, id }: DeadLetterAction,
+): Promise<Preview> {
+  const { count } = await findDeadLetterQueue(source, queue);
+  const button = kind === 'purge' ? 'Purge' : 'Redrive';
+  const estimate = count > maxPerAction ? `${maxPerAction} of about` : 'about';
+  const subject = id ? `the dead letter ${id}` : `${estimate} ${formatCount(count, 'dead letter')}`;
+  const effects =
+    kind === 'purge'
+      ? [say`This deletes ${subject} of ${queue}. It can't be undone.`]
+      : [
+          say`This sends ${subject} back to ${queue}, whose handler gets each one again.`,
+          say`A redriven message comes after the newer messages of its group.`,
+        ];
+  const all = [...(kind === 'purge' ? ['--all'] : []), '--limit', String(maxPerAction)];
+  return {
+    title: `${button} ${id ? 'a dead letter' : 'the dead letters'} of ${queue}?`,
+    button,
+    effects: count > 0 ? effects : [say`The queue ${queue} has no dead letters.`],
+    isPossible: count > 0,
+    confirmation: kind === 'purge' ? source.name : undefined,
+    command: formatCommand(source, ['dead-letters', kind, queue, ...(id ? ['--id', id] : all)]),
+  };
+}
+
+export async function applyDeadLetterAction(
+  source: Source,
+  { kind, ...selection }: DeadLetterAction,
+): Promise<Outcome> {
+  const { matched, stop } = await removeDeadLetters(source, kind, {
+    ...selection,
+    limit: maxPerAction,
+  });
+  if (matched === 0) {
+    const message = say`SQS delivered no such dead letter. It is gone already, or somebody else is listing the queue.`;
+    return { kind: 'unchanged', message };
+  }
+  const verb = kind === 'purge' ? 'Deleted' : 'Sent back';
+  const rest = stop && ' There may be more.';
+  return { kind: 'done', message: say`${verb} ${formatCount(matched, 'dead letter')}.${rest}` };
+}
+
+/**
+ * Deletes the selected dead letters. `redrive` first sends each one back to its queue, and then waits for `interval`.
+ *
+ * @throws Failure `redrive-unsent` if SQS doesn't accept a message, which then stays a dead letter
+ */
+export async function removeDeadLetters(
+  source: Source,
+  kind: DeadLetterAction['kind'],
+  selection: DeadLetterSelection,
+  { interval, ...callbacks }: Omit<Visitor, 'visit'> & { readonly interval?: Duration } = {},
+): Promise<Visit> {
+  const { backend } = source;
+  const { sourceArn } = await findDeadLetterQueue(source, selection.queue);
+  async function sendBack(record: SQSRecord): Promise<void> {
+    const [result] = await backend.sender.send(sourceArn, [buildRedrivenMessage(record)]);
+    if (result?.kind === 'sent') return;
+    const message = `SQS did not accept message ${record.messageId}, so it stays a dead letter: ${result?.reason}`;
+    throw transient('redrive-unsent', message);
+  }
+  return visitDeadLetters(source, selection, {
+    ...callbacks,
+    async visit(_, record) {
+      if (interval !== undefined) await backend.clock.sleep(interval);
+      if (kind === 'redrive') await sendBack(record);
+      return 'remove';
+    },
+  });
+}
+
+/** If we crash between the send and the delete, a FIFO queue drops the copy of a repeat within 5 minutes. */
+function buildRedrivenMessage(record: SQSRecord): OutgoingMessage {
+  const { messageId, body, attributes: system } = record;
+  // Lambda's recursive loop detection counts invocations in `Lineage`. If it has stopped this message once, the old
+  // count would make it do so again.
+  const traceHeader = system.AWSTraceHeader?.replace(/;Lineage=[^;]*/, '');
+  return {
+    id: `redriven:${messageId}`,
+    groupId: (system.MessageGroupId ?? messageId) as GroupId,
+    body,
+    attributes: buildRedrivenAttributes(body, copyAttributes(record)),
+    ...(traceHeader && { traceHeader }),
+    ...(system.MessageGroupId && { tenantId: system.MessageGroupId }),
+  };
+}
