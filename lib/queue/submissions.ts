@@ -60,7 +60,9 @@ async function sendWithChecks<Result extends CommitResult>(
 
     const { pk, sk } = (transaction[commit.index] as Write).key;
     if (sk === 'job') existing.set(pk, commit.row);
-    // A job that has got its turn needs no more checks. In a busy group, that can happen to one job after the other.
+    // Say a message submits 20 jobs of one group, and is delivered again while they run. Each time we check, another of
+    // them may have got its turn, which refuses the transaction. That job needs no more checks, so we have made
+    // progress, and such a refusal doesn't count against `maxChecks`.
     if (sk !== 'job' || checkEntry(commit.row).length > 0) failedChecks += 1;
   }
   throw outageError(

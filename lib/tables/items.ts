@@ -24,9 +24,11 @@ export async function convertItem(table: Table, subject: string, item: unknown) 
   const defaults = Object.entries(Object(parsed)).filter(
     ([name, value]) => Object(item)[name] === undefined && isScalar(value),
   );
+  const key = pickKey(table, item as Row);
+  if (defaults.length === 0) return { key, fields: item };
   const completed = { ...Object(item), ...Object.fromEntries(defaults) };
   const isValid = (await table.item['~standard'].validate(completed)).issues === undefined;
-  return { key: pickKey(table, item as Row), fields: isValid ? completed : item };
+  return { key, fields: isValid ? completed : item };
 }
 
 const isScalar = (value: unknown) => ['string', 'number', 'boolean'].includes(typeof value);

@@ -43,6 +43,8 @@ interface Findings {
   missedByRelay: number;
   resentCommands: number;
   oldest: Duration;
+  /** The shards that could not be read, with their errors. */
+  readonly unread: Map<string, unknown>;
 }
 
 /** One shard of a partition, while it is read. */
@@ -58,7 +60,13 @@ interface Shard extends FollowUpRun {
 /** Follows up the jobs that are due, oldest first in each shard. Returns their number, and reports errors. */
 export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise<number> {
   const now = run.clock.now();
-  const findings: Findings = { jobs: 0, missedByRelay: 0, resentCommands: 0, oldest: zero };
+  const findings: Findings = {
+    jobs: 0,
+    missedByRelay: 0,
+    resentCommands: 0,
+    oldest: zero,
+    unread: new Map(),
+  };
   const read = (partition: DuePartition, until: Instant, open: () => Partial<Shard>) =>
     listDueKeys(partition).map((dueKey) =>
       readShard({ ...run, dueKey, until, findings, shouldStopAt: async () => false, ...open() }),
@@ -76,6 +84,7 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
       ];
     }),
   ]);
+  reportUnreadShards(run, findings);
   reportFindings(run, findings);
   return findings.jobs;
 }
@@ -99,7 +108,7 @@ async function readShard(shard: Shard): Promise<void> {
       reportFailedFollowUp(shard, parseJobId(indexRow), error);
     });
     isStopped ||= goesOn === false;
-  }).catch((error) => reportFailure(shard, `index ${dueIndex.index}, ${dueKey}`, error));
+  }).catch((error) => findings.unread.set(dueKey, error));
 }
 
 /** Returns false if the rest of the shard is left to a later run. */
@@ -182,6 +191,15 @@ function askOnce<Answer>(ask: () => Promise<Answer>): () => Promise<Answer> {
     answer ??= ask();
     return answer;
   };
+}
+
+/** An outage of DynamoDB fails all shards alike. A line for each would be a hundred errors a minute in a stack of six jobs. */
+function reportUnreadShards(run: FollowUpRun, { unread }: Findings): void {
+  const [first, ...others] = unread;
+  if (first === undefined) return;
+  const [dueKey, error] = first;
+  const more = others.length === 0 ? '' : ` and ${others.length} more`;
+  reportFailure(run, `index ${dueIndex.index}, ${dueKey}${more}`, error);
 }
 
 function reportFindings({ observe, clock }: FollowUpRun, findings: Findings): void {

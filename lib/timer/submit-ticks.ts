@@ -8,9 +8,9 @@ import type { TelemetryEvents } from '../core/telemetry-event.ts';
 import { formatIsoTime, type Instant, subtractDuration, toDate } from '../core/time.ts';
 import { sendIfQueued } from '../jobs/engine.ts';
 import { type CheckedRequest, checkRequest } from '../jobs/job-request.ts';
-import { createJobId, hasEnded, jobRowKey } from '../jobs/job-row.ts';
+import { createJobId, hasEnded } from '../jobs/job-row.ts';
 import { buildSubmissions } from '../jobs/lines/advance-line.ts';
-import { parseJobRowOrThrow } from '../jobs/malformed-rows.ts';
+import { readJobOrThrow } from '../jobs/malformed-rows.ts';
 import { createDraft } from '../jobs/submit.ts';
 import { emitSubmission } from '../jobs/telemetry.ts';
 import type { Condition, Key, Row, Write } from '../ports/store.ts';
@@ -138,8 +138,8 @@ async function skipTicks(position: Position, ticks: readonly Instant[], reason: 
 async function isLastJobOpen({ run, schedule, row }: Position): Promise<boolean> {
   if (row?.lastTick === undefined) return false;
   const id = createJobId(schedule.job.name, formatJobKey(schedule, row.lastTick));
-  const job = await run.engine.store.read(tables.jobs, jobRowKey(id));
-  return job !== undefined && !hasEnded(parseJobRowOrThrow(job));
+  const job = await readJobOrThrow(run.engine.store, id);
+  return job !== undefined && !hasEnded(job);
 }
 
 export const formatJobKey = ({ name }: Pick<Schedule, 'name'>, tick: Instant) =>

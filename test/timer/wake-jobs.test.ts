@@ -134,6 +134,19 @@ describe('the timer', () => {
     expect(listClaims(local)).toEqual([120]);
   });
 
+  it('reports an outage once for the whole index, and not for each of its partitions', async () => {
+    await using local = await startLocal({ jobs: [remind] });
+    await submit(local, 'a', minutes(1));
+    local.faults.outage('dynamodb', seconds(90));
+
+    await local.clock.advance(minutes(3));
+
+    expect(local.telemetry('timer-failed').map(({ subject }) => subject)).toEqual([
+      'index due, held',
+      'index due, check#0 and 31 more',
+    ]);
+  });
+
   it('adds one command if two invocations run at once', async () => {
     const backend = await createDueJobs('a');
 

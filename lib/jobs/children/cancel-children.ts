@@ -36,7 +36,10 @@ async function cancelStep(run: FollowUpRun, parent: JobRow, step: string): Promi
 }
 
 async function cancelBatch(engine: Engine, parent: JobRow, step: string, batch: Batch) {
-  // A retry raises the parent's generation, so a second cancel looks at every batch again.
+  // The note on a finished batch holds the parent's generation. A plain flag would be wrong in this case:
+  // 1. An operator cancels the parent. We cancel the batch's children, and note that.
+  // 2. The operator retries the children and the parent, which raises its generation.
+  // 3. The operator cancels the parent again. With a flag we would skip the batch, and its children would go on.
   if (batch.cancelledIn === parent.generation) return true;
   // A child whose failure is in the batch may have been retried since.
   const children = batch.children.filter(({ hasSucceeded }) => !hasSucceeded);
