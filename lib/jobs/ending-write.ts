@@ -66,14 +66,14 @@ function countAttempt(job: RunningJob, ending: RetryEnding, now: Instant): Chang
     case 'failure':
       return { set: failureFields, add: { failures: 1 } };
     case 'outage':
-      return { set: failureFields };
+      return { set: { ...failureFields, firstOutageAt: job.firstOutageAt ?? now } };
     case 'interruption':
       return { set: { attempts }, add: { interruptions: 1 } };
     case 'late-start':
     case 'hand-back':
       return { set: { attempts } };
     case 'request':
-      return { set: { unavailableSince: undefined } };
+      return { set: { firstOutageAt: undefined, unavailableSince: undefined } };
     default:
       return assertNever(cause);
   }

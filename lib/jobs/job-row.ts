@@ -161,7 +161,9 @@ export interface JobFields extends JobState {
   readonly firstCrashAt?: Instant;
   /** The latest generation that took the job over and ran it alone. After the first crash, only such crashes count. */
   readonly isolatedGeneration?: number;
-  /** When the job first met an outage. Progress, `retryLater` and an operator's retry reset it. */
+  /** When the job first met an outage. The longer ago, the longer its delays. Progress, `retryLater` and an operator's retry reset it. */
+  readonly firstOutageAt?: Instant;
+  /** The same without the outages of lanekeeper's own requests, which must not use up `retry.maxUnavailable`. */
   readonly unavailableSince?: Instant;
   /** Why the job, or its last attempt, failed. */
   readonly failure?: FailureText;

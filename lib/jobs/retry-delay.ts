@@ -27,7 +27,7 @@ export function chooseRetryDelay(
       return retryAfter ?? shortestDelay;
     case 'outage': {
       const now = clock.now();
-      const delay = chooseOutageDelay(elapsed(job.unavailableSince ?? now, now), random);
+      const delay = chooseOutageDelay(elapsed(job.firstOutageAt ?? now, now), random);
       return max(delay, retryAfter ?? zero);
     }
     case 'failure':

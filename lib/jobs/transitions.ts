@@ -156,6 +156,7 @@ export const noFailures: ChangedFields = {
   crashes: 0,
   interruptions: 0,
   firstCrashAt: undefined,
+  firstOutageAt: undefined,
   unavailableSince: undefined,
   failure: undefined,
   givenUp: undefined,

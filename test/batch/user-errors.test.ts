@@ -159,6 +159,19 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     expect(await local.read()).toMatchObject({ status: 'succeeded' });
   });
 
+  it('makes a job try about every 30 seconds at first, and five times less often after an hour', async () => {
+    await using local = await startJob(write);
+    local.faults.outage('s3', hours(3));
+
+    await local.clock.advance(hours(1));
+    const inFirstHour = local.telemetry('job-claimed').length;
+    await local.clock.advance(hours(1));
+    const inSecondHour = local.telemetry('job-claimed').length - inFirstHour;
+
+    expect(inFirstHour).toBeGreaterThan(90);
+    expect(inSecondHour).toBeLessThan(40);
+  });
+
   it('uses up no attempts if a submission stays unconfirmed', async () => {
     const job = defineJob({ name: 'work', input: v.string(), run: async () => {} });
     let lostResponses = 40;
