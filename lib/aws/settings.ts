@@ -3,6 +3,7 @@ import { tryParseJson } from '../core/json.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
 import type { Duration } from '../core/time.ts';
+import type { CatalogJob } from '../operations/source.ts';
 import type { Observer } from '../ports/backend.ts';
 
 /** Options of `onAws`. The constructs of `lanekeeper/infra` set the `LANEKEEPER_…` variables for you. */
@@ -85,6 +86,8 @@ export interface ConstructResources {
   readonly mappings: NameMap;
   /** The entries of `LANEKEEPER_JOBS`. A `QueueFunction` has none. */
   readonly jobs?: NameMap;
+  /** The value of `LANEKEEPER_CATALOG`. */
+  readonly catalog?: readonly CatalogJob[];
   readonly monitoring?: MonitoringSettings;
 }
 
@@ -183,7 +186,7 @@ export function isNameMap(value: unknown): value is NameMap {
   return Object.values(value).every((name) => typeof name === 'string' && name !== '');
 }
 
-function malformedVariableFailure(variable: string, expected: string): Failure {
+export function malformedVariableFailure(variable: string, expected: string): Failure {
   const message = `the environment variable ${variable} must be ${expected}`;
   return unavailable('setting-malformed', message, { facts: { variable } });
 }

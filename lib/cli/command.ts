@@ -66,6 +66,13 @@ export function defineCommand<const Options extends OptionTable>(
   return command as Command;
 }
 
+export const queueArgument: Arguments = {
+  usage: 'QUEUE',
+  help: 'the name of a job, a queue or a consumer, or the name, URL or ARN of its queue in SQS',
+  min: 1,
+  max: 1,
+};
+
 /** Every command that changes a deployment has this option. */
 export const dryRunOption = {
   type: 'boolean',

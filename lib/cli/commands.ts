@@ -80,9 +80,14 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./schedules.ts')).schedulesList,
   },
   {
+    name: 'queues list',
+    summary: 'Count the messages, dead letters and parked groups of each queue',
+    load: async () => (await import('./queues.ts')).queuesList,
+  },
+  {
     name: 'queues send',
     summary: 'Send a message to a queue',
-    load: async () => (await import('./queues-send.ts')).queuesSend,
+    load: async () => (await import('./queues.ts')).queuesSend,
   },
   {
     name: 'pause',

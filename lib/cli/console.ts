@@ -59,9 +59,13 @@ function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
 
 async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
   // This module loads the AWS SDK, which would slow down the start of a playground.
-  const { connect } = await import('./deployment.ts');
+  const { connect, locateDeployment } = await import('./deployment.ts');
   const { source } = await connect(shell, options);
-  return { getSource: () => source, canWrite: options.write };
+  return {
+    getSource: () => source,
+    canWrite: options.write,
+    ...(await locateDeployment(shell, options)),
+  };
 }
 
 export async function servePlayground(

@@ -1,49 +1,49 @@
-import { type DeadLetter, DeadLetterQueue } from '../aws/dead-letters.ts';
 import { permanent } from '../core/failure.ts';
-import { toMessageGroupId } from '../core/ids.ts';
-import { elapsed, type Instant, milliseconds } from '../core/time.ts';
+import { type Instant, milliseconds } from '../core/time.ts';
 import { formatCount } from '../operations/format.ts';
-import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import {
-  type Arguments,
+  type DeadLetterSelection,
+  maxPassedOver,
+  type Visit,
+  visitDeadLetters,
+} from '../operations/queues/dead-letters.ts';
+import { removeDeadLetters } from '../operations/queues/redrive.ts';
+import type { DeadLetterView } from '../operations/queues/views.ts';
+import {
   type CommandResult,
   defineAgeOptions,
   defineCommand,
   dryRunOption,
   type OptionValues,
-  parseAgeFilter,
+  parseAge,
   parseInteger,
+  queueArgument,
   type Shell,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { formatTable, formatTime } from './format.ts';
 
-const queueArgument: Arguments = {
-  usage: 'QUEUE',
-  help: "the source queue: the name of a job or a target, or a queue's name, URL or ARN",
-  min: 1,
-  max: 1,
-};
-
 const filterOptions = {
+  id: { type: 'string', value: 'ID', help: 'only the message with this id' },
   group: { type: 'string', value: 'ID', help: 'only messages of this group' },
   code: { type: 'string', value: 'CODE', help: 'only messages that failed with this code' },
   ...defineAgeOptions('failed'),
   limit: { type: 'string', value: 'N', default: '100', help: 'stop after this many messages' },
 } as const;
 
-const scanNotes = `SQS shows a message only by delivering it, and delivers at most ten messages of a group at a time.
+type FilterOptions = OptionValues<typeof filterOptions & typeof deploymentOptions>;
+
+const visitNotes = `SQS shows a message only by delivering it, and delivers at most ten messages of a group at a time.
 A message that stays in the queue hides the rest of its group until the command ends.`;
 
 export const deadLettersList = defineCommand({
   arguments: queueArgument,
   options: { ...filterOptions, ...deploymentOptions },
-  notes: scanNotes,
+  notes: visitNotes,
   async run(shell, options, [queue = '']) {
-    const scan = await prepareScan(shell, options, queue);
-    const letters = await scanDeadLetters(scan);
-    scan.deployment.printList(letters, formatDeadLetters(letters, scan.now));
+    const { deployment, selection } = await select(shell, options, queue);
+    await printDeadLetters(deployment, selection);
     return 'succeeded';
   },
 });
@@ -56,27 +56,21 @@ export const deadLettersShow = defineCommand({
     max: 2,
   },
   options: deploymentOptions,
-  async run(shell, options, [queue = '', id]) {
-    const scan = await prepareScan(shell, { ...options, limit: '1' }, queue);
-    let match: DeadLetter | undefined;
-    const matches = (letter: DeadLetterView) => letter.id === id;
-    await visitDeadLetters({ ...scan, matches, limitNotice: undefined }, async (letter) => {
-      match = letter;
-      return 'kept';
-    });
-    if (match === undefined)
-      throw permanent(
-        'dead-letter-unknown',
-        `SQS did not deliver a dead letter with the id "${id}"`,
-      );
-    const letter = { ...toDeadLetterView(match), body: match.body };
-    scan.deployment.printResult(letter, [
-      describeDeadLetter(letter, scan.now),
-      `${letter.code}: ${letter.reason}`,
-      '',
-      ...letter.body.split('\n'),
-    ]);
-    return 'succeeded';
+  async run(shell, options, [queue = '', id = '']) {
+    const deployment = await connect(shell, options);
+    async function print(letter: DeadLetterView) {
+      deployment.printResult(letter, [
+        describeDeadLetter(letter, deployment.backend.clock.now()),
+        `${letter.code}: ${letter.reason}`,
+        '',
+        ...letter.body.split('\n'),
+      ]);
+      return 'keep' as const;
+    }
+    const visitor = { visit: print, onProgress: showProgress(shell) };
+    const { matched } = await visitDeadLetters(deployment.source, { queue, id, limit: 1 }, visitor);
+    if (matched > 0) return 'succeeded';
+    throw permanent('dead-letter-unknown', `SQS did not deliver a dead letter with the id "${id}"`);
   },
 });
 
@@ -88,20 +82,11 @@ export const deadLettersRedrive = defineCommand({
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
-  notes: `Each message keeps its group and body, and gets a new deduplication id. It arrives after all current messages of
-its group, including parked ones. It is sent first and then deleted, so a crash in between leaves a duplicate.
+  notes: `Each message keeps its group and body. It arrives after all current messages of its group, including parked ones.
+It is sent first and then deleted, so a crash in between can leave a duplicate.
 
-${scanNotes}`,
-  async run(shell, options, [queue = '']) {
-    const interval = milliseconds(1_000 / parseInteger('--rate', options.rate));
-    const scan = await prepareScan(shell, options, queue);
-    if (options['dry-run']) return previewRemoval(scan, 'send back');
-    const { clock, random } = scan.deployment.backend;
-    return removeDeadLetters(scan, 'sent back', async (letter) => {
-      await scan.queue.redrive(letter, random.ulid());
-      await clock.sleep(interval);
-    });
-  },
+${visitNotes}`,
+  run: (shell, options, [queue = '']) => remove(shell, options, queue, 'redrive'),
 });
 
 export const deadLettersPurge = defineCommand({
@@ -112,155 +97,98 @@ export const deadLettersPurge = defineCommand({
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
-  notes: scanNotes,
+  notes: visitNotes,
   async run(shell, options, [queue = '']) {
-    const filters = [options.group, options.code, options['older-than'], options['newer-than']];
-    const hasFilter = filters.some((filter) => filter !== undefined);
+    const { id, group, code, 'older-than': olderThan, 'newer-than': newerThan } = options;
+    const hasFilter = (id ?? group ?? code ?? olderThan ?? newerThan) !== undefined;
     if (hasFilter === options.all) throw usageError('pass either a filter or --all');
-    const scan = await prepareScan(shell, options, queue);
-    if (options['dry-run']) return previewRemoval(scan, 'delete');
-    return removeDeadLetters(scan, 'deleted', (letter) => scan.queue.purge(letter));
+    return remove(shell, options, queue, 'purge');
   },
 });
 
-interface DeadLetterScan {
-  readonly deployment: Deployment;
-  readonly queue: DeadLetterQueue;
-  readonly limit: number;
-  /** Logged if the scan reaches its limit. */
-  readonly limitNotice: string | undefined;
-  readonly now: Instant;
-  matches(letter: DeadLetterView): boolean;
-}
-
-async function prepareScan(
-  shell: Shell,
-  options: OptionValues<typeof filterOptions & typeof deploymentOptions>,
-  sourceQueue: string,
-): Promise<DeadLetterScan> {
-  const matchesAge = parseAgeFilter(options);
+async function select(shell: Shell, options: FilterOptions, queue: string) {
+  const [minAge, maxAge] = (['older-than', 'newer-than'] as const).map((flag) =>
+    options[flag] === undefined ? undefined : parseAge(`--${flag}`, options[flag]),
+  );
   const limit = parseInteger('--limit', options.limit);
   const deployment = await connect(shell, options);
   const now = deployment.backend.clock.now();
-  const queue = await DeadLetterQueue.forSourceQueue(sourceQueue, deployment.env);
-  const matches = ({ groupId, code, failedAt }: DeadLetterView) =>
-    (options.group === undefined || toMessageGroupId(options.group) === groupId) &&
-    (options.code === undefined || options.code === code) &&
-    matchesAge(elapsed(failedAt, now));
-  const limitNotice = `stopped at --limit ${limit}, so more dead letters may match. Raise it to include them`;
-  return { deployment, queue, limit, limitNotice, now, matches };
+  const subtract = (age: number | undefined) => (age === undefined ? undefined : now - age);
+  const { id, group, code } = options;
+  const times = { since: subtract(maxAge), until: subtract(minAge) };
+  return { deployment, now, selection: { queue, limit, id, group, code, ...times } };
 }
 
-async function previewRemoval(scan: DeadLetterScan, verb: string): Promise<CommandResult> {
-  const letters = await scanDeadLetters(scan);
-  const items = letters.map((letter) => ({ ...letter, dryRun: true }));
-  scan.deployment.printList(items, formatDeadLetters(letters, scan.now));
-  scan.deployment.log(`would ${verb} ${formatCount(letters.length, 'dead letter')}`);
-  return 'succeeded';
-}
+const verbs = { redrive: ['send back', 'sent back'], purge: ['delete', 'deleted'] } as const;
 
-/** Prints each dead letter as soon as it is removed, so that the output is complete even if a later one fails. */
-async function removeDeadLetters(
-  scan: DeadLetterScan,
-  verb: string,
-  remove: (letter: DeadLetter) => Promise<void>,
+async function remove(
+  shell: Shell,
+  options: FilterOptions & { readonly 'dry-run': boolean; readonly rate?: string },
+  queue: string,
+  kind: keyof typeof verbs,
 ): Promise<CommandResult> {
-  let count = 0;
-  await visitDeadLetters(scan, async (letter) => {
-    await remove(letter);
-    count += 1;
-    const view = toDeadLetterView(letter);
-    scan.deployment.printResult(view, [`${verb} ${describeDeadLetter(view, scan.now)}`]);
-    return 'removed';
+  const { rate } = options;
+  const interval =
+    rate === undefined ? undefined : milliseconds(1_000 / parseInteger('--rate', rate));
+  const { deployment, now, selection: filters } = await select(shell, options, queue);
+  // A message that fails again while the command runs must not be sent back a second time.
+  const selection = { ...filters, until: filters.until ?? now };
+  const [verb, pastVerb] = verbs[kind];
+  if (options['dry-run']) {
+    const count = await printDeadLetters(deployment, selection, { dryRun: true });
+    shell.log(`would ${verb} ${formatCount(count, 'dead letter')}`);
+    return 'succeeded';
+  }
+  const visit = await removeDeadLetters(deployment.source, kind, selection, {
+    interval,
+    onProgress: showProgress(shell),
+    // Each is printed at once, so that the output is complete even if a later one fails.
+    onRemoved: ({ body: _, ...letter }) =>
+      deployment.printResult(letter, [`${pastVerb} ${describeDeadLetter(letter, now)}`]),
   });
-  scan.deployment.log(`${verb} ${formatCount(count, 'dead letter')}`);
+  explainStop(shell, visit);
+  shell.log(`${pastVerb} ${formatCount(visit.matched, 'dead letter')}`);
   return 'succeeded';
 }
 
-/** Returns the matching dead letters, and leaves them in the queue. */
-export async function scanDeadLetters(scan: DeadLetterScan): Promise<readonly DeadLetterView[]> {
-  const letters: DeadLetterView[] = [];
-  await visitDeadLetters(scan, async (letter) => {
-    letters.push(toDeadLetterView(letter));
-    return 'kept';
+/** A body may contain personal data, so only `show` prints it. */
+type DeadLetterSummary = Omit<DeadLetterView, 'body'>;
+
+/** Returns how many it has printed. @param fields - are added to each line of JSON */
+async function printDeadLetters(
+  deployment: Deployment,
+  selection: DeadLetterSelection,
+  fields: object = {},
+): Promise<number> {
+  const letters: DeadLetterSummary[] = [];
+  const visit = await visitDeadLetters(deployment.source, selection, {
+    onProgress: showProgress(deployment),
+    async visit({ body: _, ...letter }) {
+      letters.push({ ...letter, ...fields });
+      return 'keep';
+    },
   });
-  return letters;
+  explainStop(deployment, visit);
+  deployment.printList(letters, formatDeadLetters(letters, deployment.backend.clock.now()));
+  return letters.length;
 }
 
-/** Bounds the memory of a scan, and ends one that is so slow that SQS keeps delivering the same messages again. */
-const maxPassedOver = 20_000;
-
-/**
- * Calls `visit` once for each matching dead letter, up to the limit.
- *
- * Receiving a message hides it, so all that stay in the queue are made visible again at the end, even after an error.
- */
-async function visitDeadLetters(
-  scan: DeadLetterScan,
-  visit: (letter: DeadLetter) => Promise<'removed' | 'kept'>,
-): Promise<void> {
-  const { deployment, queue, matches } = scan;
-  // By message id. The messages themselves are not kept, because their bodies can be large.
-  const receiptHandles = new Map<string, string>();
-  const counts = { matched: 0, passedOver: 0 };
-  deployment.progress.setDetail(
-    () => `${counts.matched} of ${counts.matched + counts.passedOver} dead letters match`,
-  );
-  try {
-    for await (const { letter, isRepeat } of receiveAll(queue, receiptHandles)) {
-      const isMatch = !isRepeat && matches(toDeadLetterView(letter));
-      counts[isMatch ? 'matched' : 'passedOver'] += 1;
-      if (isMatch && (await visit(letter)) === 'removed') receiptHandles.delete(letter.id);
-      if (stopAtLimit(scan, counts)) break;
-    }
-  } finally {
-    await queue.makeVisible([...receiptHandles.values()]);
-  }
+function showProgress({ progress }: Shell) {
+  return ({ matched, passedOver }: Visit) =>
+    progress.setDetail(() => `${matched} of ${matched + passedOver} dead letters match`);
 }
 
-/** Returns whether the scan must stop, and if so, logs why. */
-function stopAtLimit(
-  { deployment, limit, limitNotice }: DeadLetterScan,
-  { matched, passedOver }: Record<'matched' | 'passedOver', number>,
-): boolean {
-  if (matched === limit && limitNotice !== undefined) deployment.log(limitNotice);
-  if (passedOver === maxPassedOver)
-    deployment.log(
+function explainStop({ log }: Shell, { matched, stop }: Visit): void {
+  if (stop === 'limit')
+    log(`stopped at --limit ${matched}, so more dead letters may match. Raise it to include them`);
+  if (stop === 'passed-over')
+    log(
       `stopped after passing over ${maxPassedOver} messages, so more may match. Redrive or purge others first`,
     );
-  return matched === limit || passedOver === maxPassedOver;
-}
-
-/** Records the handles of a batch before yielding it, because the caller may stop in the middle of a batch. */
-async function* receiveAll(queue: DeadLetterQueue, receiptHandles: Map<string, string>) {
-  for (let batch = await queue.receive(); batch.length > 0; batch = await queue.receive()) {
-    yield* batch.map((letter) => {
-      const isRepeat = receiptHandles.has(letter.id);
-      receiptHandles.set(letter.id, letter.receiptHandle);
-      return { letter, isRepeat };
-    });
-  }
-}
-
-/** A dead letter without its body, which may contain personal data. */
-interface DeadLetterView {
-  readonly id: string;
-  readonly groupId: string;
-  readonly sequenceNumber: string;
-  readonly failedAt: Instant;
-  readonly code: string;
-  readonly reason: string;
-  readonly attempt: number | undefined;
-}
-
-function toDeadLetterView(letter: DeadLetter): DeadLetterView {
-  const { id, group, sequenceNumber, sentAt } = letter;
-  const { code, reason, attempt } = parseDeadLetterReason(letter.attributes, letter.dedupId);
-  return { id, groupId: group, sequenceNumber, failedAt: sentAt as Instant, code, reason, attempt };
 }
 
 export function formatDeadLetters(
-  letters: readonly DeadLetterView[],
+  letters: readonly DeadLetterSummary[],
   now: Instant,
 ): readonly string[] {
   if (letters.length === 0) return ['no dead letters found'];
@@ -276,6 +204,6 @@ export function formatDeadLetters(
   );
 }
 
-function describeDeadLetter({ id, groupId, failedAt }: DeadLetterView, now: Instant): string {
+function describeDeadLetter({ id, groupId, failedAt }: DeadLetterSummary, now: Instant): string {
   return `message ${id} of group ${groupId}, failed at ${formatTime(failedAt, now)}`;
 }

@@ -1,10 +1,13 @@
 import { importOptional } from '../aws/clients.ts';
+import { readDeployedCatalog } from '../aws/deployed-catalog.ts';
 import { requireRegion } from '../aws/doctor/access-errors.ts';
 import { onAws } from '../aws/on-aws.ts';
+import { SqsQueueAdmin } from '../aws/queue-admin.ts';
 import { resolveTargets } from '../aws/settings.ts';
 import { loadNames } from '../aws/stored-names.ts';
 import { permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
+import type { Source } from '../operations/source.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OptionValues, Shell } from './command.ts';
 
@@ -32,6 +35,8 @@ type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
 
 /** A {@link Shell} that also has access to the tables, bucket and queues of a deployment. */
 export interface Deployment extends Shell {
+  readonly source: Source;
+  /** The same as that of the source. */
   readonly backend: Backend;
   /** Prints `lines`, or with `--json` the result as one line. */
   printResult(result: object, lines: readonly string[]): void;
@@ -44,7 +49,7 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
   const { env } = shell;
   await configureSdk(env, options);
   if (options.stack !== undefined) {
-    const { tables, bucket, targets, jobs } = await readStack(
+    const { tables, bucket, targets, jobs, catalog } = await readStack(
       shell,
       options.stack,
       options.endpoint,
@@ -52,9 +57,9 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
     env[environmentVariables.tables] = JSON.stringify(tables);
     env[environmentVariables.bucket] = bucket;
     env[environmentVariables.targets] = JSON.stringify(targets);
-    // The variable may describe another deployment, whose retentions must never apply to this one.
-    if (jobs === undefined) delete env[environmentVariables.jobs];
-    else env[environmentVariables.jobs] = JSON.stringify(jobs);
+    // These variables may describe another deployment, whose retentions must never apply to this one.
+    env[environmentVariables.jobs] = jobs ? JSON.stringify(jobs) : '';
+    env[environmentVariables.catalog] = catalog ? JSON.stringify(catalog) : '';
   } else if (env[environmentVariables.targets]) {
     const targets = await loadNames(resolveTargets({}, env), () => onAws().bucket);
     env[environmentVariables.targets] = JSON.stringify(targets);
@@ -64,12 +69,44 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
     if (options.json) for (const item of items) shell.print(JSON.stringify(item));
     else for (const line of lines) shell.print(line);
   };
+  const source = await createSource(env, options);
   return {
     ...shell,
-    backend: onAws({ observe: () => {} }),
+    source,
+    backend: source.backend,
     printResult: (result, lines) => printList([result], lines),
     printList,
   };
+}
+
+async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {
+  const backend = onAws({ observe: () => {} });
+  const flags = ['stack', 'region', 'endpoint'] as const;
+  return {
+    kind: 'deployment',
+    // Without a stack, the bucket is the one resource that stands for the whole deployment.
+    name: options.stack ?? (env[environmentVariables.bucket] || 'deployment'),
+    backend,
+    queues: new SqsQueueAdmin(),
+    catalog: await readDeployedCatalog(backend, env),
+    commandOptions: flags.flatMap((flag) => (options[flag] ? [`--${flag}`, options[flag]] : [])),
+  };
+}
+
+/** Returns where a deployment is, for the header of the console. An emulator has no pages to link to. */
+export async function locateDeployment({ env }: Shell, { stack }: DeploymentOptions) {
+  const region = await requireRegion();
+  const account = /[/:](\d{12})[/:]/.exec(env[environmentVariables.targets] ?? '')?.[1];
+  if (env['AWS_ENDPOINT_URL'] !== undefined || /^(cn|us-gov)-/.test(region))
+    return { account, region };
+  const home = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}`;
+  // CloudFormation begins the names of a stack's alarms and log groups with the stack's name.
+  const prefix = /^[A-Za-z][\w-]*(?=\/|$)/.exec(stack ?? '')?.[0] ?? '';
+  const links = [
+    { label: 'Alarms', url: `${home}#alarmsV2:?~(search~'${prefix})` },
+    { label: 'Logs', url: `${home}#logsV2:log-groups$3FlogGroupNameFilter$3D${prefix}` },
+  ];
+  return { account, region, links };
 }
 
 /** Passes endpoint and region to the AWS SDK through the environment, and checks that a deployment is specified. */

@@ -1,23 +1,13 @@
-import type { StoredEvent } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
-import { dueIndex, tables, targets } from '../core/resources.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
-import { readDeployedJobs } from '../jobs/deployment.ts';
-import { listDueKeys } from '../jobs/due.ts';
 import { createEngine } from '../jobs/early-send.ts';
 import { type Decision, updateJob } from '../jobs/engine.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
-import { type JobRow, parseJobId } from '../jobs/job-row.ts';
+import type { JobRow } from '../jobs/job-row.ts';
 import { buildTransition } from '../jobs/job-writes.ts';
-import { SharedFills } from '../jobs/lines/shared-fills.ts';
-import { readWellFormedJob } from '../jobs/malformed-rows.ts';
-import { getEventTarget } from '../jobs/messages.ts';
 import { formatCount } from '../operations/format.ts';
-import { Publisher } from '../outbox/publisher.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Store } from '../ports/store.ts';
+import { findUnpublished, readBacklog, resendEvents } from '../operations/queues/events.ts';
+import type { UnpublishedEvent } from '../operations/queues/views.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
@@ -36,7 +26,7 @@ export const outboxBacklog = defineCommand({
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit);
     const deployment = await connect(shell, options);
-    const backlog = await readBacklog(deployment, limit);
+    const backlog = await listBacklog(deployment, limit);
     deployment.printList(backlog, formatBacklog(backlog, deployment.backend.clock.now()));
     return 'succeeded';
   },
@@ -48,7 +38,7 @@ export const outboxRetry = defineCommand({
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit);
     const deployment = await connect(shell, options);
-    const backlog = await readBacklog(deployment, limit);
+    const backlog = await listBacklog(deployment, limit);
     if (!options['dry-run']) return retryBacklog(deployment, backlog);
     deployment.printResult({ jobs: backlog.length, dryRun: true }, [
       `would send the events of ${formatCount(backlog.length, 'job')}`,
@@ -77,96 +67,35 @@ export const outboxDrop = defineCommand({
   },
 });
 
-/** The first event of a job that its target has not accepted. */
-export interface UnpublishedEvent {
-  readonly event: string;
-  readonly job: JobId;
-  readonly type: string;
-  readonly target: string;
-  readonly time: Instant;
-  /** When the timer sends it again. */
-  readonly nextTry: Instant | undefined;
-}
-
-/** Reads up to `limit` events from the index `due`, and sorts them oldest first. */
-export async function readBacklog(
-  { backend: { store }, log }: Pick<Deployment, 'backend' | 'log'>,
-  limit: number,
-): Promise<readonly UnpublishedEvent[]> {
-  // A job that changes while we read can turn up twice.
-  const backlog = new Map<JobId, UnpublishedEvent>();
-  for await (const id of listDueJobs(store)) {
-    const job = await readWellFormedJob(store, id);
-    // While a job has `needsRelay`, nobody has tried to publish its event yet.
-    const event = job && !job.needsRelay && findUnpublished(job);
-    if (!event) continue;
-    if (backlog.size === limit) {
-      log(`stopped at ${limit}. Raise --limit to include the others`);
-      break;
-    }
-    const { type, time } = event;
-    const target = getEventTarget(job);
-    backlog.set(id, { event: event.id, job: id, type, target, time, nextTry: job.dueAt });
-  }
-  return [...backlog.values()].sort((a, b) => a.time - b.time);
-}
-
-/** A job that was retried before its event went out is in `check`, and all others are in `send`. */
-async function* listDueJobs(store: Store): AsyncGenerator<JobId> {
-  for (const pk of [...listDueKeys('send'), ...listDueKeys('check')])
-    for await (const entry of store.query(tables.jobs, { index: dueIndex.index, pk }))
-      yield parseJobId(entry);
-}
-
-function findUnpublished({ events, published }: JobRow): StoredEvent | undefined {
-  return events.find(({ sequence }) => sequence > published);
+async function listBacklog({ source, log }: Deployment, limit: number) {
+  const { kind, value } = await readBacklog(source, limit);
+  if (kind === 'cut-off') log(`stopped at ${limit}. Raise --limit to include the others`);
+  return value;
 }
 
 function formatBacklog(backlog: readonly UnpublishedEvent[], now: Instant): readonly string[] {
   if (backlog.length === 0) return ['no events wait for their target'];
   return formatTable(
-    backlog.map(({ event, type, time, nextTry }) => ({
+    backlog.map(({ event, type, time, nextTry, error }) => ({
       event,
       type,
       since: formatTime(time, now),
       'next try': nextTry && formatTime(nextTry, now),
+      'last error': error,
     })),
   );
 }
 
-/** Follows the jobs up as the timer would, but one after the other, so that the events of a group keep their order. */
 async function retryBacklog(deployment: Deployment, backlog: readonly UnpublishedEvent[]) {
-  const unsent: { readonly event: string; readonly reason: string }[] = [];
-  const run = await createFollowUpRun(deployment.backend, (report) => {
-    if (report.kind === 'publish-delayed' || report.kind === 'event-rejected')
-      unsent.push({ event: report.event, reason: report.failure.message });
-  });
-  let published = 0;
-  const formatProgress = () => `${published} of ${formatCount(backlog.length, 'job')}`;
-  deployment.progress.setDetail(formatProgress);
-  for (const { job: id } of backlog) {
-    const failuresBefore = unsent.length;
-    const job = await readWellFormedJob(run.store, id);
-    if (job !== undefined) await followUp(run, job);
-    if (unsent.length === failuresBefore) published += 1;
-  }
+  const formatShare = (count: number) => `${count} of ${formatCount(backlog.length, 'job')}`;
+  const { published, unsent } = await resendEvents(deployment.source, backlog, (count) =>
+    deployment.progress.setDetail(() => formatShare(count)),
+  );
   deployment.printResult({ jobs: backlog.length, published, unsent, dryRun: false }, [
     ...unsent.map(({ event, reason }) => `${event} was not accepted: ${reason}`),
-    `published the events of ${formatProgress()}`,
+    `published the events of ${formatShare(published)}`,
   ]);
   return unsent.length === 0 ? 'succeeded' : 'failed';
-}
-
-/** The follow-up also sets a job's expiry, so it needs the deployed retentions. */
-async function createFollowUpRun(
-  backend: Backend,
-  observe: (event: TelemetryEvent) => void,
-): Promise<FollowUpRun> {
-  const { store, clock, random } = backend;
-  const deployed = await readDeployedJobs(backend)();
-  const send = new Publisher(backend).open(undefined);
-  const engine = { store, clock, random, observe, deployed, send };
-  return { ...engine, caller: 'timer', fills: new SharedFills(engine), hasTimeLeft: () => true };
 }
 
 function parseEventArgument(event: string): JobId {
@@ -193,8 +122,4 @@ function decideDrop(
     throw permanent('events-unpublished', `${eventId} waits behind ${first?.id}. Drop that first`);
   const transition = buildTransition(job, { set: { published: event.sequence } }, now);
   return { result: 'dropped', transition };
-}
-
-export function isCommandTarget(target: string): boolean {
-  return target.startsWith(targets.commands(''));
 }

@@ -15,6 +15,12 @@ import { search } from '../operations/jobs/search.ts';
 import { readGroup, readGroups } from '../operations/lines/groups.ts';
 import { readLimits } from '../operations/lines/limits.ts';
 import { readOverview } from '../operations/overview.ts';
+import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
+import { listDeadLetters } from '../operations/queues/dead-letters.ts';
+import { readEvents } from '../operations/queues/events.ts';
+import { readParkedGroupData } from '../operations/queues/parked-groups.ts';
+import { readQueue, readQueues } from '../operations/queues/queues.ts';
+import { readSchedules } from '../operations/queues/schedules.ts';
 import type { Source } from '../operations/source.ts';
 import { intervals, readAnswer } from './answer.ts';
 import { listTableRows, listWaitingMessages } from './memory.ts';
@@ -34,6 +40,7 @@ export function createApi(consoleSource: ConsoleSource) {
   return (
     new Hono()
       .route('/', createReadRoutes(consoleSource))
+      .route('/', createQueueRoutes(consoleSource))
       .route('/', createMemoryRoutes(consoleSource))
       .route('/previews', createPreviewRoutes(consoleSource))
       .route('/actions', createActionRoutes(consoleSource))
@@ -63,7 +70,7 @@ function createReadRoutes(consoleSource: ConsoleSource) {
         const options = { countsAllChildren: countsAllChildren === 'true' };
         return answer(c, detail, (source) => readJob(source, id, options));
       })
-      // No other GET returns data that may be personal.
+      // Only this route, /queue/group-data and /dead-letters return data that may be personal.
       .get('/job/data', validate('query', schemas.jobQuery), (c) =>
         answer(c, detail, (source) => readJobData(source, c.req.valid('query').id)),
       )
@@ -74,6 +81,27 @@ function createReadRoutes(consoleSource: ConsoleSource) {
       .get('/limits', validate('query', schemas.limitsQuery), (c) =>
         answer(c, list, (source) => readLimits(source, c.req.valid('query'))),
       )
+  );
+}
+
+function createQueueRoutes(consoleSource: ConsoleSource) {
+  const { list, detail } = intervals;
+  const answer = createAnswerer(consoleSource);
+  return (
+    new Hono()
+      .get('/queues', (c) => answer(c, list, readQueues))
+      .get('/queue', validate('query', schemas.queueQuery), (c) =>
+        answer(c, list, (source) => readQueue(source, c.req.valid('query').name)),
+      )
+      .get('/queue/group-data', validate('query', schemas.parkedGroupQuery), (c) =>
+        answer(c, detail, (source) => readParkedGroupData(source, c.req.valid('query'))),
+      )
+      // It is a POST, because SQS hides the dead letters from others while they are listed.
+      .post('/dead-letters', validate('json', schemas.deadLettersRequest), (c) =>
+        reply(c, listDeadLetters(consoleSource.getSource(), c.req.valid('json').queue)),
+      )
+      .get('/schedules', (c) => answer(c, list, readSchedules))
+      .get('/events', (c) => answer(c, list, readEvents))
   );
 }
 
@@ -102,6 +130,9 @@ function createPreviewRoutes(consoleSource: ConsoleSource) {
     )
     .post('/jobs', validate('json', schemas.bulkSelection), (c) =>
       reply(c, previewBulkAction(consoleSource.getSource(), c.req.valid('json'))),
+    )
+    .post('/queue', validate('json', schemas.queueAction), (c) =>
+      reply(c, previewQueueAction(consoleSource.getSource(), c.req.valid('json'))),
     );
 }
 
@@ -117,6 +148,9 @@ function createActionRoutes(consoleSource: ConsoleSource) {
     )
     .post('/jobs', validate('json', schemas.bulkAction), (c) =>
       reply(c, applyBulkAction(consoleSource.getSource(), c.req.valid('json'))),
+    )
+    .post('/queue', validate('json', schemas.queueAction), (c) =>
+      reply(c, applyQueueAction(consoleSource.getSource(), c.req.valid('json'))),
     );
 }
 

@@ -30,6 +30,9 @@ export const searchQuery = v.object({ text });
 export const jobQuery = v.object({ id: jobId, countsAllChildren: v.optional(v.literal('true')) });
 export const groupQuery = v.object({ name: text, key: text });
 export const limitsQuery = v.object({ name: optionalText, key: optionalText });
+export const queueQuery = v.object({ name: text });
+export const parkedGroupQuery = v.object({ queue: text, group: text });
+export const deadLettersRequest = v.object({ queue: text });
 export const jobsQuery = v.object({
   tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'])),
   name: optionalText,
@@ -68,3 +71,22 @@ export const bulkSelection = v.object({
 });
 
 export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });
+
+export const queueAction = v.variant('kind', [
+  v.object({
+    kind: v.picklist(['release', 'drop']),
+    queue: text,
+    group: text,
+    messages: v.picklist(['all', 'first']),
+    version: text,
+    reason: optionalText,
+  }),
+  v.object({
+    kind: v.picklist(['redrive', 'purge']),
+    queue: text,
+    until: v.number(),
+    id: optionalText,
+  }),
+  v.object({ kind: v.picklist(['pause', 'resume']), queue: text }),
+  v.object({ kind: v.literal('resend') }),
+]);

@@ -94,6 +94,8 @@ export const environmentVariables = {
   mappings: 'LANEKEEPER_MAPPINGS',
   /** JSON that tells the relay, the timer and the sweeper the deployed jobs, with their retentions and limits. */
   jobs: 'LANEKEEPER_JOBS',
+  /** JSON that tells the command line and the console the jobs, with their groups, limits, notifications and schedules. */
+  catalog: 'LANEKEEPER_CATALOG',
   /** The `FunctionLimits` as JSON, with durations in milliseconds. */
   function: 'LANEKEEPER_FUNCTION',
   /** The `MetricDimensions` as JSON. Without them, a handler writes no metrics for alarms. */

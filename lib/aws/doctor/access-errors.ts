@@ -101,11 +101,11 @@ function getVariableName({ kind }: Resource): string {
   return kind === 'bucket' ? environmentVariables.bucket : environmentVariables.targets;
 }
 
-/** Checks that the environment or a profile sets a region. It sends no request. @throws Failure `region-missing` */
-export async function requireRegion(): Promise<void> {
+/** Returns the region that the environment or a profile sets. It sends no request. @throws Failure `region-missing` */
+export async function requireRegion(): Promise<string> {
   const client = new SQSClient(createClientConfig());
   try {
-    await client.config.region();
+    return await client.config.region();
   } catch (error) {
     throw explainClientSetupError(error) ?? error;
   } finally {

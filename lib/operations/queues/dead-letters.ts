@@ -25,7 +25,7 @@ export interface Visit {
   readonly matched: number;
   readonly passedOver: number;
   /** Why it ended before the queue did. */
-  readonly stop?: 'limit' | 'passed-over';
+  readonly stop?: 'limit' | 'passed-over' | undefined;
 }
 
 export interface Visitor {
@@ -85,22 +85,26 @@ export async function visitDeadLetters(
 ): Promise<Visit> {
   const { queues } = source;
   const { arn } = await findDeadLetterQueue(source, selection.queue);
-  const limit = selection.id === undefined ? selection.limit : 1;
   // By message id. The messages themselves are not kept, because their bodies can be large.
   const receiptHandles = new Map<string, string>();
   const counts = { matched: 0, passedOver: 0 };
+
+  async function handle(record: SQSRecord, isRepeat: boolean): Promise<void> {
+    const letter = toView(record);
+    const isMatch = !isRepeat && isSelected(letter, selection);
+    counts[isMatch ? 'matched' : 'passedOver'] += 1;
+    onProgress?.(counts);
+    if (!isMatch || (await visit(letter, record)) === 'keep') return;
+    await queues.delete(arn, record.receiptHandle);
+    receiptHandles.delete(letter.id);
+    onRemoved?.(letter);
+  }
+
   try {
     for await (const { record, isRepeat } of receiveAll(queues, arn, receiptHandles)) {
-      const letter = toView(record);
-      const isMatch = !isRepeat && isSelected(letter, selection);
-      counts[isMatch ? 'matched' : 'passedOver'] += 1;
-      if (isMatch && (await visit(letter, record)) === 'remove') {
-        await queues.delete(arn, record.receiptHandle);
-        receiptHandles.delete(letter.id);
-        onRemoved?.(letter);
-      }
-      onProgress?.(counts);
-      if (counts.matched === limit) return selection.id ? counts : { ...counts, stop: 'limit' };
+      await handle(record, isRepeat);
+      if (selection.id === record.messageId) break;
+      if (counts.matched === selection.limit) return { ...counts, stop: 'limit' };
       if (counts.passedOver === maxPassedOver) return { ...counts, stop: 'passed-over' };
     }
     return counts;

@@ -1,18 +1,19 @@
 import { toMessageGroupId } from '../../core/ids.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { tables } from '../../core/resources.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Row, Store } from '../../ports/store.ts';
 import {
   droppedPrefix,
   findGroupRowFailure,
   type GroupLocation,
   groupKey,
+  type ParkedMessage,
   parkedListKey,
   parkedPrefix,
   parseParkedGroup,
   parseParkedMessage,
 } from '../../queue/parked-group.ts';
-import { cutOff, type Found, found, readSection } from '../section.ts';
+import { cutOff, type Found, found } from '../section.ts';
 import type { CatalogQueue, JobSource, Source } from '../source.ts';
 import { findQueue, getSqsName } from './find-queue.ts';
 import type { ParkedGroupData, ParkedGroupView, ParkedMessageView } from './views.ts';
@@ -69,12 +70,11 @@ export async function readParkedGroupData(
   const { limit = 20 } = request;
   const queue = await findQueue(source, request.queue);
   const group = toMessageGroupId(request.group);
-  return {
-    parked: await readParkedGroup(store, queue, group),
-    messages: await readSection(async () =>
-      cutOff(await readMessages(store, locateGroup(queue, group), limit + 1), limit),
-    ),
-  };
+  const { pk } = groupKey(locateGroup(queue, group));
+  const messages = await readMessages(store, pk, parkedPrefix, limit + 1);
+  if (messages.length <= limit)
+    messages.push(...(await readMessages(store, pk, droppedPrefix, limit + 1 - messages.length)));
+  return { parked: await readParkedGroup(store, queue, group), messages: cutOff(messages, limit) };
 }
 
 /** Returns `undefined` if the group is open. A malformed row holds up its group too, so it counts as parked. */
@@ -106,28 +106,28 @@ const canPark = ({ kind, address }: CatalogQueue) => kind !== 'job' && address.e
 
 const hideReason = ({ reason: _, ...view }: ParkedGroupWithReason): ParkedGroupView => view;
 
-async function readMessages(store: Store, location: GroupLocation, limit: number) {
-  const { pk } = groupKey(location);
+async function readMessages(store: Store, pk: string, prefix: string, limit: number) {
   const messages: ParkedMessageView[] = [];
-  for (const [state, prefix] of [
-    ['parked', parkedPrefix],
-    ['dropped', droppedPrefix],
-  ] as const) {
-    if (messages.length === limit) break;
-    const query = { pk, prefix, limit: limit - messages.length };
-    for await (const row of store.query(tables.messages, query)) {
-      const message = parseParkedMessage(row, prefix);
-      if (message === undefined) continue;
-      const { sequenceNumber, messageId, attempts, parkedAt, record = '' } = message;
-      const { body } = Object(tryParseJson(record));
-      messages.push({
-        ...{ state, sequenceNumber, messageId, attempts, parkedAt },
-        dropReason: state === 'dropped' ? String(row['dropReason']) : undefined,
-        body: typeof body === 'string' ? shortenBody(body) : undefined,
-      });
-    }
+  for await (const row of store.query(tables.messages, { pk, prefix, limit })) {
+    const message = parseParkedMessage(row, prefix);
+    if (message !== undefined) messages.push(describeMessage(message, row));
   }
   return messages;
+}
+
+function describeMessage(message: ParkedMessage, { dropReason }: Row): ParkedMessageView {
+  const { sequenceNumber, messageId, attempts, parkedAt, record = '' } = message;
+  const { body } = Object(tryParseJson(record));
+  return {
+    messageId,
+    sequenceNumber,
+    attempts,
+    parkedAt,
+    ...(dropReason === undefined
+      ? { state: 'parked' }
+      : { state: 'dropped', dropReason: String(dropReason) }),
+    body: typeof body === 'string' ? shortenBody(body) : undefined,
+  };
 }
 
 const maxBodyLength = 10_000;

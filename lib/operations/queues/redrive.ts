@@ -65,7 +65,7 @@ export async function applyDeadLetterAction(
 }
 
 /**
- * Deletes the selected dead letters. `redrive` first sends each one back to its queue, and then waits for `interval`.
+ * Deletes the selected dead letters. `redrive` first sends each one back to its queue. It waits for `interval` before each.
  *
  * @throws Failure `redrive-unsent` if SQS doesn't accept a message, which then stays a dead letter
  */
@@ -73,7 +73,10 @@ export async function removeDeadLetters(
   source: Source,
   kind: DeadLetterAction['kind'],
   selection: DeadLetterSelection,
-  { interval, ...callbacks }: Omit<Visitor, 'visit'> & { readonly interval?: Duration } = {},
+  {
+    interval,
+    ...callbacks
+  }: Omit<Visitor, 'visit'> & { readonly interval?: Duration | undefined } = {},
 ): Promise<Visit> {
   const { backend } = source;
   const { sourceArn } = await findDeadLetterQueue(source, selection.queue);

@@ -3,7 +3,7 @@
 import type { JobId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
-import type { Section } from '../section.ts';
+import type { Found, Section } from '../section.ts';
 import type { CatalogQueue } from '../source.ts';
 
 /** A queue with its counts, which SQS only estimates. */
@@ -35,7 +35,7 @@ export interface ParkedGroupData {
   /** It is missing if the group is open. */
   readonly parked: (ParkedGroupView & { readonly reason: string }) | undefined;
   /** The parked messages in order, and then those that were dropped in the last 36 days. */
-  readonly messages: Section<readonly ParkedMessageView[]>;
+  readonly messages: Found<readonly ParkedMessageView[]>;
 }
 
 export interface ParkedMessageView {

@@ -1,17 +1,47 @@
-import { findQueue, listJobNames } from '../aws/queues.ts';
 import { permanent } from '../core/failure.ts';
 import { parseGroupId } from '../core/ids.ts';
 import { countBytes } from '../core/json.ts';
 import { formatCount } from '../operations/format.ts';
+import { findQueue } from '../operations/queues/find-queue.ts';
+import { readQueues } from '../operations/queues/queues.ts';
+import type { Section } from '../operations/section.ts';
 import type { OutgoingMessage, Sender } from '../ports/sender.ts';
 import { defineCommand, dryRunOption, readTextOrFile } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
+import { formatTable } from './format.ts';
+
+export const queuesList = defineCommand({
+  options: deploymentOptions,
+  notes: 'SQS only estimates its counts. The exit code is 1 if something could not be read.',
+  async run(shell, options) {
+    const { source, printList } = await connect(shell, options);
+    const queues = await readQueues(source);
+    const problems = new Set<string>();
+    function formatCell<Value>(section: Section<Value>, format: (value: Value) => string | number) {
+      if (section.kind === 'failed') problems.add(section.reason);
+      if (section.kind === 'failed') return '?';
+      return `${format(section.value)}${section.kind === 'cut-off' ? '+' : ''}`;
+    }
+    const rows = queues.map(({ name, kind, messages, deadLetters, parked, reading }) => ({
+      queue: name,
+      kind,
+      waiting: formatCell(messages, ({ waiting }) => waiting),
+      'in flight': formatCell(messages, ({ inFlight }) => inFlight),
+      'dead letters': formatCell(deadLetters, (count) => count ?? ''),
+      'parked groups': formatCell(parked, ({ length }) => length),
+      state: formatCell(reading, (state) => (state === 'unmapped' ? 'no mapping' : state)),
+    }));
+    printList(queues, rows.length > 0 ? formatTable(rows) : ['the deployment names no queue']);
+    for (const problem of problems) shell.log(problem);
+    return problems.size === 0 ? 'succeeded' : 'failed';
+  },
+});
 
 export const queuesSend = defineCommand({
   arguments: {
     usage: 'QUEUE BODY',
-    help: "a target, or a queue's name, URL or ARN; and the message, or @FILE to read it from a file",
+    help: "a queue's name, URL or ARN; and the message, or @FILE to read it from a file",
     min: 2,
     max: 2,
   },
@@ -31,13 +61,13 @@ export const queuesSend = defineCommand({
     const { group, 'dry-run': dryRun } = options;
     const body = readTextOrFile(shell, bodyOrFile);
     if (body === '') throw usageError('the body is empty, but SQS requires at least one character');
-    const { backend, env, printResult } = await connect(shell, options);
-    const queue = await findQueue(name, env);
-    if (listJobNames(queue, env).length > 0)
+    const { source, backend, printResult } = await connect(shell, options);
+    const queue = await findQueue(source, name);
+    if (queue.kind === 'job')
       throw usageError(
         `"${name}" is the queue of a job, so a message would start nothing. Use "lanekeeper jobs submit"`,
       );
-    const { arn } = queue;
+    const { arn } = await source.queues.describe(queue.address);
     const isFifo = arn.endsWith('.fifo');
     checkFifoOptions(name, isFifo, options);
 

@@ -1,0 +1,84 @@
+import { tryParseJson } from '../core/json.ts';
+import { canaryJobName, environmentVariables, targets } from '../core/resources.ts';
+import type { Duration } from '../core/time.ts';
+import type { Catalog, CatalogJob, CatalogQueue } from '../operations/source.ts';
+import type { Backend, DeployedJob } from '../ports/backend.ts';
+import {
+  type EnvironmentVariables,
+  malformedVariableFailure,
+  type NameMap,
+  resolveTargets,
+} from './settings.ts';
+
+/**
+ * Builds the catalog of a deployment from its variables. The queues follow from the targets, and the jobs from
+ * `LANEKEEPER_CATALOG`. Without that, the other variables still tell the names and limits of jobs, but not their groups.
+ *
+ * @throws Failure `setting-malformed`
+ */
+export async function readDeployedCatalog(
+  backend: Backend,
+  env: EnvironmentVariables,
+): Promise<Catalog> {
+  const addresses = env[environmentVariables.targets] ? resolveTargets({}, env) : {};
+  const published = env[environmentVariables.catalog];
+  const jobs = published ? parseCatalogJobs(published) : await inferJobs(backend, env, addresses);
+  return { jobs, queues: listQueues(addresses, jobs) };
+}
+
+function parseCatalogJobs(json: string): readonly CatalogJob[] {
+  const jobs: unknown = tryParseJson(json);
+  const isJob = (job: CatalogJob | null) =>
+    typeof job?.name === 'string' && Array.isArray(job.notifications);
+  if (Array.isArray(jobs) && jobs.every(isJob)) return jobs;
+  throw malformedVariableFailure(
+    environmentVariables.catalog,
+    `the list of jobs from "commandLine" in the manifest, got ${json.slice(0, 100)}`,
+  );
+}
+
+async function inferJobs(backend: Backend, env: EnvironmentVariables, addresses: NameMap) {
+  const deployed = env[environmentVariables.jobs] ? await backend.readDeployedJobs?.() : undefined;
+  const names = deployed
+    ? Object.keys(deployed)
+    : Object.keys(addresses).flatMap((target) => removePrefix(target, targets.commands('')) ?? []);
+  return names
+    .filter((name) => name !== canaryJobName)
+    .map((name) => describeJob(name, deployed?.[name]));
+}
+
+function describeJob(name: string, { limit }: DeployedJob = {}): CatalogJob {
+  const interval = limit?.interval as Duration | undefined;
+  return { name, limit: limit && { ...limit, interval, hasKey: true }, notifications: [] };
+}
+
+/** Jobs that share a queue each have a target with its address. One more target has the queue's own name. */
+function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly CatalogQueue[] {
+  const byAddress = new Map<string, CatalogQueue>();
+  for (const [target, address] of Object.entries(addresses)) {
+    if (!isReadQueue(target, address)) continue;
+    const { kind, name } = parseTargetName(target);
+    const isJob = kind === 'job' && jobs.some((job) => job.name === name);
+    const known = byAddress.get(address) ?? { name, kind, address, jobs: [] };
+    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : { ...known, name });
+  }
+  return [...byAddress.values()];
+}
+
+/** Whether the target is a queue that a job, a consumer or a handler reads. */
+function isReadQueue(target: string, address: string): boolean {
+  const others: readonly string[] = [targets.wakeUps, targets.deadLetters];
+  return !others.includes(target) && /^(https?:|arn:[\w-]+:sqs:)/.test(address);
+}
+
+/** The target of a `QueueFunction` has the construct's id, without a prefix. */
+function parseTargetName(target: string): Pick<CatalogQueue, 'kind' | 'name'> {
+  const job = removePrefix(target, targets.commands(''));
+  if (job !== undefined) return { kind: 'job', name: job };
+  const consumer = removePrefix(target, targets.consumer(''));
+  if (consumer !== undefined) return { kind: 'consumer', name: consumer };
+  return { kind: 'queue', name: removePrefix(target, targets.queue('')) ?? target };
+}
+
+const removePrefix = (text: string, prefix: string) =>
+  text.startsWith(prefix) ? text.slice(prefix.length) : undefined;
