@@ -49,7 +49,7 @@ interface RunContext {
 /** All work ends within this time, even after a stream outage of a day. */
 const maxDuration = hours(72);
 
-/** Twice the longest healthy trace. An outage of a day makes the longest ones. */
+/** The longest healthy traces, those of an outage of a day, have about 40,000 lines. */
 const maxTraceLines = 60_000;
 
 export async function runSeed<Action>(
