@@ -51,6 +51,8 @@ export class AttemptState implements InvocationScope {
   readonly answers = new AnswerTracker();
   /** The steps that have begun, and have neither a value nor a final error. */
   readonly unfinishedSteps = new Set<string>();
+  /** The last step with a final error. Once the code has caught that and goes on, the step is saved. */
+  failedStep: string | undefined;
   /** Called when the job's row shows a notification that is new to this attempt. */
   onNotification = (): void => {};
   #job: RunningJob;

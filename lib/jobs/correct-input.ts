@@ -2,10 +2,10 @@ import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Job } from './define-job.ts';
-import type { Engine } from './engine.ts';
+import type { Engine, JobCheck } from './engine.ts';
 import { getDefinition } from './get-definition.ts';
 import { checkInput } from './job-request.ts';
-import { readJobRow } from './job-row.ts';
+import { type JobRow, readJobRow } from './job-row.ts';
 import {
   type ChangeResult,
   changeJob,
@@ -35,10 +35,31 @@ export async function prepareCorrection(
   const definition = getDefinition(kind);
   const { json, value } = await checkInput(definition, input);
   const job = await readJobRow(store, id);
-  if (job?.group && definition.group)
-    requireSameKey(id, 'group', job.groupId, definition.group.key(value));
-  if (job?.limit?.key && definition.limit?.key)
-    requireSameKey(id, 'limit', job.limit.key, definition.limit.key(value));
+  const keys = { group: definition.group?.key(value), limit: definition.limit?.key?.(value) };
+  return createCorrection(id, job, { json, keys, reason });
+}
+
+/**
+ * Creates the correction for an input that is checked already. `keys` are those of its group and its limit.
+ *
+ * @throws Failure `job-key-conflict` if the job has other keys
+ */
+export function createCorrection(
+  id: JobId,
+  job: JobRow | undefined,
+  {
+    json,
+    keys,
+    reason,
+  }: {
+    readonly json: string;
+    readonly keys: Readonly<Record<'group' | 'limit', string | undefined>>;
+    readonly reason: string | undefined;
+  },
+): Correction {
+  if (job?.group && keys.group !== undefined) requireSameKey(id, 'group', job.groupId, keys.group);
+  if (job?.limit?.key && keys.limit !== undefined)
+    requireSameKey(id, 'limit', job.limit.key, keys.limit);
   return { id, json, action: { kind: 'retry', force: false, reason, correction: { input: json } } };
 }
 
@@ -54,10 +75,17 @@ function requireSameKey(id: JobId, line: string, key: string, newKey: string): v
 export async function applyCorrection(
   { backend, engine }: { readonly backend: Backend; readonly engine: Engine },
   { id, json, action }: Correction,
+  check?: JobCheck,
 ): Promise<ChangeResult> {
   // A large input is uploaded only if the job will use it.
   const { kind, job } = await previewChange(backend, id, action);
+  check?.(job);
   if (kind !== 'changed' || job === undefined) return { kind, job };
   const correction = await storeInput(backend, job, json, undefined);
-  return changeJob(engine, id, { kind: 'retry', force: false, reason: action.reason, correction });
+  return changeJob(
+    engine,
+    id,
+    { kind: 'retry', force: false, reason: action.reason, correction },
+    check,
+  );
 }

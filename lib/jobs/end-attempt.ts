@@ -19,6 +19,7 @@ import { buildEnding } from './ending-write.ts';
 import type { JobRow, RunningJob } from './job-row.ts';
 import { fitsInEvent } from './job-writes.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
+import { findRecord } from './steps/records.ts';
 import type { WaitingEnding } from './steps/waits.ts';
 import type { PreparedEnd } from './user-writes.ts';
 import { interpretCommit, type Superseded, type WriteResult } from './write-results.ts';
@@ -281,6 +282,7 @@ async function commitEnding(
         now: backend.clock.now(),
         trace: context.trace,
         mayLeaveOrphans: attempt.mayLeaveOrphans(ending),
+        step: findFailingStep(attempt),
         chooseDelay: (retry) => chooseRetryDelay(backend, policy.retry, attempt.job, retry),
       });
     let job: JobRow = attempt.job;
@@ -331,4 +333,10 @@ function userWriteFailure(ending: Ending, index: number): Failure {
   const refused = ending.kind === 'succeeded' ? ending.writes[index] : undefined;
   const { message, facts } = describeRefusal('job.complete', refused);
   return transient('condition-failed', message, { facts });
+}
+
+/** Returns the step whose error or timeout ends the attempt. */
+function findFailingStep({ job, unfinishedSteps, failedStep }: AttemptState): string | undefined {
+  const [name = failedStep] = unfinishedSteps;
+  return name === undefined || findRecord(job, 'step', name) ? undefined : name;
 }

@@ -14,6 +14,8 @@ interface EndingContext {
   readonly now: Instant;
   readonly trace?: TraceContext | undefined;
   readonly mayLeaveOrphans: boolean;
+  /** The step in which the attempt has failed, if any. */
+  readonly step?: string | undefined;
   /** Returns the time until the next attempt. */
   chooseDelay(ending: RetryEnding): Duration;
 }
@@ -27,7 +29,7 @@ export function buildEnding(job: RunningJob, ending: Ending, context: EndingCont
 }
 
 function describeEnding(job: RunningJob, ending: Ending, context: EndingContext): Change {
-  const { now, trace } = context;
+  const { now, trace, step } = context;
   switch (ending.kind) {
     case 'succeeded': {
       const set = { result: ending.result, failure: undefined, givenUp: undefined };
@@ -35,14 +37,14 @@ function describeEnding(job: RunningJob, ending: Ending, context: EndingContext)
     }
     case 'failed': {
       const failure = { ...createFailureText(ending.failure) };
-      const set = { failure, attempts: addPastAttempt(job, failure.code, now) };
+      const set = { failure, attempts: addPastAttempt(job, failure.code, now, step) };
       return extendChange(end(job, { name: 'failed', data: failure, trace }), { set });
     }
     case 'cancelled':
       return end(job, { name: 'cancelled', data: { reason: job.cancelReason }, trace });
     case 'retry': {
       const wakeAt = addDuration(now, context.chooseDelay(ending));
-      return extendChange(retryLater(job, wakeAt), countAttempt(job, ending, now));
+      return extendChange(retryLater(job, wakeAt), countAttempt(job, ending, context));
     }
     case 'waiting':
       return describeWaiting(job, ending);
@@ -52,10 +54,10 @@ function describeEnding(job: RunningJob, ending: Ending, context: EndingContext)
 }
 
 /** Counters are raised instead of set, because a save whose response is missing may have reset them. */
-function countAttempt(job: RunningJob, ending: RetryEnding, now: Instant): Change {
+function countAttempt(job: RunningJob, ending: RetryEnding, { now, step }: EndingContext): Change {
   const { cause, failure, givenUpSteps } = ending;
   const text = { ...createFailureText(failure) };
-  const attempts = addPastAttempt(job, text.code, now);
+  const attempts = addPastAttempt(job, text.code, now, step);
   const failureFields = {
     attempts,
     failure: text,

@@ -45,6 +45,12 @@ export interface Decision<Result> {
   readonly wasApplied?: (job: JobRow) => boolean;
 }
 
+/**
+ * Throws to refuse a change. It gets the row from which the change is decided, and the write requires that row's version.
+ * So if the job changes after the check, the write is refused, and the check runs again.
+ */
+export type JobCheck = (job: JobRow | undefined) => void;
+
 /** How often a change is tried, because a worker or an operator can change the row before each try. */
 const maxTries = 8;
 

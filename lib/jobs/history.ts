@@ -15,13 +15,24 @@ import type { Superseded } from './write-results.ts';
 
 const maxAttempts = 10;
 
+/** A step's name may have 1 KB, and ten of those would make each write to the job dearer. */
+const maxStepNameLength = 100;
+
 /** Returns the partition key of a job's rows in the table `messages`. Their sort keys begin with `failure#` or `refused#`. */
 export const historyKey = (id: JobId): string => `history#${id}`;
 
 /** Returns the job's `attempts` with the one that ends now. */
-export function addPastAttempt(job: JobRow, code: string, endedAt: Instant): PastAttempt[] {
+export function addPastAttempt(
+  job: JobRow,
+  code: string,
+  endedAt: Instant,
+  step?: string,
+): PastAttempt[] {
   const { attempts = [], generation, startedAt, worker } = job;
-  return [...attempts, { generation, startedAt, endedAt, worker, code }].slice(-maxAttempts);
+  const named = step !== undefined && step.length <= maxStepNameLength && { step };
+  return [...attempts, { generation, startedAt, endedAt, worker, code, ...named }].slice(
+    -maxAttempts,
+  );
 }
 
 /**

@@ -218,6 +218,8 @@ export interface PastAttempt {
   readonly worker: string | undefined;
   /** The code of its failure, or `crashed` or `taken-over`. */
   readonly code: string;
+  /** The step that failed, if it is known and its name is short. */
+  readonly step?: string | undefined;
 }
 
 /**

@@ -6,7 +6,7 @@ import { sizeLimits } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import { hashInput } from '../queue/submissions.ts';
-import { type Decision, type Engine, updateJob } from './engine.ts';
+import { type Decision, type Engine, type JobCheck, updateJob } from './engine.ts';
 import { addPastAttempt } from './history.ts';
 import { hasEnded, isCancelled, type JobRow, unchangedConditions } from './job-row.ts';
 import { buildPut, buildTransition, extendChange, hasSpaceForEvent } from './job-writes.ts';
@@ -68,9 +68,11 @@ export async function changeJob(
   engine: Engine,
   id: JobId,
   action: OperatorAction,
+  check?: JobCheck,
 ): Promise<ChangeResult> {
   checkReason(action.reason);
   async function decideChange(job: JobRow | undefined, now: Instant) {
+    check?.(job);
     const decision = decideOperatorAction(action, job, now);
     // A failed job that has given up its turn goes to the end of its group.
     if (action.kind !== 'retry' || !decision.transition || !job?.group || job.turn) return decision;
@@ -151,7 +153,7 @@ function decideCancel(
 }
 
 /** Whether a job that has ended still holds up a line, or may have children that nobody has cancelled. */
-function hasDependents(job: JobRow): boolean {
+export function hasDependents(job: JobRow): boolean {
   if (job.turn ?? job.slot) return true;
   return job.status === 'failed' && !isCancelled(job) && listAwaitedChildren(job).length > 0;
 }
@@ -236,7 +238,8 @@ function decideErase(job: JobRow, eraseReason: string, now: Instant): OperatorDe
     ([field]) => !erasedFields.includes(field) && !isUserRecordField(field),
   );
   const limit = job.limit && { ...job.limit, key: '' };
-  const set = { erasedAt: now, eraseReason, events: [], limit, ...newOrphans };
+  const attempts = job.attempts?.map(({ step: _name, ...attempt }) => attempt);
+  const set = { erasedAt: now, eraseReason, events: [], limit, attempts, ...newOrphans };
   // An erased job can't be retried, so it must not go on holding its group, and needs its children no more.
   const change = extendChange(job.status === 'failed' ? abandon(job, now) : { set: {} }, { set });
   const { job: erased } = buildTransition(Object.fromEntries(kept) as JobRow, change, now);

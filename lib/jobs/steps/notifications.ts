@@ -9,7 +9,7 @@ import type { Instant } from '../../core/time.ts';
 import { checkValue } from '../../core/values.ts';
 import type { Condition } from '../../ports/store.ts';
 import type { JobDefinition } from '../define-job.ts';
-import { type Decision, type Engine, updateJob } from '../engine.ts';
+import { type Decision, type Engine, type JobCheck, updateJob } from '../engine.ts';
 import { absentOrAtMost, hasEnded, type JobRow, unchangedConditions } from '../job-row.ts';
 import { buildTransition, buildUpdate, extendChange } from '../job-writes.ts';
 import { emitNotification } from '../telemetry.ts';
@@ -76,9 +76,11 @@ export async function notifyJob(
   engine: Engine,
   id: JobId,
   notification: Notification,
+  check?: JobCheck,
 ): Promise<NotifyResult> {
   const { kind, job } = await updateJob(engine, id, (job, now) => {
     const decision = decideNotification(job, notification, now);
+    if (decision.result !== 'duplicate') check?.(job);
     return { ...decision, result: { kind: decision.result, job } };
   });
   if (kind === 'accepted' && job) emitNotification(engine, job, notification.name);

@@ -340,6 +340,7 @@ export class StepRunner {
   }
 
   #failStep(step: StepCall, failure: FailureText): void {
+    this.#attempt.failedStep = step.name;
     this.#endStep(step.name, async (rank) => this.#failedSteps.add({ ...step, rank, failure }));
   }
 
