@@ -37,3 +37,21 @@ export function mapSection<From, To>(
 ): Section<To> {
   return section.kind === 'failed' ? section : { kind: section.kind, value: map(section.value) };
 }
+
+/** Joins lists that belong together. The result has failed, or is cut off, if any of them is. */
+export function joinSections<Item>(
+  sections: readonly Section<readonly Item[]>[],
+): Section<readonly Item[]> {
+  const isCutOff = sections.some(({ kind }) => kind === 'cut-off');
+  return (
+    sections.find(({ kind }) => kind === 'failed') ?? found(sections.flatMap(listItems), isCutOff)
+  );
+}
+
+/** Returns no items for a section that has failed, so the caller must report that failure itself. */
+export function listItems<Item>(section: Section<readonly Item[]>): readonly Item[] {
+  return section.kind === 'failed' ? [] : section.value;
+}
+
+export const countItems = (section: Section<readonly unknown[]>): Section<number> =>
+  mapSection(section, ({ length }) => length);

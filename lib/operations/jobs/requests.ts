@@ -48,6 +48,8 @@ export type JobAction =
   /** Ends a sleep, or lets the wait for a notification time out. A deployment refuses it. */
   | { readonly kind: 'skip'; readonly job: Target };
 
+export type ActionOf<Kind extends JobAction['kind']> = JobAction & { readonly kind: Kind };
+
 export interface JobOutcome extends Outcome {
   readonly id: JobId;
 }

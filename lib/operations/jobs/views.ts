@@ -6,6 +6,7 @@ import type { Json } from '../../core/json.ts';
 import type { Duration, Instant } from '../../core/time.ts';
 import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
 import type { Findings } from '../findings.ts';
+import type { ParkedGroupView } from '../queues/views.ts';
 import type { Section } from '../section.ts';
 import type { JobTab, Place, Text } from '../text.ts';
 import type { Offer, SeenJob } from './requests.ts';
@@ -62,9 +63,13 @@ export interface JobsView {
 export type JobCounts = Readonly<Record<Exclude<JobTab, 'all'>, Section<number>>>;
 
 /** The jobs, groups and keys of limits with exactly this name. */
-export type SearchView = Section<
-  readonly { readonly title: Text; readonly detail: Text; readonly to: Place }[]
->;
+export type SearchView = Section<readonly Match[]>;
+
+export interface Match {
+  readonly title: Text;
+  readonly detail: Text;
+  readonly to: Place;
+}
 
 export interface JobDetails {
   readonly job: JobSummary;
@@ -74,6 +79,8 @@ export interface JobDetails {
   readonly offers: readonly Offer[];
   readonly parent: JobId | undefined;
   readonly limit: LineName | undefined;
+  /** Its counters, its lease, its file and the like. */
+  readonly facts: readonly Fact[];
   /** Oldest first. */
   readonly waterfall: readonly Span[];
   /** One item for each `job.all` or `job.call`. */
@@ -81,6 +88,11 @@ export interface JobDetails {
   /** Its submission, notifications, takeovers, events and what operators did, oldest first. */
   readonly changes: readonly JobChange[];
   readonly refusedWrites: Section<readonly JobChange[]>;
+}
+
+export interface Fact {
+  readonly name: string;
+  readonly value: Text;
 }
 
 /** A row of the waterfall. */
@@ -98,7 +110,7 @@ export interface Span {
   /** An open span has none. */
   readonly end: Instant | undefined;
   /** For the panel, such as the worker and the idempotency key. */
-  readonly facts: readonly { readonly name: string; readonly value: Text }[];
+  readonly facts: readonly Fact[];
   /** The attempts and waits of a step. */
   readonly parts: readonly Span[];
 }
@@ -108,7 +120,7 @@ export interface ChildrenView {
   readonly span: string;
   readonly name: string;
   readonly count: number;
-  /** Missing above 500 children, unless `countsAllChildren` was set. */
+  /** Missing above 500 children in all, unless `countsAllChildren` was set. */
   readonly progress: Section<ChildrenProgress> | undefined;
 }
 
@@ -129,7 +141,7 @@ export interface JobChange {
   readonly detail: string;
 }
 
-/** The data of a job that may be personal. A large value is read from S3, which can fail. */
+/** The data of a job that may be personal. A large input is read from S3, which can fail. */
 export interface JobData {
   /** An erased job has none. */
   readonly input: Section<Json> | undefined;
@@ -145,7 +157,7 @@ export interface JobData {
     readonly name: string;
     readonly data: Json;
   }[];
-  /** By the id of a span. It is cut off if some large values were left out. */
+  /** By the id of a span. */
   readonly spans: Section<Readonly<Record<string, SpanData>>>;
 }
 
@@ -154,6 +166,8 @@ export interface SpanData {
   readonly value?: Json | undefined;
   readonly failure?: FailureText | undefined;
   readonly stack?: string | undefined;
+  /** A large value stays in the bucket, under this key. */
+  readonly objectKey?: string | undefined;
 }
 
 /** The front of the line of a group or a limit. */
@@ -179,7 +193,7 @@ export type GroupsView = Section<readonly Lane[]>;
 
 export interface GroupView {
   readonly lane: Lane;
-  /** The newest job before the holder that has ended, if it is among the last few. */
+  /** The job that was submitted before the holder, if it has ended. */
   readonly lastEnded: JobSummary | undefined;
   /** The line, what its holder waits for, and what that waits for. It is empty if the group has no open job. */
   readonly causes: readonly Cause[];
@@ -196,11 +210,7 @@ export interface Cause {
   readonly offers: readonly Offer[];
 }
 
-export interface ParkedHint {
-  readonly queue: string;
-  readonly group: string;
-  readonly messages: number;
-  readonly code: string | undefined;
+export interface ParkedHint extends ParkedGroupView {
   readonly title: Text;
   readonly detail: Text;
 }

@@ -1,0 +1,131 @@
+import { assertNever } from '../../core/assert-never.ts';
+import { permanent } from '../../core/failure.ts';
+import { applyCorrection, createCorrection } from '../../jobs/correct-input.ts';
+import { createEngine } from '../../jobs/early-send.ts';
+import { type Engine, type JobCheck, sendIfQueued, updateJob } from '../../jobs/engine.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
+import { changeJob } from '../../jobs/operator-actions.ts';
+import { notifyJob } from '../../jobs/steps/notifications.ts';
+import { createDraft, submitJob } from '../../jobs/submit.ts';
+import type { Outcome } from '../action.ts';
+import type { JobChecks, JobSource } from '../source.ts';
+import {
+  describeChange,
+  describeNotification,
+  describeSkip,
+  describeSubmission,
+} from './outcomes.ts';
+import type { ActionOf, JobAction, JobOutcome, Target } from './requests.ts';
+import { getJobName } from './rows.ts';
+import { buildSkip } from './skip-wait.ts';
+
+/**
+ * Does what an operator has asked for, unless the job has changed since the operator saw it.
+ *
+ * @param engine - pass one to share it among many actions
+ * @throws Failure for a mistake in the request, such as `input-invalid`, and those of the job's client
+ */
+export async function applyJobAction(
+  source: JobSource,
+  action: JobAction,
+  engine: Engine = createEngine(source.backend),
+): Promise<JobOutcome> {
+  if (action.kind === 'submit') return submit(source, engine, action);
+  const { id } = action.job;
+  let stale: Outcome | undefined;
+  const check: JobCheck = (job) => {
+    stale = describeStale(action.job, job);
+    if (stale) throw permanent('job-changed', `job ${id} has changed`);
+  };
+  try {
+    return { id, ...(await change(source, { engine, check }, action)) };
+  } catch (error) {
+    if (stale === undefined) throw error;
+    return { id, ...stale };
+  }
+}
+
+async function submit(
+  source: JobSource,
+  engine: Engine,
+  { name, key, input }: ActionOf<'submit'>,
+): Promise<JobOutcome> {
+  const request = await requireChecks(source).checkRequest(name, { key, input });
+  const { kind, job } = await submitJob(engine, await createDraft(source.backend, request, {}));
+  if (kind === 'created') await sendIfQueued(engine, job);
+  return { id: job.id, ...describeSubmission(kind === 'created' ? undefined : job) };
+}
+
+async function change(
+  source: JobSource,
+  { engine, check }: { readonly engine: Engine; readonly check: JobCheck },
+  action: Exclude<JobAction, { kind: 'submit' }>,
+): Promise<Outcome> {
+  const { id } = action.job;
+  switch (action.kind) {
+    case 'retry':
+    case 'cancel': {
+      const { kind, force = false, reason } = action;
+      return describeChange(kind, await changeJob(engine, id, { kind, force, reason }, check));
+    }
+    case 'correct': {
+      const { backend } = source;
+      const job = await readJobOrThrow(backend.store, id);
+      check(job);
+      const correction = await checkCorrection(source, action, job);
+      return describeChange('retry', await applyCorrection({ backend, engine }, correction, check));
+    }
+    case 'notify': {
+      const { kind } = await notifyJob(engine, id, await checkNotification(source, action), check);
+      return describeNotification(kind);
+    }
+    case 'skip':
+      return updateJob(engine, id, (job, now) => {
+        check(job);
+        const result = describeSkip(source, job);
+        return job && result.kind === 'done'
+          ? { result, transition: buildSkip(job, now) }
+          : { result };
+      });
+    default:
+      return assertNever(action);
+  }
+}
+
+/** Refuses an action if the job no longer has the generation and the status that the operator saw. */
+export function describeStale(seen: Target, job: JobRow | undefined): Outcome | undefined {
+  if (job === undefined || !('status' in seen)) return undefined;
+  const { generation, status } = job;
+  if (seen.generation === generation && seen.status === status) return undefined;
+  const verb = status === 'failed' || status === 'succeeded' ? 'has' : 'is';
+  const message = `The job has changed since you saw it: it ${verb} ${status}, in generation ${generation}. Look at it again.`;
+  return { kind: 'stale', message: [message] };
+}
+
+export function checkNotification(source: JobSource, { job, name, id, data }: ActionOf<'notify'>) {
+  return requireChecks(source).checkNotification(getJobName(job.id), { name, id, data });
+}
+
+export async function checkCorrection(
+  source: JobSource,
+  { job: { id }, input, reason }: ActionOf<'correct'>,
+  job: JobRow | undefined,
+) {
+  // The key doesn't matter for the check, and a missing job is reported afterwards.
+  const request = { key: job?.jobKey ?? id, input };
+  const { json, group, groupId, limit } = await requireChecks(source).checkRequest(
+    getJobName(id),
+    request,
+  );
+  const keys = { group: group && groupId, limit: limit?.key || undefined };
+  return createCorrection(id, job, { json, keys, reason });
+}
+
+export function requireChecks({ checks }: JobSource): JobChecks {
+  if (checks !== undefined) return checks;
+  throw permanent(
+    'config-missing',
+    "this needs the job's schemas. Start the console in the folder of lanekeeper.config.ts, or run the command there",
+  );
+}

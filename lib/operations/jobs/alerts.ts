@@ -1,0 +1,174 @@
+// Finds the jobs and groups that need attention, for the overview.
+
+import type { JobId } from '../../core/ids.ts';
+import { elapsed, type Instant } from '../../core/time.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { type Alert, type Findings, reportUnread } from '../findings.ts';
+import { formatAge } from '../format.ts';
+import { isParked, type Leads } from '../lines/groups.ts';
+import { createLane, type GroupFront, holdsAfterFailure } from '../lines/lanes.ts';
+import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import { code, joinSentences, link, say, type Text } from '../text.ts';
+import type { DueEntry } from './indexes.ts';
+import { readRows } from './rows.ts';
+import { describeState, overdueAfter } from './state.ts';
+import { formatDistance, formatTotal, nameJob } from './words.ts';
+
+/** The first entries of the indexes for one name of a job. */
+export interface NameIndexes {
+  readonly name: string;
+  readonly active: Section<readonly DueEntry[]>;
+  readonly waking: Section<readonly DueEntry[]>;
+  readonly blocked: Section<readonly DueEntry[]>;
+  readonly failed: Section<readonly JobId[]>;
+}
+
+/** No index has the code of a failure. So the rows of this many jobs are read, shared among the names that have any. */
+const sampleSize = 10;
+
+export function checkGroups(
+  fronts: Section<readonly GroupFront[]>,
+  { held, parked }: Leads,
+  now: Instant,
+): Findings {
+  const alerts = listItems(fronts).flatMap(
+    (front) => reportStuck(front, isParked(front, parked), now) ?? [],
+  );
+  if (fronts.kind === 'failed') alerts.push(reportUnread('the groups of jobs', fronts.reason));
+  if (held.kind === 'failed') return { alerts, checks: [] };
+  if (held.value.length === 0)
+    return { alerts, checks: [{ name: 'Failed jobs', detail: 'none holds a group' }] };
+
+  const reported = listItems(fronts).flatMap(({ holders }) => holders.ids);
+  const others = found(
+    held.value.filter(({ id }) => !reported.includes(id)),
+    held.kind === 'cut-off',
+  );
+  const [oldest] = others.value;
+  if (oldest !== undefined)
+    alerts.push({
+      kind: 'group',
+      severity: 'error',
+      title: say`Failed jobs hold ${alerts.length > 0 ? formatTotal(others, 'other group') : formatTotal(others, 'group')}`,
+      detail: say`The oldest is ${link(oldest.id, { kind: 'job', id: oldest.id })}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
+      link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
+    });
+  return { alerts, checks: [] };
+}
+
+function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): Alert | undefined {
+  const { name, key, holders, waiting } = front;
+  const { isStuck, since = now } = createLane(front, now, hasParkedGroup);
+  if (!isStuck) return undefined;
+  const common = {
+    kind: 'group',
+    severity: 'error',
+    link: { label: 'Open group', to: { kind: 'group', name, key } },
+  } as const;
+  const [holder] = holders.jobs;
+  if (holder === undefined)
+    return {
+      ...common,
+      title: say`Could not read the job that holds ${key}`,
+      detail: say`${holders.unread[0]?.reason}`,
+    };
+
+  const { length } = waiting.value;
+  const subject =
+    length === 0
+      ? say`It is held by ${nameJob(holder)}`
+      : say`${formatTotal(waiting, 'job')} ${length === 1 ? 'waits' : 'wait'} behind ${nameJob(holder)}`;
+  return {
+    ...common,
+    title: say`${key} has not moved for ${formatAge(elapsed(since, now))}`,
+    detail: joinSentences(
+      say`${subject}, which ${describeState(holder, now).predicate}.`,
+      hasParkedGroup &&
+        !holdsAfterFailure(holder) &&
+        say`A queue has parked a group of the same name.`,
+    ),
+  };
+}
+
+export async function checkFailedJobs(
+  source: JobSource,
+  names: readonly NameIndexes[],
+): Promise<Findings> {
+  const share = Math.ceil(
+    sampleSize / names.filter(({ failed }) => listItems(failed).length > 0).length,
+  );
+  const alerts = await Promise.all(
+    names.map(async ({ name, failed }) => {
+      if (failed.kind === 'failed') return [reportUnread(`the failed ${name} jobs`, failed.reason)];
+      return failed.value.length === 0 ? [] : [await reportFailed(source, name, failed, share)];
+    }),
+  );
+  return { alerts: alerts.flat(), checks: [] };
+}
+
+async function reportFailed(
+  { backend }: JobSource,
+  name: string,
+  failed: Found<readonly JobId[]>,
+  share: number,
+): Promise<Alert> {
+  const { jobs, unread } = await readRows(backend.store, failed.value.slice(0, share));
+  const isSample = failed.value.length > share;
+  const sentences = describeCodes(
+    jobs.filter(({ status }) => status === 'failed'),
+    backend.clock.now(),
+  );
+  return {
+    kind: 'failed',
+    severity: 'warning',
+    title: say`${formatTotal(failed, `${name} job`)} ${failed.value.length === 1 ? 'has' : 'have'} failed`,
+    detail: joinSentences(
+      isSample && say`Of the newest ${String(share)}:`,
+      ...sentences,
+      unread.length > 0 && say`${formatTotal(unread.length, 'row')} could not be read.`,
+    ),
+    link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed', name } },
+  };
+}
+
+/** For example "8 with iban-rejected, the latest 6 min ago." and "2 with not-settled." */
+function describeCodes(jobs: readonly JobRow[], now: Instant): readonly Text[] {
+  const codes = [...new Set(jobs.map(({ failure }) => failure?.code))];
+  const byCode = codes.map((each) => jobs.filter(({ failure }) => failure?.code === each));
+  return byCode
+    .sort((a, b) => b.length - a.length)
+    .map((same, i) => {
+      const failure = same[0]?.failure;
+      const latest = Math.max(
+        ...same.map(({ events, changedAt }) => events.at(-1)?.time ?? changedAt),
+      ) as Instant;
+      const when = i === 0 && failure && `, the latest ${formatDistance(latest, now)}`;
+      return say`${String(same.length)} ${failure ? say`with ${code(failure.code)}` : 'erased'}${when}.`;
+    });
+}
+
+/** @param partitions - those that the timer reads */
+export function checkOverdue(
+  partitions: readonly Section<readonly DueEntry[]>[],
+  now: Instant,
+): Findings {
+  const isOverdue = ({ dueAt }: DueEntry) => elapsed(dueAt, now) >= overdueAfter;
+  const entries = joinSections(partitions);
+  if (entries.kind === 'failed')
+    return { alerts: [reportUnread('whether jobs are overdue', entries.reason)], checks: [] };
+  // Each shard is read from its oldest entry on. So if one is cut off, those that are missing are not older.
+  const overdue = entries.value.filter(isOverdue).sort((a, b) => a.dueAt - b.dueAt);
+  const [oldest] = overdue;
+  if (oldest === undefined)
+    return { alerts: [], checks: [{ name: 'Waits', detail: 'none is overdue' }] };
+  const { id, dueAt } = oldest;
+  const alert: Alert = {
+    kind: 'overdue',
+    severity: 'error',
+    title: say`The timer is late for ${formatTotal(found(overdue, entries.kind === 'cut-off'), 'job')}`,
+    detail: say`The first was due ${formatDistance(dueAt, now)}. Check that the timer's rule is enabled, and its log for errors.`,
+    link: { label: 'Open job', to: { kind: 'job', id } },
+  };
+  return { alerts: [alert], checks: [] };
+}

@@ -1,0 +1,89 @@
+import type { JobId } from '../../core/ids.ts';
+import { type Batch, batchSize, countBatches, readBatches } from '../../jobs/children/batches.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { listRecords, recordField } from '../../jobs/steps/records.ts';
+import type { Store } from '../../ports/store.ts';
+import { found, readSection } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import { readRows } from './rows.ts';
+import { summarizeJob } from './state.ts';
+import type { ChildrenProgress, ChildrenView } from './views.ts';
+
+/** No row counts the children that have ended. Counting 100,000 takes about 1,000 read units, so it has to be asked for. */
+const maxUnasked = { children: 500, steps: 2 };
+
+const maxExamples = 4;
+
+export interface ChildrenSettings {
+  /** Also counts the outcomes of many children. @default false */
+  readonly countsAllChildren?: boolean | undefined;
+  /** Called with the number of children that have been counted so far. */
+  readonly onProgress?: ((count: number) => void) | undefined;
+}
+
+/** Describes each `job.all` and `job.call` of a job. Unless all are asked for, it counts the children of the newest. */
+export function readChildren(
+  source: JobSource,
+  job: JobRow,
+  settings: ChildrenSettings,
+): Promise<readonly ChildrenView[]> {
+  const steps = listRecords(job, 'children').filter(([, { isAwaited }]) => isAwaited);
+  const waits = listRecords(job, 'wait');
+  let counted = 0;
+  const onBatch = (size: number) => {
+    counted += size;
+    settings.onProgress?.(counted);
+  };
+  return Promise.all(
+    steps.map(async ([step, { count }], i) => {
+      const sinceThis = steps.slice(i);
+      const total = sinceThis.reduce((sum, [, record]) => sum + record.count, 0);
+      const isCheap = sinceThis.length <= maxUnasked.steps && total <= maxUnasked.children;
+      // The wait has the step's name. It begins only when all children exist, and is removed when the job is erased.
+      const [name = 'children'] = waits.find(([, wait]) => wait.children === step) ?? [];
+      const read = async () => found(await readProgress(source, job, { step, count }, onBatch));
+      const progress = isCheap || settings.countsAllChildren ? await readSection(read) : undefined;
+      return { span: recordField('wait', name), name, count, progress };
+    }),
+  );
+}
+
+async function readProgress(
+  { backend: { store, clock } }: JobSource,
+  job: JobRow,
+  { step, count }: { readonly step: string; readonly count: number },
+  onBatch: (size: number) => void,
+): Promise<ChildrenProgress> {
+  const children: Batch['children'][number][] = [];
+  for await (const batch of readBatches(store, job, step)) {
+    children.push(...batch.children);
+    onBatch(batch.children.length);
+  }
+  const listIds = (outcome: boolean | undefined) =>
+    children.filter(({ hasSucceeded }) => hasSucceeded === outcome).map(({ id }) => id);
+  const [failed, open] = [listIds(false), listIds(undefined)];
+  const succeeded = children.length - failed.length - open.length;
+  const someFailed = failed.slice(0, open.length > 0 ? maxExamples - 1 : maxExamples);
+  const { jobs, unread } = await readRows(store, [...someFailed, ...open].slice(0, maxExamples));
+  const examples = jobs.map((child) => summarizeJob(child, clock.now()));
+  // A child that its parent has yet to create is in no batch, and counts as open.
+  return {
+    succeeded,
+    failed: failed.length,
+    open: count - succeeded - failed.length,
+    examples,
+    unread,
+  };
+}
+
+/** Returns a child that the job waits for, if one of the first 500 has not ended. */
+export async function findOpenChild(store: Store, job: JobRow): Promise<JobId | undefined> {
+  const [step] = job.waitsForChildren ?? [];
+  if (step === undefined) return undefined;
+  const to = Math.min(countBatches(job, step), maxUnasked.children / batchSize);
+  for await (const { children } of readBatches(store, job, step, { to })) {
+    const open = children.find(({ hasSucceeded }) => hasSucceeded === undefined);
+    if (open !== undefined) return open.id;
+  }
+  return undefined;
+}

@@ -1,0 +1,161 @@
+import type { JobId } from '../../core/ids.ts';
+import { countBytes } from '../../core/json.ts';
+import { isGroupLine } from '../../core/table-keys.ts';
+import type { Instant } from '../../core/time.ts';
+import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { formatCount, formatError } from '../format.ts';
+import { type Holders, readHolders, readWaiting } from '../lines/front.ts';
+import { listItems } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
+import { type ChildrenSettings, readChildren } from './children.ts';
+import { listChanges, readRefusedWrites } from './history.ts';
+import { listOffers } from './offers.ts';
+import { requireJob } from './rows.ts';
+import { describeState, summarizeJob } from './state.ts';
+import type { ChildrenView, Fact, JobDetails } from './views.ts';
+import { buildWaterfall, toFacts } from './waterfall.ts';
+import {
+  findLimit,
+  formatDistance,
+  formatKey,
+  formatNumber,
+  formatTotal,
+  linkGroup,
+  nameJob,
+} from './words.ts';
+
+/**
+ * Reads all about a job except the data that may be personal.
+ *
+ * @throws Failure `job-missing`, `row-malformed` or `newer-schema`
+ */
+export async function readJob(
+  source: JobSource,
+  id: JobId,
+  settings: ChildrenSettings = {},
+): Promise<JobDetails> {
+  return describeJob(source, await requireJob(source.backend.store, id), settings);
+}
+
+export async function describeJob(
+  source: JobSource,
+  job: JobRow,
+  settings: ChildrenSettings,
+): Promise<JobDetails> {
+  const { store, clock } = source.backend;
+  const [children, refusedWrites, blockers, behind] = await Promise.all([
+    readChildren(source, job, settings),
+    readRefusedWrites(store, job),
+    readBlockers(source, job),
+    describeJobsBehind(source, job),
+  ]);
+  const now = clock.now();
+  const { predicate, outlook } = describeState(job, now);
+  const clause = job.reason === 'children' ? describeOpenChildren(children, job) : blockers.clause;
+  return {
+    job: summarizeJob(job, now),
+    sentence: joinSentences(
+      say`It ${predicate}${clause}.`,
+      describeRemoval(source, job) ?? outlook,
+      behind,
+    ),
+    offers: listOffers(source, job),
+    parent: job.parent?.id,
+    limit: findLimit(job),
+    facts: listFacts(job, blockers.ids, now),
+    waterfall: buildWaterfall(job, now),
+    children,
+    changes: listChanges(job),
+    refusedWrites,
+  };
+}
+
+/** Reads who has the turn or the slots for which a job waits. */
+async function readBlockers({ backend: { store, clock } }: JobSource, { entry }: JobRow) {
+  if (entry === undefined) return { ids: [], clause: [] };
+  try {
+    const holders = await readHolders(store, entry.pk, 3);
+    const clause = isGroupLine(entry.pk)
+      ? describeTurn(holders, clock.now())
+      : describeSlots(holders);
+    return { ids: holders.ids, clause };
+  } catch (error) {
+    return { ids: [], clause: say`, whose line could not be read (${formatError(error)})` };
+  }
+}
+
+function describeTurn({ jobs: [holder], unread: [unread] }: Holders, now: Instant): Text {
+  if (holder)
+    return say`, behind ${nameJob(holder)}, which ${describeState(holder, now).predicate}`;
+  if (unread) return say`, behind ${linkId(unread.id)}, which could not be read (${unread.reason})`;
+  return say`, which is being passed on`;
+}
+
+function describeSlots({ ids, jobs }: Holders): Text {
+  if (ids.length === 0) return say`, whose slots are being passed on`;
+  const names = ids.map((id) => {
+    const holder = jobs.find((job) => job.id === id);
+    return holder ? link(`${holder.kind} ${formatKey(holder)}`, { kind: 'job', id }) : linkId(id);
+  });
+  return say`, whose ${ids.length === 1 ? 'slot is' : `${ids.length} slots are`} taken by ${listParts(names)}`;
+}
+
+const linkId = (id: JobId) => link(id, { kind: 'job', id });
+
+function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: JobRow): Text {
+  const progress = children.flatMap(({ progress }) =>
+    progress === undefined || progress.kind === 'failed' || progress.value.open === 0
+      ? []
+      : progress.value,
+  );
+  const open = progress.reduce((sum, each) => sum + each.open, 0);
+  const child = progress[0]?.examples.find(
+    ({ status }) => !['succeeded', 'failed', 'cancelled'].includes(status),
+  );
+  if (child === undefined || waitsFor !== undefined) return [];
+  const name = say`${child.name} ${link(formatKey({ jobKey: child.key }), { kind: 'job', id: child.id })}`;
+  return open === 1
+    ? say`, and ${name} has not ended`
+    : say`, and ${formatNumber(open)} have not ended, such as ${name}`;
+}
+
+/** A catalog without any job says nothing about this one. The command line can work without a catalog. */
+function describeRemoval({ catalog: { jobs } }: JobSource, job: JobRow): Text | undefined {
+  if (hasEnded(job) || jobs.length === 0 || jobs.some(({ name }) => name === job.kind))
+    return undefined;
+  return say`The config no longer has the job ${job.kind}, so nothing will run it. Add it again, or cancel this job.`;
+}
+
+async function describeJobsBehind(
+  { backend: { store } }: JobSource,
+  job: JobRow,
+): Promise<Text | undefined> {
+  if (job.turn === undefined) return undefined;
+  const behind = await readWaiting(store, job.turn.line, 20).then(
+    (waiting) =>
+      listItems(waiting).length === 0
+        ? 'with no job behind it'
+        : `with ${formatTotal(waiting, 'job')} behind it`,
+    (error) => `whose line could not be read (${formatError(error)})`,
+  );
+  return say`Meanwhile it holds the group ${linkGroup(job)}, ${behind}.`;
+}
+
+function listFacts(job: JobRow, blockers: readonly JobId[], now: Instant): readonly Fact[] {
+  const { failures, crashes, interruptions, result, input, inputKey, dueAt, ttl } = job;
+  const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
+  const size = input && `${formatCount(countBytes(input), 'byte')} in the row`;
+  return toFacts({
+    Version: say`${`${job.version}, generation ${job.generation}`}`,
+    'Held by': blockers.length > 0 && listParts(blockers.map(linkId)),
+    'Last change': at(job.changedAt),
+    'Attempts used': say`${`failures ${failures}, crashes ${crashes}, interruptions ${interruptions}`}`,
+    'Lease ends': job.status === 'running' && at(job.leaseUntil),
+    'Code version': job.codeVersion !== undefined && say`${String(job.codeVersion)}`,
+    'Stored input': (size ?? inputKey) !== undefined && say`${size ?? inputKey}`,
+    File: result && say`${result.key}, ${formatCount(result.size, 'byte')}, ${result.contentType}`,
+    'Cleanup due': job.dueKey?.startsWith('clean#') && dueAt !== undefined && at(dueAt),
+    Expires: ttl !== undefined && at((ttl * 1_000) as Instant),
+  });
+}

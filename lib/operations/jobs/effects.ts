@@ -1,0 +1,109 @@
+// Says what an action on a job would do, in sentences.
+
+import type { CheckedRequest } from '../../jobs/job-request.ts';
+import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { listRecords } from '../../jobs/steps/records.ts';
+import { formatError } from '../format.ts';
+import { readWaiting } from '../lines/front.ts';
+import type { JobSource } from '../source.ts';
+import { code, say, type Text } from '../text.ts';
+import { listNextWaits } from './skip-wait.ts';
+import { describeSavedSteps, formatTotal, linkGroup, linkLimit, nameJob } from './words.ts';
+
+const irreversible = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
+
+function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
+  return sentences.filter((sentence) => typeof sentence === 'object');
+}
+
+export function foreseeSubmission({ group, groupId, limit }: CheckedRequest): readonly Text[] {
+  return listPresent(
+    group === undefined
+      ? say`The job is created.`
+      : say`The job is created, at the end of the group ${groupId}.`,
+    limit && say`It runs when its limit has room for it.`,
+  );
+}
+
+export function foreseeRetry(job: JobRow, hasNewInput: boolean): readonly Text[] {
+  if (job.reason === 'turn')
+    return [say`It no longer waits for its start time, but still for its turn.`];
+  const saved = describeSavedSteps(job);
+  return listPresent(
+    ...(hasEnded(job) ? foreseeNewRun(job, hasNewInput) : foreseeHurry(job)),
+    saved && say`${saved}, and won't run again.`,
+    job.limit && say`It needs a slot of the limit ${linkLimit(job)} first.`,
+  );
+}
+
+function foreseeNewRun(job: JobRow, hasNewInput: boolean): readonly Text[] {
+  const place = job.turn ? 'keeps its turn in' : 'goes to the end of';
+  return listPresent(
+    say`It runs again with ${hasNewInput ? 'the new' : 'the same'} input, and its failures count from zero.`,
+    hasNewInput &&
+      say`Its idempotency keys stay, so a partner that has seen one may repeat its old answer.`,
+    job.group !== undefined && say`It ${place} the group ${linkGroup(job)}.`,
+  );
+}
+
+function foreseeHurry({ status, reason }: JobRow): readonly Text[] {
+  if (status === 'running') return [irreversible, say`A new attempt starts.`];
+  if (reason === 'time') return [say`It no longer waits for its start time.`];
+  return [say`Its delay ends, and the next attempt starts. Its count of failures stays.`];
+}
+
+/** @param isRequest - whether the job is running, and its worker is only asked to stop */
+export async function foreseeCancel(
+  source: JobSource,
+  job: JobRow,
+  isRequest: boolean,
+): Promise<readonly Text[]> {
+  const saved = describeSavedSteps(job);
+  const children = listRecords(job, 'children').reduce(
+    (sum, [, { isAwaited, endedAt, count }]) =>
+      sum + (isAwaited && endedAt === undefined ? count : 0),
+    0,
+  );
+  const ending = hasEnded(job)
+    ? say`The job stays failed, and can still be retried.`
+    : say`The job ends as cancelled, and can't run again.`;
+  return listPresent(
+    isRequest
+      ? say`Its worker is asked to stop, and hears of that within 30 seconds. The job may still succeed.`
+      : ending,
+    !isRequest && job.status === 'running' && irreversible,
+    saved && say`${saved}. Nothing is undone.`,
+    children === 1 && say`Its child is cancelled too, unless that has ended.`,
+    children > 1 &&
+      say`Those of its ${formatTotal(children, 'child', 'children')} that have not ended are cancelled too.`,
+    job.parent && !hasEnded(job) && say`For its parent, it counts as a child that has failed.`,
+    job.turn && (await foreseeNext(source, job.turn.line, say`the group ${linkGroup(job)}`)),
+    job.slot && (await foreseeNext(source, job.slot.line, say`the limit ${linkLimit(job)}`)),
+  );
+}
+
+async function foreseeNext({ backend }: JobSource, line: string, name: Text): Promise<Text> {
+  try {
+    const [next] = (await readWaiting(backend.store, line, 1)).value;
+    return next ? say`Next in ${name} is ${nameJob(next)}.` : say`No other job waits in ${name}.`;
+  } catch (error) {
+    return say`Could not read which job is next in ${name}: ${formatError(error)}.`;
+  }
+}
+
+export function foreseeNotification({ waitsFor }: JobRow, name: string): readonly Text[] {
+  return [
+    waitsFor?.includes(name)
+      ? say`The job waits for ${code(name)}, and goes on with this data.`
+      : say`The job is not waiting for ${code(name)} now. It keeps the notification until a wait takes it.`,
+    say`A notification can't be taken back.`,
+  ];
+}
+
+export function foreseeSkip(job: JobRow): readonly Text[] {
+  return listNextWaits(job).map(([name, { waitsFor }]) =>
+    waitsFor === undefined
+      ? say`The sleep ${code(name)} ends now.`
+      : say`The wait for ${code(waitsFor)} times out now, as if no notification had come.`,
+  );
+}

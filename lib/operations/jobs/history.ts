@@ -1,0 +1,89 @@
+// What has happened to a job apart from its steps: the changes that its row shows, and its rows in the table `messages`.
+
+import type { FailureText } from '../../core/failure-text.ts';
+import { tables } from '../../core/resources.ts';
+import type { Instant } from '../../core/time.ts';
+import { historyKey } from '../../jobs/history.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { listRecords } from '../../jobs/steps/records.ts';
+import type { Row, Store } from '../../ports/store.ts';
+import { cutOff, readSection, type Section } from '../section.ts';
+import { queryRows } from './indexes.ts';
+import type { JobChange } from './views.ts';
+
+export interface AttemptFailure {
+  readonly generation: number;
+  readonly failure: FailureText;
+  readonly stack: string | undefined;
+}
+
+const maxRows = 20;
+
+export function listChanges(job: JobRow): readonly JobChange[] {
+  const takenIds = new Set(listRecords(job, 'wait').map(([, wait]) => wait.notificationId));
+  const notifications = listRecords(job, 'notification').map(([id, { name, time }]) => {
+    const detail = `${name} with the id ${id}${takenIds.has(id) ? '' : ', not taken by a wait'}`;
+    return { time, title: 'Notified', detail };
+  });
+  const takeovers = (job.attempts ?? []).flatMap(({ code, generation, endedAt: time }) => {
+    const cause = { crashed: 'whose worker stopped', 'taken-over': 'by an operator' }[code];
+    return typeof cause === 'string'
+      ? { time, title: 'Taken over', detail: `from attempt ${generation}, ${cause}` }
+      : [];
+  });
+  const events = job.events.map(({ time, type, sequence }) => {
+    const detail = `${type}, ${sequence <= job.published ? 'published' : 'not published yet'}`;
+    return { time, title: 'Event', detail };
+  });
+  const note = (title: string, time: Instant | undefined, detail = '') =>
+    time === undefined ? [] : [{ time, title, detail }];
+  return [
+    ...note('Submitted', job.submittedAt, job.parent && 'by its parent'),
+    ...notifications,
+    ...takeovers,
+    ...note(
+      'Cancel requested',
+      job.cancelRequestedAt === job.erasedAt ? undefined : job.cancelRequestedAt,
+    ),
+    ...events,
+    ...note('Erased', job.erasedAt),
+  ].sort((a, b) => a.time - b.time);
+}
+
+/** Reads the writes that DynamoDB refused because their attempt no longer owned the job. */
+export function readRefusedWrites(
+  store: Store,
+  job: JobRow,
+): Promise<Section<readonly JobChange[]>> {
+  return readSection(async () => {
+    const rows = await readHistory(store, job, 'refused#');
+    const writes = rows.map(({ time, action, generation, reason, currentGeneration }) => ({
+      time: Number(time) as Instant,
+      title: 'Write refused',
+      detail: `"${action}" of attempt ${generation}: ${reason} in generation ${currentGeneration}`,
+    }));
+    const { kind, value } = cutOff(writes, maxRows);
+    return { kind, value: value.toSorted((a, b) => a.time - b.time) };
+  });
+}
+
+/** Reads the messages and stack traces of the last ten attempts that failed, oldest first. They may be personal. */
+export async function readAttemptFailures(
+  store: Store,
+  job: JobRow,
+): Promise<readonly AttemptFailure[]> {
+  const rows = await readHistory(store, job, 'failure#');
+  const failures = rows.map(({ generation, failure, stack }) => ({
+    generation: Number(generation),
+    failure: Object(failure),
+    stack: typeof stack === 'string' ? stack : undefined,
+  }));
+  return failures.sort((a, b) => a.generation - b.generation);
+}
+
+/** The rows outlive a deleted job, so some may belong to an earlier one with the same key. */
+async function readHistory(store: Store, job: JobRow, prefix: string): Promise<readonly Row[]> {
+  const query = { pk: historyKey(job.id), prefix, descending: true, limit: maxRows + 1 };
+  const rows = await queryRows(store, query, tables.messages);
+  return rows.filter(({ incarnation }) => incarnation === job.incarnation);
+}

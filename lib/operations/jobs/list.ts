@@ -1,0 +1,153 @@
+import { permanent } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import { dueIndex, groupIndex, listIndex, shards } from '../../core/resources.ts';
+import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
+import { type JobRow, parseJobId } from '../../jobs/job-row.ts';
+import { formatListKey } from '../../jobs/job-writes.ts';
+import { formatLine } from '../../jobs/lines/settings.ts';
+import type { RowQuery, Store } from '../../ports/store.ts';
+import { listGroupNames, selectJobNames } from '../catalog.ts';
+import { formatError } from '../format.ts';
+import { found } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import type { JobTab } from '../text.ts';
+import { entriesPerShard, queryRows } from './indexes.ts';
+import { getJobName, readRows } from './rows.ts';
+import { summarizeJob } from './state.ts';
+import type { JobsQuery, JobsView, UnreadJob } from './views.ts';
+
+/** The partitions of an index that have the jobs of a query. */
+interface Partitions {
+  readonly index: typeof dueIndex | typeof listIndex | typeof groupIndex;
+  readonly keys: readonly string[];
+}
+
+/** A job's place in a list. The places sort as text, so the last one of a page is where the next page begins. */
+type Place = `${string}/${JobId}`;
+
+const pageSize = 50;
+
+/** With 8 shards, this is enough for about 1,000 jobs that are due in the same millisecond. */
+const maxTies = 160;
+
+const statuses: Readonly<Record<JobTab, readonly JobRow['status'][] | undefined>> = {
+  all: undefined,
+  active: ['queued', 'running'],
+  waiting: ['waiting'],
+  failed: ['failed'],
+};
+
+/** Reads a page of up to 50 jobs. @throws Failure `page-invalid` if `after` is not the `next` of such a query */
+export async function readJobs(source: JobSource, query: JobsQuery = {}): Promise<JobsView> {
+  const { index } = choosePartitions(source, query);
+  const order = index === dueIndex ? 'due' : 'newest';
+  const pattern = order === 'due' ? /^\d{16}\/./ : /^[0-9A-Z]{26}\/./;
+  if (query.after !== undefined && !pattern.test(query.after))
+    throw permanent(
+      'page-invalid',
+      `this list has no page after ${JSON.stringify(query.after)}. Begin at its first page`,
+    );
+  try {
+    const { jobs, unread, next } = await readPage(source, query);
+    const now = source.backend.clock.now();
+    const summaries = jobs.map((job) => summarizeJob(job, now));
+    return { jobs: found(summaries, next !== undefined), unread, order, next };
+  } catch (error) {
+    return {
+      jobs: { kind: 'failed', reason: formatError(error) },
+      unread: [],
+      order,
+      next: undefined,
+    };
+  }
+}
+
+/** No index has a job's status, and an index can be out of date. So each job's row decides whether it is in the tab. */
+export async function readPage(
+  source: JobSource,
+  query: JobsQuery,
+): Promise<{ jobs: readonly JobRow[]; unread: readonly UnreadJob[]; next: string | undefined }> {
+  const { store } = source.backend;
+  const { tab = 'all', name, after } = query;
+  const { places, next } = await readPlaces(store, choosePartitions(source, query), after);
+  const ids = places.map((place) => place.slice(place.indexOf('/') + 1) as JobId);
+  // The partition `check` and those of groups have jobs of all names. A job that is changing can be in two partitions.
+  const wanted = new Set(ids.filter((id) => name === undefined || getJobName(id) === name));
+  const { jobs, unread } = await readRows(store, [...wanted]);
+  return {
+    jobs: jobs.filter(({ status }) => statuses[tab]?.includes(status) ?? true),
+    unread,
+    next,
+  };
+}
+
+function choosePartitions(
+  { catalog }: JobSource,
+  { tab = 'all', name, group }: JobsQuery,
+): Partitions {
+  const names = selectJobNames(catalog, name);
+  if (group !== undefined) {
+    const job = catalog.jobs.find((each) => each.name === name);
+    const groupNames = name === undefined ? listGroupNames(catalog) : [job?.group ?? name];
+    return { index: groupIndex, keys: groupNames.map((each) => formatLine('group', each, group)) };
+  }
+  if (tab === 'active' || tab === 'waiting') {
+    const listPartitions = (each: string): DuePartition[] =>
+      tab === 'active' ? [`run#${each}`] : [`wake#${each}`, `blocked#${each}`];
+    const partitions: DuePartition[] = ['check', ...names.flatMap(listPartitions)];
+    // A project without jobs has no table for them.
+    return { index: dueIndex, keys: names.length === 0 ? [] : partitions.flatMap(listDueKeys) };
+  }
+  const listKeys = (each: string, hasFailed: boolean) =>
+    shards.map((shard) => formatListKey(each, hasFailed, shard));
+  const keys = names.flatMap((each) => [
+    ...listKeys(each, true),
+    ...(tab === 'all' ? listKeys(each, false) : []),
+  ]);
+  return { index: listIndex, keys };
+}
+
+/**
+ * Merges the first entries of all partitions.
+ *
+ * A partition that has filled its limit may have more entries, and they may come before those of other partitions. So the
+ * page ends at the last entry of such a partition, even if it then has fewer than 50.
+ */
+async function readPlaces(store: Store, { index, keys }: Partitions, after: string | undefined) {
+  const isByDue = index === dueIndex;
+  const compare = (a: string, b: string) => (isByDue ? 1 : -1) * (Number(a > b) - Number(a < b));
+  const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
+  const [from] = after?.split('/') ?? [];
+  const range: Partial<RowQuery> = isByDue
+    ? { startAt: from && Number(from) }
+    : { endAt: from, descending: true };
+  async function readPartition(
+    pk: string,
+    count = limit,
+  ): Promise<{ places: Place[]; last: Place | undefined }> {
+    const rows = await queryRows(store, { index: index.index, pk, ...range, limit: count });
+    const places = rows
+      .map((row): Place => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
+      .sort(compare);
+    const last = places[count - 1];
+    // A query can't begin in the middle of the jobs that are due in the same millisecond, so it reads them all again.
+    if (last?.startsWith(`${from}/`) && count < maxTies) return readPartition(pk, maxTies);
+    return { places, last };
+  }
+  const partitions = await Promise.all(keys.map((pk) => readPartition(pk)));
+
+  const [end] = partitions.flatMap(({ last }) => last ?? []).sort(compare);
+  const isOnPage = (place: Place) =>
+    (after === undefined || compare(after, place) < 0) &&
+    (end === undefined || compare(place, end) <= 0);
+  const candidates = partitions
+    .flatMap(({ places }) => places)
+    .filter(isOnPage)
+    .sort(compare);
+  const places = candidates.slice(0, pageSize);
+  if (end === undefined && candidates.length <= pageSize) return { places, next: undefined };
+  return { places, next: places.at(-1) ?? skipMillisecond(Number(from)) };
+}
+
+/** Leaves out the rest of the jobs that are due in this millisecond, because a shard has more than {@link maxTies}. */
+const skipMillisecond = (dueAt: number): string => `${String(dueAt + 1).padStart(16, '0')}/-`;

@@ -1,0 +1,72 @@
+import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { hasDependents } from '../../jobs/operator-actions.ts';
+import type { JobSource } from '../source.ts';
+import type { Offer, SeenJob } from './requests.ts';
+import { canSkip } from './skip-wait.ts';
+
+export const toSeenJob = ({ id, generation, status }: SeenJob): SeenJob => ({
+  id,
+  generation,
+  status,
+});
+
+/** Returns the buttons of a job's page. */
+export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
+  const seen = toSeenJob(job);
+  const remedies = listRemedies(source, job);
+  const known = source.catalog.jobs.find(({ name }) => name === job.kind);
+  const names = known?.notifications ?? [];
+  const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
+  const offers: (Offer | false | undefined)[] = [
+    ...remedies,
+    canNotify && { kind: 'notify', label: 'Send notification', job: seen, names },
+    findCancelOffer(job),
+    job.status === 'running' &&
+      job.cancelRequestedAt === undefined && {
+        kind: 'retry',
+        label: 'Force a retry',
+        job: seen,
+        force: true,
+      },
+    known &&
+      job.erasedAt === undefined && {
+        kind: 'copy',
+        label: 'Submit a copy',
+        job: seen,
+        name: job.kind,
+      },
+  ];
+  return offers.filter((offer) => typeof offer === 'object');
+}
+
+/** Returns the buttons that make a job go on. */
+export function listRemedies({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
+  const seen = toSeenJob(job);
+  const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });
+  if (job.status === 'failed' && job.erasedAt === undefined)
+    return [retry('Retry'), { kind: 'correct', label: 'Correct the input', job: seen }];
+  if (job.reason === 'retry') return [retry('Retry now')];
+  if (job.reason === 'time' && job.generation === 0) return [retry('Start now')];
+
+  const offers: Offer[] = [];
+  if (job.waitsFor !== undefined) {
+    const others = catalog.jobs.find(({ name }) => name === job.kind)?.notifications ?? [];
+    const names = [...new Set([...job.waitsFor, ...others])];
+    offers.push({ kind: 'notify', label: 'Send notification', job: seen, names });
+  }
+  if (kind !== 'deployment' && canSkip(job))
+    offers.push({ kind: 'skip', label: 'Skip the wait', job: seen });
+  return offers;
+}
+
+/** @param name - how the button names the job, on a page that shows several */
+export function findCancelOffer(job: JobRow, name?: string): Offer | undefined {
+  const offer = { kind: 'cancel', job: toSeenJob(job), force: false } as const;
+  if (hasEnded(job)) {
+    if (!hasDependents(job)) return undefined;
+    return { ...offer, label: job.turn ? 'Let the group go on' : 'Cancel its children' };
+  }
+  const force = job.status === 'running' && job.cancelRequestedAt !== undefined;
+  const label = ['Cancel', name, force && 'by force'].filter(Boolean).join(' ');
+  return { ...offer, force, label };
+}

@@ -1,0 +1,91 @@
+// Says how an action on a job has ended. A preview uses the same words if the action would change nothing.
+
+import type { JobRow } from '../../jobs/job-row.ts';
+import type { ChangeResult } from '../../jobs/operator-actions.ts';
+import type { NotifyResult } from '../../jobs/steps/api.ts';
+import type { Outcome } from '../action.ts';
+import type { JobSource } from '../source.ts';
+import { canSkip } from './skip-wait.ts';
+
+const createOutcome = (kind: Outcome['kind'], message: string): Outcome => ({
+  kind,
+  message: [message],
+});
+
+const missing = createOutcome(
+  'refused',
+  'There is no such job. Find jobs with "lanekeeper jobs list NAME".',
+);
+
+/** @param existing - the job that had the key already */
+export function describeSubmission(existing: JobRow | undefined): Outcome {
+  return existing === undefined
+    ? createOutcome('done', 'The job is submitted.')
+    : createOutcome(
+        'unchanged',
+        `A job with this key exists, with the status ${existing.status}. Use a new key to run it again.`,
+      );
+}
+
+export function describeChange(action: 'retry' | 'cancel', { kind, job }: ChangeResult): Outcome {
+  if (job === undefined) return missing;
+  return action === 'retry' ? describeRetry(kind, job) : describeCancel(kind, job);
+}
+
+function describeRetry(kind: ChangeResult['kind'], { status }: JobRow): Outcome {
+  if (kind === 'changed') return createOutcome('done', 'The job runs again.');
+  if (kind === 'woken') return createOutcome('done', 'Its delay is over.');
+  if (kind === 'finished')
+    return createOutcome('refused', 'Only a failed job that still has its input can be retried.');
+  const advice = {
+    running: 'The job is running. Only a retry by force takes it from its worker.',
+    waiting:
+      'The job goes on waiting. A retry ends only the delay before a next attempt or a start.',
+  };
+  return createOutcome(
+    'unchanged',
+    status === 'running' || status === 'waiting' ? advice[status] : 'The job is already queued.',
+  );
+}
+
+function describeCancel(kind: ChangeResult['kind'], { status, group }: JobRow): Outcome {
+  const force = 'Only a cancel by force ends the job without its worker.';
+  if (kind === 'requested') return createOutcome('done', `Its worker is asked to stop. ${force}`);
+  if (kind === 'finished') return createOutcome('refused', 'The job has already ended.');
+  if (kind === 'already')
+    return createOutcome(
+      'unchanged',
+      status === 'running'
+        ? `Its worker was already asked to stop. ${force}`
+        : 'The job is already cancelled.',
+    );
+  if (status !== 'failed') return createOutcome('done', 'The job is cancelled.');
+  return createOutcome(
+    'done',
+    `The job stays failed, and ${group ? 'its group goes on' : 'its children are cancelled'}.`,
+  );
+}
+
+export function describeNotification(kind: NotifyResult['kind']): Outcome {
+  return {
+    accepted: createOutcome('done', 'The job has the notification.'),
+    duplicate: createOutcome(
+      'unchanged',
+      'The job already has a notification with this id, whose data stays.',
+    ),
+    ended: createOutcome('refused', 'The job has already ended.'),
+    missing,
+  }[kind];
+}
+
+export function describeSkip({ kind }: JobSource, job: JobRow | undefined): Outcome {
+  if (kind === 'deployment')
+    return createOutcome(
+      'refused',
+      'A wait can be skipped only in "lanekeeper dev" and in the playground.',
+    );
+  if (job === undefined) return missing;
+  return canSkip(job)
+    ? createOutcome('done', 'The wait is over.')
+    : createOutcome('unchanged', 'The job is in no sleep, and waits for no notification.');
+}

@@ -1,0 +1,204 @@
+import { assertNever } from '../../core/assert-never.ts';
+import type { JobId } from '../../core/ids.ts';
+import { createJobId, hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
+import { checkReason, decideOperatorAction } from '../../jobs/operator-actions.ts';
+import { decideNotification } from '../../jobs/steps/notifications.ts';
+import { requireSameJob } from '../../queue/submissions.ts';
+import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import type { JobSource } from '../source.ts';
+import { say, type Text } from '../text.ts';
+import { checkCorrection, checkNotification, describeStale, requireChecks } from './actions.ts';
+import {
+  foreseeCancel,
+  foreseeNotification,
+  foreseeRetry,
+  foreseeSkip,
+  foreseeSubmission,
+} from './effects.ts';
+import {
+  describeChange,
+  describeNotification,
+  describeSkip,
+  describeSubmission,
+} from './outcomes.ts';
+import type { ActionOf, JobAction } from './requests.ts';
+import { formatKey } from './words.ts';
+
+export interface JobPreview extends Preview {
+  readonly id: JobId;
+  /** How the action would end. */
+  readonly would: Outcome['kind'];
+}
+
+interface Forecast {
+  readonly outcome: Outcome;
+  /** They apply only if the outcome is `done`. */
+  readonly effects: readonly Text[];
+}
+
+/** Says what `applyJobAction` would do, and throws what it would throw. It writes nothing. */
+export async function previewJobAction(source: JobSource, action: JobAction): Promise<JobPreview> {
+  const id = action.kind === 'submit' ? createJobId(action.name, action.key) : action.job.id;
+  const job = await readJobOrThrow(source.backend.store, id);
+  const { outcome, effects } = await forecast(source, action, job);
+  const isPossible = outcome.kind === 'done';
+  const isForced = 'force' in action && action.force === true && job?.status === 'running';
+  const words = listWords(action, id);
+  return {
+    id,
+    ...nameAction(action, job),
+    would: outcome.kind,
+    isPossible,
+    effects: isPossible ? effects : [outcome.message],
+    confirmation: isForced && source.kind === 'deployment' ? source.name : undefined,
+    command: words && formatCommand(source, words),
+  };
+}
+
+async function forecast(
+  source: JobSource,
+  action: JobAction,
+  job: JobRow | undefined,
+): Promise<Forecast> {
+  const needsChecks =
+    action.kind === 'submit' || action.kind === 'notify' || action.kind === 'correct';
+  if (needsChecks && source.checks === undefined) {
+    const message = say`This needs the job's schemas. Start the console in the folder of lanekeeper.config.ts, or run the command there.`;
+    return { outcome: { kind: 'refused', message }, effects: [] };
+  }
+  if (action.kind === 'submit') return forecastSubmission(source, action, job);
+  const stale = describeStale(action.job, job);
+  if (stale !== undefined) return { outcome: stale, effects: [] };
+
+  const now = source.backend.clock.now();
+  switch (action.kind) {
+    case 'retry':
+    case 'cancel':
+    case 'correct':
+      return forecastChange(source, action, job);
+    case 'notify': {
+      const { result } = decideNotification(job, await checkNotification(source, action), now);
+      return {
+        outcome: describeNotification(result),
+        effects: job ? foreseeNotification(job, action.name) : [],
+      };
+    }
+    case 'skip':
+      return { outcome: describeSkip(source, job), effects: job ? foreseeSkip(job) : [] };
+    default:
+      return assertNever(action);
+  }
+}
+
+async function forecastSubmission(
+  source: JobSource,
+  { name, key, input }: ActionOf<'submit'>,
+  job: JobRow | undefined,
+): Promise<Forecast> {
+  const request = await requireChecks(source).checkRequest(name, { key, input });
+  if (job !== undefined) requireSameJob(job, { ...request, input: request.json });
+  return { outcome: describeSubmission(job), effects: foreseeSubmission(request) };
+}
+
+async function forecastChange(
+  source: JobSource,
+  action: ActionOf<'retry' | 'cancel' | 'correct'>,
+  job: JobRow | undefined,
+): Promise<Forecast> {
+  const { reason } = action;
+  checkReason(reason);
+  const change =
+    action.kind === 'correct'
+      ? (await checkCorrection(source, action, job)).action
+      : { kind: action.kind, force: action.force ?? false, reason };
+  const { result } = decideOperatorAction(change, job, source.backend.clock.now());
+  const outcome = describeChange(action.kind === 'cancel' ? 'cancel' : 'retry', {
+    kind: result,
+    job,
+  });
+  if (job === undefined || outcome.kind !== 'done') return { outcome, effects: [] };
+  // A retry by force of a job that was asked to stop cancels it.
+  const cancels =
+    action.kind === 'cancel' || (job.status === 'running' && job.cancelRequestedAt !== undefined);
+  const effects = cancels
+    ? await foreseeCancel(source, job, result === 'requested')
+    : foreseeRetry(job, action.kind === 'correct');
+  return { outcome, effects };
+}
+
+function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, 'title' | 'button'> {
+  if (action.kind === 'submit')
+    return { title: `Submit ${action.name} ${action.key}?`, button: 'Submit' };
+  const name = job ? `${job.kind} ${formatKey(job)}` : action.job.id;
+  const byForce = 'force' in action && action.force ? ' by force' : '';
+  switch (action.kind) {
+    case 'notify':
+      return { title: `Send ${action.name} to ${name}?`, button: 'Send' };
+    case 'correct':
+      return { title: `Retry ${name} with another input?`, button: 'Retry' };
+    case 'skip':
+      return { title: `Skip the wait of ${name}?`, button: 'Skip' };
+    case 'retry':
+      return nameRetry(name, job, byForce);
+    case 'cancel':
+      return nameCancel(name, job, byForce);
+    default:
+      return assertNever(action);
+  }
+}
+
+function nameRetry(name: string, job: JobRow | undefined, byForce: string) {
+  const verb = job?.reason === 'time' ? 'Start' : 'Retry';
+  const how = job?.status === 'waiting' ? ' now' : byForce;
+  return { title: `${verb} ${name}${how}?`, button: verb + how };
+}
+
+function nameCancel(name: string, job: JobRow | undefined, byForce: string) {
+  return job?.turn && hasEnded(job)
+    ? { title: `Let ${job.groupId} go on without ${name}?`, button: 'Let it go on' }
+    : { title: `Cancel ${name}${byForce}?`, button: `Cancel the job${byForce}` };
+}
+
+/** Returns the command for an action. A value that begins with a dash needs `=`, or it would be taken for an option. */
+function listWords(action: JobAction, id: JobId): readonly string[] | undefined {
+  const json = (value: unknown) => JSON.stringify(value ?? null);
+  const option = (name: string, value: string | undefined) => {
+    if (!value) return [];
+    return value.startsWith('-') ? [`--${name}=${value}`] : [`--${name}`, value];
+  };
+  switch (action.kind) {
+    case 'submit':
+      return ['jobs', 'submit', action.name, action.key, ...option('input', json(action.input))];
+    case 'notify':
+      return [
+        'jobs',
+        'notify',
+        id,
+        ...option('name', action.name),
+        ...option('id', action.id),
+        ...option('data', json(action.data)),
+      ];
+    case 'retry':
+    case 'cancel':
+      return [
+        'jobs',
+        action.kind,
+        id,
+        ...(action.force ? ['--force'] : []),
+        ...option('reason', action.reason),
+      ];
+    case 'correct':
+      return [
+        'jobs',
+        'retry',
+        id,
+        ...option('input', json(action.input)),
+        ...option('reason', action.reason),
+      ];
+    case 'skip':
+      return undefined;
+    default:
+      return assertNever(action);
+  }
+}

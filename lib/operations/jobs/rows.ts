@@ -1,0 +1,46 @@
+import { permanent } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
+import type { Store } from '../../ports/store.ts';
+import { formatError } from '../format.ts';
+import type { UnreadJob } from './views.ts';
+
+/** Each id is in exactly one of the lists, and they keep their order. */
+export interface Rows {
+  readonly jobs: readonly JobRow[];
+  readonly unread: readonly UnreadJob[];
+  readonly missing: readonly JobId[];
+}
+
+/** Reads the rows of jobs. One that is malformed or can't be read doesn't hide the others. */
+export async function readRows(store: Store, ids: readonly JobId[]): Promise<Rows> {
+  const results = await Promise.all(
+    ids.map((id) =>
+      readJobOrThrow(store, id).then(
+        (job) => ({ id, job, reason: undefined }),
+        (error) => ({ id, job: undefined, reason: formatError(error) }),
+      ),
+    ),
+  );
+  return {
+    jobs: results.flatMap(({ job }) => job ?? []),
+    unread: results.flatMap(({ id, reason }) => (reason === undefined ? [] : { id, reason })),
+    missing: results.flatMap(({ id, job, reason }) => ((job ?? reason) === undefined ? id : [])),
+  };
+}
+
+/** @throws Failure `job-missing`, `row-malformed` or `newer-schema` */
+export async function requireJob(store: Store, id: JobId): Promise<JobRow> {
+  const job = await readJobOrThrow(store, id);
+  if (job !== undefined) return job;
+  throw permanent(
+    'job-missing',
+    `there is no job ${id}. Find jobs with "lanekeeper jobs list NAME"`,
+  );
+}
+
+export const isJobId = (text: string): text is JobId =>
+  /^[A-Za-z0-9-]{1,64}-[0-9a-f]{32}$/.test(text);
+
+export const getJobName = (id: JobId): string => id.slice(0, id.lastIndexOf('-'));

@@ -1,0 +1,235 @@
+// Says in words what a job does or waits for. Each page and command takes its wording from here.
+
+import { assertNever } from '../../core/assert-never.ts';
+import { type Duration, elapsed, type Instant, minutes } from '../../core/time.ts';
+import {
+  getTakeoverThreshold,
+  isCancelled,
+  type JobRow,
+  type RunningJob,
+  type WaitingJob,
+} from '../../jobs/job-row.ts';
+import { findRecord } from '../../jobs/steps/records.ts';
+import { formatAge } from '../format.ts';
+import { code, listParts, say, type Text, time } from '../text.ts';
+import { listNextWaits } from './skip-wait.ts';
+import type { JobSummary } from './views.ts';
+import {
+  findGroup,
+  formatDistance,
+  formatTotal,
+  formatWakeUp,
+  linkGroup,
+  linkLimit,
+} from './words.ts';
+
+export interface State {
+  /** "Waiting for a retry" */
+  readonly label: string;
+  /** For a list, which shows the status beside it: "For a retry in 2 min, after http-503". */
+  readonly activity: Text;
+  /** What follows the job's name in a sentence: "waits for the notification approval". */
+  readonly predicate: Text;
+  /** A sentence on what happens if nobody acts. */
+  readonly outlook?: Text | undefined;
+}
+
+/** The timer runs every minute, so it is not running if something has been due for this long. */
+export const overdueAfter: Duration = minutes(5);
+
+export function summarizeJob(job: JobRow, now: Instant): JobSummary {
+  const { id, generation, status, reason, submittedAt, changedAt } = job;
+  const { label, activity } = describeState(job, now);
+  return {
+    id,
+    generation,
+    status,
+    name: job.kind,
+    key: job.jobKey,
+    reason,
+    isErased: job.erasedAt !== undefined,
+    group: findGroup(job),
+    code: job.failure?.code,
+    label,
+    activity,
+    submittedAt,
+    changedAt,
+  };
+}
+
+export function describeState(job: JobRow, now: Instant): State {
+  if (job.erasedAt !== undefined) {
+    const ending = job.status === 'cancelled' ? 'was cancelled' : `has ${job.status}`;
+    return {
+      label: 'Erased',
+      activity: say`Its data was erased`,
+      predicate: say`${ending}, and its data was erased ${formatDistance(job.erasedAt, now)}`,
+    };
+  }
+  const ago = formatDistance(job.changedAt, now);
+  switch (job.status) {
+    case 'queued':
+      return describeQueued(job, now);
+    case 'running':
+      return describeRunning(job, now);
+    case 'waiting':
+      return describeWaiting(job, now);
+    case 'succeeded':
+      return { label: 'Succeeded', activity: [], predicate: say`succeeded ${ago}` };
+    case 'cancelled':
+      return { label: 'Cancelled', activity: [], predicate: say`was cancelled ${ago}` };
+    case 'failed':
+      return describeFailed(job);
+    default:
+      return assertNever(job);
+  }
+}
+
+function describeQueued({ changedAt }: JobRow, now: Instant): State {
+  const age = elapsed(changedAt, now);
+  return {
+    label: 'Queued',
+    activity: say`No worker has taken it yet`,
+    predicate: say`is queued, and needs only a worker`,
+    outlook:
+      age < overdueAfter
+        ? say`If you do nothing, the next free worker runs it.`
+        : say`None has taken it for ${formatAge(age)}, so look for a paused queue, or too few workers.`,
+  };
+}
+
+function describeRunning(job: RunningJob, now: Instant): State {
+  const attempt = String(job.generation);
+  if (job.leaseUntil < getTakeoverThreshold(now))
+    return {
+      label: 'Running',
+      activity: say`The worker of attempt ${attempt} has stopped`,
+      predicate: say`has lost its worker, whose lease ended ${formatDistance(job.leaseUntil, now)}`,
+      outlook: say`If you do nothing, another worker takes over within a few minutes.`,
+    };
+  const previous = job.attempts?.at(-1);
+  const isTakeover = previous?.code === 'crashed' && previous.generation === job.generation - 1;
+  const isCancelling = job.cancelRequestedAt !== undefined;
+  const note = isCancelling ? ', asked to stop' : isTakeover && ', taken over after a crash';
+  return {
+    label: 'Running',
+    activity: say`Attempt ${attempt}${note}`,
+    predicate: say`has been running for ${formatAge(elapsed(job.startedAt ?? job.changedAt, now))}, in attempt ${attempt}`,
+    outlook: isCancelling
+      ? say`Its worker was asked to stop, and hears of that within 30 seconds.`
+      : say`If you do nothing, it runs until it ends or its time is up.`,
+  };
+}
+
+function describeWaiting(job: WaitingJob, now: Instant): State {
+  const { reason, wakeAt = now } = job;
+  const soon = formatWakeUp(job, now);
+  switch (reason) {
+    case 'turn':
+      return {
+        label: 'Waiting for its turn',
+        activity: say`For its turn in ${linkGroup(job)}`,
+        predicate: say`waits for its turn in the group ${linkGroup(job)}`,
+        outlook: say`If you do nothing, it starts when the jobs before it have ended.`,
+      };
+    case 'slot':
+      return {
+        label: 'Waiting for a slot',
+        activity: say`For a slot of ${linkLimit(job)}`,
+        predicate: say`waits for a slot of the limit ${linkLimit(job)}`,
+        outlook: say`If you do nothing, it starts when a slot is free and the jobs before it have had one.`,
+      };
+    case 'rate':
+      return {
+        label: 'Waiting for the rate',
+        activity: say`For the rate of ${linkLimit(job)}, ${soon}`,
+        predicate: say`waits for the rate of the limit ${linkLimit(job)}`,
+        outlook: foretell('it starts', wakeAt, now),
+      };
+    case 'retry':
+      return {
+        label: 'Waiting for a retry',
+        activity: say`For a retry ${soon}${job.failure && say`, after ${code(job.failure.code)}`}`,
+        predicate: say`waits for a retry${job.failure && say`, after ${describeFailure(job)}`}`,
+        outlook: foretell('it runs again', wakeAt, now),
+      };
+    case 'time':
+      return describeSleep(job, now);
+    case 'notification': {
+      const what = say`the notification ${listParts((job.waitsFor ?? []).map(code), 'or')}`;
+      return {
+        label: 'Waiting for a notification',
+        activity: say`For ${what}${wakeAt > now && `, ${formatAge(elapsed(now, wakeAt))} left`}`,
+        predicate: say`waits for ${what}`,
+        outlook: foretell(describeWakeUp(job), wakeAt, now),
+      };
+    }
+    case 'children':
+      return describeParent(job, now);
+    default:
+      return assertNever(reason);
+  }
+}
+
+function describeSleep(job: WaitingJob, now: Instant): State {
+  const [sleep] = listNextWaits(job)[0] ?? [];
+  const what = sleep === undefined ? say`its start` : say`the end of the sleep ${code(sleep)}`;
+  return {
+    label: 'Waiting for a time',
+    activity: say`For ${what}, ${formatWakeUp(job, now)}`,
+    predicate: say`waits for ${what}`,
+    outlook: foretell(sleep === undefined ? 'it starts' : 'it goes on', job.wakeAt ?? now, now),
+  };
+}
+
+function describeParent(job: WaitingJob, now: Instant): State {
+  const counts = (job.waitsForChildren ?? []).map(
+    (step) => findRecord(job, 'children', step)?.count ?? 0,
+  );
+  const count = counts.reduce((sum, each) => sum + each, 0);
+  const children = count === 1 ? 'its child' : `its ${formatTotal(count, 'child', 'children')}`;
+  const other =
+    job.waitsFor && say`, or the notification ${listParts(job.waitsFor.map(code), 'or')}`;
+  return {
+    label: 'Waiting for children',
+    activity: say`For ${children}${other}`,
+    predicate: say`waits for ${children}${other}`,
+    outlook:
+      job.wakeAt === undefined
+        ? say`If you do nothing, it goes on when ${count === 1 ? 'that has' : 'they have all'} ended.`
+        : foretell(describeWakeUp(job), job.wakeAt, now),
+  };
+}
+
+/** A job can have several waits at once. `wakeAt` is the end of the first, which may be a sleep. */
+function describeWakeUp(job: JobRow): string {
+  const [, first] = listNextWaits(job)[0] ?? [];
+  return first?.waitsFor === undefined ? 'its sleep ends' : 'the wait times out';
+}
+
+function foretell(event: string, wakeAt: Instant, now: Instant): Text {
+  if (wakeAt > now)
+    return say`If you do nothing, ${event} ${formatDistance(wakeAt, now)}, at ${time(wakeAt)}.`;
+  if (elapsed(wakeAt, now) < overdueAfter) return say`If you do nothing, ${event} in a moment.`;
+  return say`It was due ${formatDistance(wakeAt, now)}, so check that the timer runs.`;
+}
+
+function describeFailed(job: JobRow): State {
+  const holdsGroup = job.turn !== undefined;
+  const failure = describeFailure(job);
+  const stays = holdsGroup ? 'its group waits for ever' : 'it stays failed';
+  return {
+    label: 'Failed',
+    activity: say`${failure}${holdsGroup && '. It holds its group'}`,
+    predicate: say`has failed with ${failure}`,
+    outlook: isCancelled(job)
+      ? say`It was then cancelled, but can still be retried.`
+      : say`If you do nothing, ${stays}.`,
+  };
+}
+
+/** For example "card-declined in the step charge". */
+function describeFailure({ failure, attempts = [] }: JobRow): Text {
+  const step = attempts.findLast((attempt) => attempt.code === failure?.code)?.step;
+  return say`${code(failure?.code ?? 'unknown')}${step !== undefined && say` in the step ${code(step)}`}`;
+}

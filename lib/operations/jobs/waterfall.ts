@@ -1,0 +1,226 @@
+// Turns a job's row into the rows of its waterfall. The row has all steps and waits, but only the last attempt, the last
+// ten that didn't succeed, and the last wait for a turn, a slot and the rate.
+
+import type { Instant } from '../../core/time.ts';
+import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
+import { createStepKey } from '../../jobs/steps/read-step.ts';
+import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
+import { code, say, type Text, time } from '../text.ts';
+import type { Fact, Span } from './views.ts';
+import { findLimit, formatDistance, formatTotal } from './words.ts';
+
+export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
+
+/** `job.all` and `job.call` save a wait and a step under one name, and get one span. */
+export function findStepSpanId(job: JobRow, name: string): string {
+  return recordField(findRecord(job, 'wait', name)?.children ? 'wait' : 'step', name);
+}
+
+export function buildWaterfall(job: JobRow, now: Instant): readonly Span[] {
+  const records = listRecords(job, 'wait').map(([name, wait]) => createWait(job, name, wait));
+  const named = [...listSteps(job), ...records];
+  const loose = [
+    ...listLineWaits(job),
+    ...listAttempts(job, undefined),
+    ...listLastAttempt(job),
+    ...listCurrentWait(job, now),
+  ];
+  // A crash or a wait for a slot doesn't know its step. It goes under the step that was failing when it began.
+  const findOwner = ({ start }: Span) =>
+    named.find(
+      (step) => step.parts.length > 0 && step.start < start && start <= (step.end ?? start),
+    );
+  const withParts = named.map((step) => {
+    const parts = [...step.parts, ...loose.filter((span) => findOwner(span) === step)];
+    return { ...step, parts: sortSpans(parts) };
+  });
+  return sortSpans([...loose.filter((span) => findOwner(span) === undefined), ...withParts]);
+}
+
+/** Of the spans that began in the same millisecond, the one that ended first comes first. */
+function sortSpans(spans: readonly Span[]): readonly Span[] {
+  const getEnd = ({ end }: Span) => end ?? Number.MAX_SAFE_INTEGER;
+  return spans.toSorted((a, b) => a.start - b.start || getEnd(a) - getEnd(b));
+}
+
+function createSpan(span: Omit<Span, 'note' | 'facts' | 'parts'> & Partial<Span>): Span {
+  return { note: '', facts: [], parts: [], ...span };
+}
+
+/** Lists the saved steps in the order of their ends, and then those that have only failed so far. */
+function listSteps(job: JobRow): readonly Span[] {
+  const saved = listRecords(job, 'step').toSorted(([, a], [, b]) => a.rank - b.rank);
+  const failing = (job.attempts ?? []).flatMap(({ step }) => step ?? []);
+  const ofChildren = listRecords(job, 'wait').flatMap(([name, { children }]) =>
+    children === undefined ? [] : [name, `${name} (start)`],
+  );
+  const names = new Set([...saved.map(([name]) => name), ...failing]);
+  return [...names]
+    .filter((name) => !ofChildren.includes(name))
+    .map((name) => createStep(job, name));
+}
+
+function createStep(job: JobRow, name: string): Span {
+  const record = findRecord(job, 'step', name);
+  const parts = listAttempts(job, name);
+  const common = {
+    id: recordField('step', name),
+    kind: 'step',
+    name,
+    note: 'step',
+    start: parts[0]?.start ?? record?.startedAt ?? record?.time ?? job.submittedAt,
+    parts,
+  } as const;
+  const key = { 'Idempotency key': say`${code(createStepKey(job, name))}` };
+  if (record === undefined) {
+    const isOpen = !hasEnded(job) && job.attempts?.findLast(({ step }) => step)?.step === name;
+    const end = isOpen ? undefined : parts.at(-1)?.end;
+    return { ...common, state: isOpen ? 'open' : 'failed', end, facts: toFacts(key) };
+  }
+  const { failure, generation, time: end } = record;
+  const facts = toFacts({
+    'Saved by': say`attempt ${String(generation)}`,
+    Failure: failure && say`${code(failure.code)}, which the job caught`,
+    ...key,
+  });
+  return { ...common, state: failure ? 'failed' : 'done', end, facts };
+}
+
+function createWait(job: JobRow, name: string, wait: WaitRecord): Span {
+  const { until, waitsFor, endedAt, notificationId, children } = wait;
+  const { state, remark } = describeOutcome(job, wait);
+  const end = endedAt ?? (hasEnded(job) ? job.changedAt : undefined);
+  const common = { id: recordField('wait', name), name, state, start: wait.time, end };
+  if (children !== undefined) return { ...common, ...describeChildren(job, name, children) };
+  const isSleep = waitsFor === undefined;
+  const facts = toFacts({
+    [isSleep ? 'Ends' : 'Times out']: state === 'open' && say`${time(until)}`,
+    Notification: notificationId !== undefined && say`${code(notificationId)}`,
+  });
+  const note = (isSleep ? 'sleep' : 'notification') + remark;
+  return { ...common, kind: isSleep ? 'time' : 'notification', note, facts, parts: [] };
+}
+
+function describeOutcome(
+  job: JobRow,
+  { waitsFor, endedAt, notificationId }: WaitRecord,
+): { state: Span['state']; remark: string } {
+  if (endedAt === undefined)
+    return hasEnded(job)
+      ? { state: 'stopped', remark: ', still open when the job ended' }
+      : { state: 'open', remark: '' };
+  const hasTimedOut = waitsFor !== undefined && notificationId === undefined;
+  return hasTimedOut ? { state: 'stopped', remark: ', timed out' } : { state: 'done', remark: '' };
+}
+
+/** The span begins when the first child is created, and fails if the job fails because of its children. */
+function describeChildren(job: JobRow, name: string, step: string) {
+  const record = findRecord(job, 'children', step);
+  const hasFailed = job.status === 'failed' && job.attempts?.at(-1)?.step === name;
+  return {
+    kind: 'children',
+    note: formatTotal(record?.count ?? 0, 'child', 'children'),
+    facts: [],
+    parts: [...listAttempts(job, `${name} (start)`), ...listAttempts(job, name)],
+    ...(record && { start: record.time }),
+    ...(hasFailed && { state: 'failed' as const }),
+  } as const;
+}
+
+/** Lists the attempts that failed in a step, or outside all steps. */
+function listAttempts(job: JobRow, step: string | undefined): readonly Span[] {
+  const attempts = (job.attempts ?? []).filter((attempt) => attempt.step === step);
+  return attempts.map(({ code: failure, endedAt, ...attempt }) => {
+    const cause = stopNotes.get(failure);
+    const { startedAt = endedAt, generation } = attempt;
+    // The attempt may have run other steps first.
+    const ends = listRecords(job, 'step').flatMap(([, saved]) =>
+      saved.generation === generation ? saved.time : [],
+    );
+    const start = (step === undefined ? startedAt : Math.max(startedAt, ...ends)) as Instant;
+    return {
+      ...createAttempt(attempt),
+      note: cause ?? failure,
+      state: cause ? 'stopped' : 'failed',
+      start,
+      end: endedAt,
+    };
+  });
+}
+
+const stopNotes = new Map([
+  ['crashed', 'worker stopped'],
+  ['taken-over', 'stopped by an operator'],
+]);
+
+/** The row doesn't say when an attempt ended that led to a wait, so only one that runs or has succeeded is listed. */
+function listLastAttempt(job: JobRow): readonly Span[] {
+  const { status, generation, startedAt: start, worker } = job;
+  if (start === undefined || (status !== 'running' && status !== 'succeeded')) return [];
+  const attempt = createAttempt({ generation, startedAt: start, worker });
+  if (status === 'running')
+    return [{ ...attempt, note: 'running', state: 'open', start, end: undefined }];
+  return [
+    { ...attempt, note: 'succeeded', state: 'done', start, end: job.events.at(-1)?.time ?? start },
+  ];
+}
+
+function createAttempt({
+  generation,
+  startedAt,
+  worker,
+}: Pick<PastAttempt, 'generation' | 'startedAt' | 'worker'>) {
+  const facts = toFacts({
+    Started: startedAt && say`${time(startedAt)}`,
+    'Request id': worker !== undefined && say`${code(worker)}`,
+  });
+  return {
+    id: attemptSpanId(generation),
+    kind: 'attempt',
+    name: `Attempt ${generation}`,
+    facts,
+    parts: [],
+  } as const;
+}
+
+function nameWaits(job: JobRow) {
+  const limit = findLimit(job)?.name;
+  return { turn: 'Its turn', slot: `Slot of ${limit}`, rate: `Rate of ${limit}` };
+}
+
+function listLineWaits(job: JobRow): readonly Span[] {
+  const waits = [
+    ['turn', job.waitedForTurn],
+    ['slot', job.waitedForSlot],
+    // The start time is booked in advance, so this wait is noted before it is over.
+    ['rate', job.reason === 'rate' ? undefined : job.waitedForRate],
+  ] as const;
+  return waits.flatMap(([kind, times]) => {
+    if (times === undefined || times[1] <= times[0]) return [];
+    const [start, end] = times;
+    return createSpan({ id: kind, kind, name: nameWaits(job)[kind], state: 'done', start, end });
+  });
+}
+
+/** The waits of the job's code have records. This adds any other wait that is going on. */
+function listCurrentWait(job: JobRow, now: Instant): readonly Span[] {
+  const { wakeAt = now, generation, changedAt: start } = job;
+  const names: Partial<Record<Span['kind'], string>> = {
+    ...nameWaits(job),
+    queued: 'A worker',
+    retry: 'Next attempt',
+    ...(generation === 0 && { time: 'Its start' }),
+  };
+  const kind = job.status === 'queued' ? 'queued' : job.reason;
+  const name = kind && names[kind];
+  if (kind === undefined || name === undefined) return [];
+  const note = wakeAt > now ? formatDistance(wakeAt, now) : '';
+  return [createSpan({ id: 'now', kind, name, note, state: 'open', start, end: undefined })];
+}
+
+/** Leaves out the facts that have no value. */
+export function toFacts(
+  values: Readonly<Record<string, Text | undefined | false>>,
+): readonly Fact[] {
+  return Object.entries(values).flatMap(([name, value]) => (value ? { name, value } : []));
+}

@@ -1,0 +1,86 @@
+// The names and phrases that several sentences about jobs share.
+
+import { elapsed, type Instant } from '../../core/time.ts';
+import type { JobRow, JobState } from '../../jobs/job-row.ts';
+import { listRecords } from '../../jobs/steps/records.ts';
+import { formatAge } from '../format.ts';
+import type { Found } from '../section.ts';
+import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
+import type { LineName } from './views.ts';
+
+/** Returns a job's key. For a child without its own key, that is over 80 characters long, so it returns `#3` instead. */
+export function formatKey({ jobKey }: Pick<JobState, 'jobKey'>): string {
+  const [, index] = /-[0-9a-f]{32}\/[0-9A-Z]{26}\/[0-9a-f]{12}\/(\d+)$/.exec(jobKey) ?? [];
+  return index === undefined ? jobKey : `#${Number(index) + 1}`;
+}
+
+/** For example "payout po-20931", with a link. */
+export function nameJob(job: JobState): Text {
+  return say`${job.kind} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
+}
+
+/** @param line - the partition key of a line */
+export const getLineName = (line: string): string => line.split('#')[1] ?? '';
+
+export function findGroup({ group, groupId }: JobState): LineName | undefined {
+  return group === undefined ? undefined : { name: getLineName(group), key: groupId };
+}
+
+export function findLimit({ limit }: JobState): LineName | undefined {
+  return limit && { name: getLineName(limit.line), key: limit.key };
+}
+
+export function linkGroup(job: JobState): TextPart | undefined {
+  const group = findGroup(job);
+  return group && link(group.key, { kind: 'group', ...group });
+}
+
+/** For example "bank", or "bank for seller-1" if the limit has keys. */
+export function linkLimit(job: JobState): TextPart | undefined {
+  const limit = findLimit(job);
+  if (limit === undefined) return undefined;
+  const text = limit.key === '' ? limit.name : `${limit.name} for ${limit.key}`;
+  return link(text, { kind: 'limit', ...limit });
+}
+
+/** For example "in 4 min" or "26 h ago". */
+export function formatDistance(time: Instant, now: Instant): string {
+  return time > now
+    ? `in ${formatAge(elapsed(now, time))}`
+    : `${formatAge(elapsed(time, now))} ago`;
+}
+
+/** Says when a job's wait ends, such as "in 4 min" or "now". */
+export function formatWakeUp({ wakeAt }: JobState, now: Instant): string {
+  return wakeAt !== undefined && wakeAt > now ? formatDistance(wakeAt, now) : 'now';
+}
+
+export const formatNumber = (count: number): string => count.toLocaleString('en');
+
+/** For example "1 job", "1,500 children", or "25+ jobs" for a list that was cut off. */
+export function formatTotal(
+  total: number | Found<readonly unknown[]>,
+  one: string,
+  many = `${one}s`,
+): string {
+  if (typeof total === 'number') return `${formatNumber(total)} ${total === 1 ? one : many}`;
+  const { kind, value } = total;
+  return kind === 'read'
+    ? formatTotal(value.length, one, many)
+    : `${formatNumber(value.length)}+ ${many}`;
+}
+
+/** For example "Its steps reserve and transfer are saved", without a full stop. */
+export function describeSavedSteps(job: JobRow): Text | undefined {
+  const names = listSavedSteps(job).map(code);
+  if (names.length === 0) return undefined;
+  return names.length === 1
+    ? say`Its step ${names} is saved`
+    : say`Its steps ${listParts(names)} are saved`;
+}
+
+/** `job.all` starts its children in a step of its own, which the user's code doesn't name. */
+function listSavedSteps(job: JobRow): readonly string[] {
+  const starts = listRecords(job, 'wait').map(([name]) => `${name} (start)`);
+  return listRecords(job, 'step').flatMap(([name]) => (starts.includes(name) ? [] : name));
+}

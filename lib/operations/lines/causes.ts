@@ -1,0 +1,132 @@
+// Answers "why does this group not move?": its line, what the holder waits for, what that waits for, and so on.
+
+import { isGroupLine } from '../../core/table-keys.ts';
+import type { Instant } from '../../core/time.ts';
+import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { formatError } from '../format.ts';
+import { findOpenChild } from '../jobs/children.ts';
+import { findCancelOffer, listRemedies } from '../jobs/offers.ts';
+import { readRows } from '../jobs/rows.ts';
+import { describeState } from '../jobs/state.ts';
+import type { Cause, UnreadJob } from '../jobs/views.ts';
+import { describeSavedSteps, formatKey, formatTotal, nameJob } from '../jobs/words.ts';
+import type { JobSource } from '../source.ts';
+import { joinSentences, link, say, type Text, time } from '../text.ts';
+import { type Front, readHolders } from './front.ts';
+import { findTurnStart, holdsAfterFailure } from './lanes.ts';
+
+/** What a job waits for, if that is another job. */
+interface Blocker {
+  /** Introduces that job. */
+  readonly sentence: Text;
+  readonly job?: JobRow | undefined;
+  readonly unread?: UnreadJob | undefined;
+}
+
+/** The links after the line itself. */
+const maxLinks = 3;
+
+export async function readCauses(
+  source: JobSource,
+  { holders, waiting }: Front,
+): Promise<readonly Cause[]> {
+  const [holder] = holders.jobs;
+  const [unread] = holders.unread;
+  const hasLine = waiting.value.length > 0;
+  const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
+  const line = `${formatTotal(waiting, 'job')} ${verb} turn`;
+  if (unread !== undefined) return [describeUnread(unread)];
+  if (holder?.turn === undefined) {
+    const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
+    return hasLine ? [{ kind: 'line', title: say`${line}`, detail, offers: [] }] : [];
+  }
+
+  const saved = describeSavedSteps(holder);
+  const cancel = findCancelOffer(holder, formatKey(holder));
+  const first: Cause = {
+    kind: 'line',
+    title: hasLine
+      ? say`${line} behind ${nameJob(holder)}`
+      : say`No job waits behind ${nameJob(holder)}`,
+    detail: joinSentences(
+      say`It has held the group since ${time(findTurnStart(holder))}.`,
+      saved && say`${saved}.`,
+      !holdsAfterFailure(holder) &&
+        hasLine &&
+        say`If you do nothing, the next job starts when it ends.`,
+    ),
+    offers: cancel ? [cancel] : [],
+  };
+  return [first, ...(await followWaits(source, holder, 1))];
+}
+
+async function followWaits(
+  source: JobSource,
+  job: JobRow,
+  depth: number,
+): Promise<readonly Cause[]> {
+  const now = source.backend.clock.now();
+  const blocker = await findBlocker(source, job).catch(
+    (error): Blocker => ({ sentence: say`Could not read who holds it up: ${formatError(error)}.` }),
+  );
+  // The first link of the chain already offers to cancel the holder.
+  const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
+  const cause = {
+    ...describeLink(job, blocker, now),
+    offers: [...listRemedies(source, job), ...(cancel ? [cancel] : [])],
+  };
+  if (depth === maxLinks) return [cause];
+  if (blocker?.unread) return [cause, describeUnread(blocker.unread)];
+  // A job that has ended is about to free what it has, unless it holds its group.
+  if (!blocker?.job || (hasEnded(blocker.job) && !holdsAfterFailure(blocker.job))) return [cause];
+  return [cause, ...(await followWaits(source, blocker.job, depth + 1))];
+}
+
+function describeLink(
+  job: JobRow,
+  blocker: Blocker | undefined,
+  now: Instant,
+): Omit<Cause, 'offers'> {
+  const { predicate, outlook } = describeState(job, now);
+  return {
+    kind:
+      job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
+    title: say`${nameJob(job)} ${predicate}`,
+    detail: joinSentences(blocker?.sentence, outlook),
+  };
+}
+
+async function findBlocker(
+  { backend: { store } }: JobSource,
+  job: JobRow,
+): Promise<Blocker | undefined> {
+  if (job.reason === 'children') {
+    const id = await findOpenChild(store, job);
+    const {
+      jobs: [child],
+      unread: [unread],
+    } = await readRows(store, id ? [id] : []);
+    return {
+      sentence: child ? say`The first that has not ended is ${nameJob(child)}.` : [],
+      job: child,
+      unread,
+    };
+  }
+  if (job.entry === undefined) return undefined;
+  const { ids, jobs, unread } = await readHolders(store, job.entry.pk, 3);
+  // Of the holders that were read, the one that has not changed for longest is most likely to be stuck.
+  const [holder] = jobs.toSorted((a, b) => a.changedAt - b.changedAt);
+  if (holder === undefined) return { sentence: [], unread: unread[0] };
+  if (isGroupLine(job.entry.pk))
+    return { sentence: say`${nameJob(holder)} has the turn.`, job: holder };
+  const sentence =
+    ids.length === 1
+      ? say`The slot is taken by ${nameJob(holder)}.`
+      : say`${formatTotal(ids.length, 'slot')} are taken, one of them by ${nameJob(holder)}.`;
+  return { sentence, job: holder };
+}
+
+function describeUnread({ id, reason }: UnreadJob): Cause {
+  const title = say`Could not read ${link(id, { kind: 'job', id })}, which holds up the others`;
+  return { kind: 'unread', title, detail: say`The reason: ${reason}.`, offers: [] };
+}

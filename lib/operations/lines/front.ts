@@ -1,0 +1,73 @@
+// Reads the front of a line: who has its slots, and the first jobs that wait. A long line costs no more than a short one.
+
+import type { JobId } from '../../core/ids.ts';
+import { entryPrefix } from '../../core/table-keys.ts';
+import type { Instant } from '../../core/time.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
+import { parseHolder, slotPrefix } from '../../jobs/lines/line.ts';
+import { maxConcurrency } from '../../jobs/lines/settings.ts';
+import type { Store } from '../../ports/store.ts';
+import { queryRows } from '../jobs/indexes.ts';
+import { readRows } from '../jobs/rows.ts';
+import { summarizeJob } from '../jobs/state.ts';
+import type { LineView, UnreadJob } from '../jobs/views.ts';
+import { cutOff, type Found, mapSection } from '../section.ts';
+
+export interface Holders {
+  /** Of all taken slots. */
+  readonly ids: readonly JobId[];
+  /** The rows of the first few. */
+  readonly jobs: readonly JobRow[];
+  readonly unread: readonly UnreadJob[];
+}
+
+export interface Front {
+  readonly holders: Holders;
+  readonly waiting: Found<readonly JobRow[]>;
+}
+
+/** @param line - its partition key */
+export async function readFront(
+  store: Store,
+  line: string,
+  most: { readonly holders: number; readonly waiting: number },
+): Promise<Front> {
+  const [holders, waiting] = await Promise.all([
+    readHolders(store, line, most.holders),
+    readWaiting(store, line, most.waiting),
+  ]);
+  return { holders, waiting };
+}
+
+export async function readHolders(store: Store, line: string, most: number): Promise<Holders> {
+  const slots = await queryRows(store, { pk: line, prefix: slotPrefix, limit: maxConcurrency });
+  const ids = slots.map(({ holder }) => parseHolder(String(holder)));
+  const { jobs, unread, missing } = await readRows(store, ids.slice(0, most));
+  const reason = 'its row is missing. The timer frees its slot within about two hours';
+  return { ids, jobs, unread: [...unread, ...missing.map((id) => ({ id, reason }))] };
+}
+
+/** An entry has a copy of its job's state. That is all that a list shows of a job in a line, so no row is read. */
+export async function readWaiting(
+  store: Store,
+  line: string,
+  most: number,
+): Promise<Front['waiting']> {
+  const entries = await queryRows(store, { pk: line, prefix: entryPrefix, limit: most + 1 });
+  return cutOff(
+    entries.map(({ job }) => Object(job) as JobRow),
+    most,
+  );
+}
+
+export function describeFront(
+  { holders, waiting }: Front,
+  now: Instant,
+): Omit<LineView, 'name' | 'key'> {
+  const summarize = (jobs: readonly JobRow[]) => jobs.map((job) => summarizeJob(job, now));
+  return {
+    holders: summarize(holders.jobs),
+    unread: holders.unread,
+    waiting: mapSection(waiting, summarize),
+  };
+}

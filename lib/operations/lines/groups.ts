@@ -1,0 +1,123 @@
+import { toMessageGroupId } from '../../core/ids.ts';
+import { groupIndex } from '../../core/resources.ts';
+import { hasEnded, type JobRow, parseJobId } from '../../jobs/job-row.ts';
+import { formatLine } from '../../jobs/lines/settings.ts';
+import { listGroupNames } from '../catalog.ts';
+import { type DueEntry, queryRows, readDue } from '../jobs/indexes.ts';
+import { readRows } from '../jobs/rows.ts';
+import { summarizeJob } from '../jobs/state.ts';
+import type { GroupsView, GroupView, JobSummary, LineName, ParkedHint } from '../jobs/views.ts';
+import { formatTotal } from '../jobs/words.ts';
+import { listParkedGroups, listParkedGroupsNamed } from '../queues/parked-groups.ts';
+import type { ParkedGroupView } from '../queues/views.ts';
+import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
+import type { JobSource } from '../source.ts';
+import { link, say, time } from '../text.ts';
+import { readCauses } from './causes.ts';
+import { readFront } from './front.ts';
+import { createLane, type GroupFront, listLines, readGroupFronts } from './lanes.ts';
+
+/** The entries of the index `due` and the parked groups from which the groups of a page are chosen. */
+export interface Leads {
+  readonly held: Section<readonly DueEntry[]>;
+  readonly blocked: Section<readonly DueEntry[]>;
+  readonly parked: readonly ParkedGroupView[];
+}
+
+/** Reads the groups that failed jobs hold, and those whose jobs have waited longest. */
+export async function readGroups(source: JobSource): Promise<GroupsView> {
+  const { backend, catalog } = source;
+  const names = catalog.jobs.flatMap(({ name, group }) => (group === undefined ? [] : name));
+  if (names.length === 0) return found([]);
+  const [held, blocked, parked] = await Promise.all([
+    readDue(backend.store, 'held'),
+    Promise.all(names.map((name) => readDue(backend.store, `blocked#${name}`))),
+    // Parked groups only highlight a lane here. The overview and the group's own page report it if they can't be read.
+    Promise.all(
+      catalog.queues.map((queue) => readSection(() => listParkedGroups(source, queue, 2))),
+    ),
+  ]);
+  const leads = { held, blocked: joinSections(blocked), parked: parked.flatMap(listItems) };
+  const fronts = await findGroups(source, leads, 10);
+  return fronts.kind === 'failed'
+    ? fronts
+    : { ...fronts, value: createLanes(source, fronts.value, leads) };
+}
+
+/** Reads up to `most` groups: first the held ones, then those that a queue has parked, then those with the longest wait. */
+export function findGroups(
+  { backend, catalog }: JobSource,
+  { held, blocked, parked }: Leads,
+  most: number,
+): Promise<Section<readonly GroupFront[]>> {
+  return readSection(async () => {
+    const entries = joinSections([held, blocked]);
+    if (entries.kind === 'failed') return entries;
+    const lines = listLines(listItems(blocked));
+    const parkedLines = parked
+      .flatMap(({ group }) =>
+        listGroupNames(catalog).map((name) => formatLine('group', name, group)),
+      )
+      .filter((line) => lines.includes(line));
+    const leads = { held: listItems(held), lines: [...new Set([...parkedLines, ...lines])] };
+    const { fronts, isCutOff } = await readGroupFronts(backend.store, leads, most);
+    return found(fronts, isCutOff || entries.kind === 'cut-off');
+  });
+}
+
+export function createLanes(
+  { backend }: JobSource,
+  fronts: readonly GroupFront[],
+  { parked }: Leads,
+) {
+  return fronts.map((front) => createLane(front, backend.clock.now(), isParked(front, parked)));
+}
+
+export const isParked = ({ key }: LineName, parked: readonly ParkedGroupView[]): boolean =>
+  parked.some(({ group }) => group === toMessageGroupId(key));
+
+/** Reads the line of one group, and why it doesn't move. It throws if the line itself can't be read. */
+export async function readGroup(source: JobSource, { name, key }: LineName): Promise<GroupView> {
+  const { store, clock } = source.backend;
+  const line = formatLine('group', name, key);
+  const front = await readFront(store, line, { holders: 1, waiting: 25 });
+  const [holder] = front.holders.jobs;
+  const [causes, lastEnded, parked] = await Promise.all([
+    readCauses(source, front),
+    // It only adorns the lane, which says nothing if there is none.
+    readLastEnded(source, line, holder).catch(() => undefined),
+    readSection(async () => {
+      const groups = await listParkedGroupsNamed(source, key);
+      return found(groups.map((group) => createHint(group, holder)));
+    }),
+  ]);
+  const lane = createLane({ ...front, name, key }, clock.now(), listItems(parked).length > 0);
+  return { lane, lastEnded, causes, parked };
+}
+
+async function readLastEnded(
+  { backend: { store, clock } }: JobSource,
+  line: string,
+  holder: JobRow | undefined,
+): Promise<JobSummary | undefined> {
+  const query = { index: groupIndex.index, pk: line, endAt: holder?.incarnation, descending: true };
+  const ids = (await queryRows(store, { ...query, limit: 2 })).map(parseJobId);
+  const {
+    jobs: [job],
+  } = await readRows(store, ids.filter((id) => id !== holder?.id).slice(0, 1));
+  return job && hasEnded(job) ? summarizeJob(job, clock.now()) : undefined;
+}
+
+function createHint(parked: ParkedGroupView, holder: JobRow | undefined): ParkedHint {
+  const { queue, messages, parkedAt } = parked;
+  const need = holder?.waitsFor ? 'the notification' : 'work for this group';
+  const advice =
+    messages === 1
+      ? `If it carries ${need}, fix the cause and release it`
+      : `If one of them carries ${need}, fix the cause and release them`;
+  return {
+    ...parked,
+    title: say`The queue ${link(queue, { kind: 'queue', name: queue })} has parked a group of the same name`,
+    detail: say`It holds ${formatTotal(messages, 'message')}, since ${time(parkedAt)}. ${advice}. If you do nothing, it stays parked.`,
+  };
+}

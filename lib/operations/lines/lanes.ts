@@ -1,0 +1,109 @@
+// A *lane* is the line of one group, with the reason why it doesn't move.
+
+import { isGroupLine } from '../../core/table-keys.ts';
+import { elapsed, hours, type Instant } from '../../core/time.ts';
+import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { listRecords } from '../../jobs/steps/records.ts';
+import type { Store } from '../../ports/store.ts';
+import type { DueEntry } from '../jobs/indexes.ts';
+import { readRows } from '../jobs/rows.ts';
+import { describeState } from '../jobs/state.ts';
+import type { Lane, LineName } from '../jobs/views.ts';
+import { findGroup, findLimit, formatWakeUp } from '../jobs/words.ts';
+import { describeFront, type Front, readFront } from './front.ts';
+
+export interface GroupFront extends Front, LineName {}
+
+/** Lists the lines in which these jobs wait, each once, in the order of the jobs. */
+export function listLines(entries: readonly DueEntry[]): readonly string[] {
+  return [
+    ...new Set(entries.toSorted((a, b) => a.dueAt - b.dueAt).flatMap(({ line }) => line ?? [])),
+  ];
+}
+
+/**
+ * Reads the groups that failed jobs hold, and then those of the other lines.
+ *
+ * A held group needs no further look to be known as stuck, so such groups get at most half of the places if there are others.
+ */
+export async function readGroupFronts(
+  store: Store,
+  { held, lines }: { readonly held: readonly DueEntry[]; readonly lines: readonly string[] },
+  most: number,
+): Promise<{ readonly fronts: readonly GroupFront[]; readonly isCutOff: boolean }> {
+  const others = lines.filter(isGroupLine);
+  const mostHeld = Math.max(Math.ceil(most / 2), most - others.length);
+  const { jobs, unread } = await readRows(
+    store,
+    held.slice(0, mostHeld).map(({ id }) => id),
+  );
+  const all = [...new Set([...jobs.flatMap(({ turn }) => turn?.line ?? []), ...others])];
+  const fronts = await Promise.all(
+    all.slice(0, most).map(async (line) => {
+      const front = await readFront(store, line, { holders: 1, waiting: 10 });
+      // A line's key has only a hash of the group's key. Each of its jobs has the key itself.
+      const member = front.holders.jobs[0] ?? front.waiting.value[0];
+      const group = member && findGroup(member);
+      return group ? [{ ...front, ...group }] : [];
+    }),
+  );
+  const isCutOff = all.length > most || held.length > mostHeld || unread.length > 0;
+  return { fronts: fronts.flat(), isCutOff };
+}
+
+/** @param isParked - whether a queue has parked a message group of the same name */
+export function createLane(front: GroupFront, now: Instant, isParked: boolean): Lane {
+  const { name, key, holders } = front;
+  const [holder] = holders.jobs;
+  const needsHelp =
+    holder !== undefined && (isParked || holdsAfterFailure(holder) || hasRetriedLong(holder, now));
+  return {
+    name,
+    key,
+    ...describeFront(front, now),
+    cause: holder ? nameCause(holder, now) : nameMissingHolder(front),
+    since: holder && findTurnStart(holder),
+    isStuck: needsHelp || holders.unread.length > 0,
+  };
+}
+
+export const holdsAfterFailure = ({ status, turn }: JobRow): boolean =>
+  status === 'failed' && turn !== undefined;
+
+/** Whether the job's attempts have kept failing for an hour, without a saved step or an operator's retry in between. */
+export function hasRetriedLong(job: JobRow, now: Instant): boolean {
+  if (hasEnded(job) || job.failure === undefined) return false;
+  const times = [
+    ...listRecords(job, 'step').map(([, { time }]) => time),
+    ...listRecords(job, 'wait').map(([, { time, endedAt = time }]) => endedAt),
+    // A job that has ended before was retried by an operator. Its last attempt ended together with it.
+    ...job.events.map(({ time }) => time + 1),
+  ];
+  const first = job.attempts?.find(({ endedAt }) => endedAt >= Math.max(...times));
+  const since = Math.min(job.unavailableSince ?? now, first?.endedAt ?? now) as Instant;
+  return elapsed(since, now) >= hours(1);
+}
+
+export const findTurnStart = ({ waitedForTurn, submittedAt }: JobRow): Instant =>
+  waitedForTurn?.[1] ?? submittedAt;
+
+function nameCause(holder: JobRow, now: Instant): string {
+  const { reason } = holder;
+  const when = formatWakeUp(holder, now);
+  const limit = findLimit(holder)?.name;
+  const causes = {
+    time: `Goes on ${when}`,
+    notification: 'Notification',
+    children: 'Children',
+    retry: `Retry ${when}`,
+    turn: 'Its turn',
+    slot: `Slot of ${limit}`,
+    rate: `Rate of ${limit}`,
+  };
+  return reason === undefined ? describeState(holder, now).label : causes[reason];
+}
+
+function nameMissingHolder({ holders, waiting }: Front): string {
+  if (holders.unread.length > 0) return 'Holder not readable';
+  return waiting.value.length > 0 ? 'Passing the turn on' : 'No open job';
+}

@@ -1,0 +1,69 @@
+import { formatLine } from '../../jobs/lines/settings.ts';
+import { listLimits } from '../catalog.ts';
+import { type DueEntry, readDue } from '../jobs/indexes.ts';
+import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
+import { getLineName } from '../jobs/words.ts';
+import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
+import type { CatalogLimit, JobSource } from '../source.ts';
+import { describeFront, readFront } from './front.ts';
+import { listLines } from './lanes.ts';
+
+/** How much is read of a limit. */
+interface Depth {
+  readonly keys: number;
+  readonly holders: number;
+  readonly waiting: number;
+}
+
+/** Reads who has the slots of each limit, and who waits. It shows more of a limit or a key that the query names. */
+export function readLimits(
+  source: JobSource,
+  { name, key }: LimitsQuery = {},
+): Promise<readonly LimitView[]> {
+  const { backend, catalog } = source;
+  const limits = listLimits(catalog).filter(
+    (limit) => (name ?? limit.name) === limit.name && (!key || limit.hasKey),
+  );
+  return Promise.all(
+    limits.map(async (limit) => {
+      const isOneLine = name !== undefined && (!limit.hasKey || key !== undefined);
+      const depth = isOneLine
+        ? { keys: 1, holders: 25, waiting: 50 }
+        : { keys: 4, holders: 3, waiting: 15 };
+      if (key || !limit.hasKey) return readLimit(source, limit, { key: key ?? '' }, depth);
+      const jobs = catalog.jobs.filter((job) => job.limit?.name === limit.name);
+      const blocked = await Promise.all(
+        jobs.map((job) => readDue(backend.store, `blocked#${job.name}`)),
+      );
+      return readLimit(source, limit, { blocked: joinSections(blocked) }, depth);
+    }),
+  );
+}
+
+/** Reads the line of one key, or the lines in which some blocked jobs wait. */
+export async function readLimit(
+  { backend: { store, clock } }: JobSource,
+  { name, concurrency, interval, hasKey }: CatalogLimit,
+  of: { readonly key: string } | { readonly blocked: Section<readonly DueEntry[]> },
+  depth: Depth,
+): Promise<LimitView> {
+  async function readLine(line: string): Promise<readonly LimitLine[]> {
+    const front = await readFront(store, line, depth);
+    // A line's key has only a hash of the limit's key. Each of its jobs has the key itself.
+    const key =
+      'key' in of ? of.key : (front.waiting.value[0] ?? front.holders.jobs[0])?.limit?.key;
+    if (key === undefined) return [];
+    return [{ name, key, ...describeFront(front, clock.now()), used: front.holders.ids.length }];
+  }
+  const isOwn = (line: string) => line.startsWith('limit#') && getLineName(line) === name;
+  const keys =
+    'key' in of
+      ? found([formatLine('limit', name, of.key)])
+      : mapSection(of.blocked, (entries) => listLines(entries).filter(isOwn));
+  const lines = await readSection(async () => {
+    if (keys.kind === 'failed') return keys;
+    const read = await Promise.all(keys.value.slice(0, depth.keys).map(readLine));
+    return found(read.flat(), keys.kind === 'cut-off' || keys.value.length > depth.keys);
+  });
+  return { name, concurrency, interval, hasKey, lines };
+}

@@ -1,0 +1,104 @@
+import type { Store } from '../ports/store.ts';
+import { listLimits } from './catalog.ts';
+import type { Alert, Findings } from './findings.ts';
+import { checkFailedJobs, checkGroups, checkOverdue, type NameIndexes } from './jobs/alerts.ts';
+import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
+import type { JobTotals, Overview } from './jobs/views.ts';
+import { createLanes, findGroups } from './lines/groups.ts';
+import { readLimit } from './lines/limits.ts';
+import { checkEvents } from './queues/events.ts';
+import { checkQueues } from './queues/queues.ts';
+import { checkSchedules } from './queues/schedules.ts';
+import type { ParkedGroupView } from './queues/views.ts';
+import { countItems, found, joinSections, listItems, mapSection, type Section } from './section.ts';
+import type { Source } from './source.ts';
+
+const severities: readonly Alert['severity'][] = ['error', 'warning', 'unknown'];
+
+/** Lists what needs attention and the checks that passed, with the oldest lines, the counts of jobs, and the limits. */
+export async function readOverview(source: Source): Promise<Overview> {
+  const queues = checkQueues(source);
+  const [{ findings, ...jobs }, ...others] = await Promise.all([
+    readJobParts(
+      source,
+      queues.then(({ parked }) => parked),
+    ),
+    queues,
+    checkEvents(source),
+    checkSchedules(source),
+  ]);
+  const all = [...findings, ...others];
+  const alerts = all.flatMap((each) => each.alerts);
+  return {
+    alerts: severities.flatMap((severity) => alerts.filter((alert) => alert.severity === severity)),
+    checks: all.flatMap(({ checks }) => checks),
+    ...jobs,
+  };
+}
+
+async function readJobParts(
+  source: Source,
+  readingParked: Promise<readonly ParkedGroupView[]>,
+): Promise<Omit<Overview, keyof Findings> & { readonly findings: readonly Findings[] }> {
+  const {
+    backend: { store },
+    catalog,
+  } = source;
+  // A project without jobs has no table for them.
+  if (catalog.jobs.length === 0) return { findings: [], groups: found([]), jobs: [], limits: [] };
+  const [names, held, unchecked, parked] = await Promise.all([
+    Promise.all(catalog.jobs.map(({ name }) => readIndexes(store, name))),
+    readDue(store, 'held'),
+    readDue(store, 'check'),
+    readingParked,
+  ]);
+  const blocked = joinSections(names.map((each) => each.blocked));
+  const leads = { held, blocked, parked };
+  const [fronts, failed, limits] = await Promise.all([
+    findGroups(source, leads, 5),
+    checkFailedJobs(source, names),
+    readLimits(source, blocked),
+  ]);
+  const now = source.backend.clock.now();
+  const overdue = checkOverdue(
+    [unchecked, ...names.flatMap(({ active, waking }) => [active, waking])],
+    now,
+  );
+  return {
+    findings: [checkGroups(fronts, leads, now), failed, overdue],
+    groups: mapSection(fronts, (value) => createLanes(source, value, leads)),
+    jobs: names.map(countTotals),
+    limits,
+  };
+}
+
+async function readIndexes(store: Store, name: string): Promise<NameIndexes> {
+  const [active, waking, blocked, failed] = await Promise.all([
+    readDue(store, `run#${name}`),
+    readDue(store, `wake#${name}`),
+    readDue(store, `blocked#${name}`),
+    readFailed(store, name),
+  ]);
+  return { name, active, waking, blocked, failed };
+}
+
+function readLimits(source: Source, blocked: Section<readonly DueEntry[]>) {
+  const depth = { keys: 2, holders: 0, waiting: 15 };
+  return Promise.all(
+    listLimits(source.catalog).map((limit) =>
+      readLimit(source, limit, limit.hasKey ? { blocked } : { key: '' }, depth),
+    ),
+  );
+}
+
+function countTotals({ name, active, blocked, failed }: NameIndexes): JobTotals {
+  // A blocked job that is in no line waits for its children.
+  const inLine = mapSection(blocked, (entries) => entries.filter(({ line }) => line !== undefined));
+  return {
+    name,
+    active: countItems(active),
+    inLine: countItems(inLine),
+    failed: countItems(failed),
+    inLineSince: listItems(inLine)[0]?.dueAt,
+  };
+}
