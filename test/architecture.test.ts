@@ -42,7 +42,7 @@ const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   examples: [],
   infra: ['functions'],
   demo: ['functions', 'lib/cli/progress.ts', 'lib/cli/console.ts', 'lib/console/playground'],
-  scripts: ['functions', 'lib/cli/progress.ts'],
+  scripts: ['functions', 'lib/cli/progress.ts', 'lib/console/bundle-page.ts'],
   bench: ['bench/peers', 'lib', 'scripts', 'test'],
   'bench/peers': [],
 };
@@ -80,12 +80,14 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   '@opentelemetry/api': ['opentelemetry'],
   'aws-cdk-lib': ['infra'],
   constructs: ['infra'],
-  esbuild: ['plan'],
+  esbuild: ['plan', 'console'],
   croner: ['timer'],
   canonicalize: ['core'],
   ulid: ['aws', 'local', 'cli'],
   'pure-rand': ['local'],
   preact: ['console'],
+  'preact-iso': ['console'],
+  'lucide-preact': ['console'],
   hono: ['console'],
   '@hono/': ['console'],
   valibot: ['console'],
@@ -99,7 +101,7 @@ const forbiddenPackages: Readonly<Record<string, readonly string[]>> = {
   'bench/peers': ['lanekeeper'],
 };
 
-const sourceFiles = globSync('*/**/*.ts', {
+const sourceFiles = globSync('*/**/*.{ts,tsx}', {
   exclude: ['**/node_modules', 'cdk.out', 'coverage', 'dist', 'reports', 'test'],
 }).map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 

@@ -1,0 +1,149 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { Outcome, Preview } from '../../../operations/action.ts';
+import { formatText } from '../../../operations/text.ts';
+import { ErrorBanner } from '../components/banner.tsx';
+import { CopyButton } from '../components/copy-button.tsx';
+import { Dialog } from '../components/dialog.tsx';
+import { Sentence } from '../components/sentence.tsx';
+import { useOverlays } from '../shell/overlays.tsx';
+import { useSource } from '../shell/source.ts';
+import { SourceName } from '../shell/source-name.tsx';
+import { useRequest } from '../use-request.ts';
+import type { Action, Values } from './action.ts';
+import { FieldInput, TextInput } from './inputs.tsx';
+import { useShowOutcome } from './use-show-outcome.tsx';
+
+/** Says what an action will do, asks for what it needs, and applies it. Without `--write`, it offers only the command. */
+export function ActionDialog({ action }: { action: Action }) {
+  const { fields = [] } = action;
+  const { kind, canWrite } = useSource();
+  const [values, setValues] = useState<Values>(
+    Object.fromEntries(fields.map(({ name, initial }) => [name, initial])),
+  );
+  const [reason, setReason] = useState('');
+  const [typed, setTyped] = useState('');
+  const { preview, error } = usePreview(action, values);
+  const applying = useApply(() => action.apply(values, reason.trim() || undefined));
+  const isOffered = canWrite && preview?.isPossible !== false;
+  const isReady =
+    isOffered && preview !== undefined && typed.trim() === (preview.confirmation ?? '');
+
+  return (
+    <Dialog title={preview?.title ?? action.label} onSubmit={() => isReady && applying.start()}>
+      <p>
+        <SourceName />
+      </p>
+      {fields.map((field) => (
+        <FieldInput
+          key={field.name}
+          field={field}
+          value={values[field.name] ?? ''}
+          onInput={(value) => setValues({ ...values, [field.name]: value })}
+        />
+      ))}
+      {preview?.effects.map((effect) => (
+        <p key={formatText(effect)}>
+          <Sentence text={effect} />
+        </p>
+      ))}
+      {isOffered && action.takesReason && kind === 'deployment' && (
+        <TextInput label="Reason" value={reason} onInput={setReason} />
+      )}
+      {isOffered && preview?.confirmation !== undefined && (
+        <TextInput
+          label={
+            <>
+              Type <b>{preview.confirmation}</b> to confirm
+            </>
+          }
+          value={typed}
+          onInput={setTyped}
+        />
+      )}
+      <ErrorBanner error={error ?? applying.error} />
+      <Command preview={preview} />
+      <Buttons
+        label={isOffered ? (preview?.button ?? action.label) : undefined}
+        isEnabled={isReady && !applying.isBusy}
+      />
+    </Dialog>
+  );
+}
+
+/** Asks again after the user has stopped typing. The last good preview stays while the values are wrong. */
+function usePreview(action: Action, values: Values) {
+  const [state, setState] = useState<{ preview?: Preview | undefined; error?: Error }>({});
+  const [initialValues] = useState(values);
+  useEffect(() => {
+    let isCurrent = true;
+    async function ask() {
+      try {
+        const preview = await action.preview(values);
+        if (isCurrent) setState({ preview });
+      } catch (error) {
+        if (isCurrent) setState(({ preview }) => ({ preview, error: error as Error }));
+      }
+    }
+    const timer = setTimeout(() => void ask(), values === initialValues ? 0 : 300);
+    return () => {
+      isCurrent = false;
+      clearTimeout(timer);
+    };
+  }, [action, values, initialValues]);
+  return state;
+}
+
+function useApply(apply: () => Promise<Outcome>) {
+  const { showDialog } = useOverlays();
+  const showOutcome = useShowOutcome();
+  const request = useRequest<void>();
+  async function applyAndClose() {
+    showOutcome(await apply());
+    showDialog(undefined);
+  }
+  return { ...request, start: () => request.start(applyAndClose) };
+}
+
+function Command({ preview }: { preview: Preview | undefined }) {
+  const { kind, canWrite } = useSource();
+  if (kind !== 'deployment') return null;
+  const command = preview?.isPossible ? preview.command : undefined;
+  return (
+    <>
+      {!canWrite && (
+        <p>
+          This console is read-only. {command ? 'Run this command, or start' : 'To act here, start'}{' '}
+          it with <code>--write</code>.
+        </p>
+      )}
+      {command && (
+        <div class="command">
+          <pre>{command}</pre>
+          <CopyButton text={command} />
+        </div>
+      )}
+    </>
+  );
+}
+
+function Buttons({ label, isEnabled }: { label: string | undefined; isEnabled: boolean }) {
+  const { showDialog } = useOverlays();
+  return (
+    <div class="buttons">
+      <button type="button" onClick={(event) => event.detail < 2 && showDialog(undefined)}>
+        Close
+      </button>
+      {label && (
+        // The dialog may open under the pointer, between the two clicks of a double click.
+        <button
+          type="submit"
+          class="primary"
+          aria-disabled={!isEnabled}
+          onClick={(event) => event.detail > 1 && event.preventDefault()}
+        >
+          {label}
+        </button>
+      )}
+    </div>
+  );
+}

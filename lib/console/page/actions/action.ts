@@ -1,0 +1,29 @@
+import type { Outcome, Preview } from '../../../operations/action.ts';
+
+/** A change that the user can ask for, with the state that the page showed when they clicked. */
+export interface Action {
+  /** Such as "Cancel". The dialog shows it until the preview is there. */
+  readonly label: string;
+  readonly fields?: readonly Field[];
+  /** Whether a deployment records a reason with it. */
+  readonly takesReason?: boolean;
+  /** Changes nothing. Like `apply`, it throws if a value is wrong. */
+  preview(values: Values): Promise<Preview>;
+  apply(values: Values, reason: string | undefined): Promise<Outcome>;
+}
+
+export type Field = { readonly name: string; readonly label: string; readonly initial: string } & (
+  | { readonly kind: 'text' | 'json' }
+  | { readonly kind: 'choice'; readonly choices: readonly string[] }
+);
+
+/** The text in each field, by its name. */
+export type Values = Readonly<Record<string, string>>;
+
+export function parseJsonField(text = ''): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw new Error(`This is not JSON yet. ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,16 @@
+import type { Outcome } from '../../../operations/action.ts';
+import { Sentence } from '../components/sentence.tsx';
+import { useOverlays } from '../shell/overlays.tsx';
+import { useUpdates } from '../updates.ts';
+
+const tones = { done: 'green', unchanged: 'amber', stale: 'amber', refused: 'red' } as const;
+
+/** Returns a function that says how an action ended, and reads the page again. */
+export function useShowOutcome(): (outcome: Outcome) => void {
+  const { showToast } = useOverlays();
+  const { refresh } = useUpdates();
+  return ({ kind, message }) => {
+    showToast({ tone: tones[kind], content: <Sentence text={message} /> });
+    refresh();
+  };
+}

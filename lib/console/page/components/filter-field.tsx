@@ -1,0 +1,30 @@
+import { useEffect, useState } from 'preact/hooks';
+import { useLocation } from 'preact-iso/router';
+
+interface FilterFieldProps {
+  readonly label: string;
+  /** What the current address says. */
+  readonly value?: string | undefined;
+  toAddress(text: string | undefined): string;
+}
+
+/** A field that goes to another address when the user presses Enter. */
+export function FilterField({ label, value = '', toAddress }: FilterFieldProps) {
+  const { route } = useLocation();
+  const [text, setText] = useState(value);
+  useEffect(() => setText(value), [value]);
+  function submit(event: Event) {
+    event.preventDefault();
+    route(toAddress(text.trim() || undefined));
+  }
+  return (
+    <form onSubmit={submit}>
+      <input
+        aria-label={label}
+        placeholder={label}
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+      />
+    </form>
+  );
+}

@@ -1,0 +1,35 @@
+import type { ComponentChildren } from 'preact';
+import type { Text } from '../../../operations/text.ts';
+import type { Look } from './looks.ts';
+import { Sentence } from './sentence.tsx';
+
+interface FindingProps {
+  readonly look: Look;
+  readonly title: Text;
+  readonly detail: Text;
+  /** In a chain, a dotted line leads to a hint, because it may not be a cause. */
+  readonly isHint?: boolean;
+  readonly buttons?: ComponentChildren;
+  readonly children?: ComponentChildren;
+}
+
+/** An item of a list: what is the case, and what to press. */
+export function Finding({ look, title, detail, isHint, buttons, children }: FindingProps) {
+  return (
+    <li class={isHint ? 'finding hint' : 'finding'}>
+      <span class={`badge ${look.tone}`}>
+        <look.Icon />
+      </span>
+      <div class="text">
+        <b>
+          <Sentence text={title} />
+        </b>
+        <p>
+          <Sentence text={detail} />
+        </p>
+        {children}
+      </div>
+      {buttons && <div class="buttons">{buttons}</div>}
+    </li>
+  );
+}

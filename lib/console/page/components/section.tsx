@@ -1,0 +1,63 @@
+import type { ComponentChildren } from 'preact';
+import type { UnreadJob } from '../../../operations/jobs/views.ts';
+import type { Section } from '../../../operations/section.ts';
+import { formatNumber, formatTotal } from '../format.ts';
+import { Banner } from './banner.tsx';
+
+interface ListProps<Item> {
+  readonly section: Section<readonly Item[]>;
+  /** Follows the words "Could not read". */
+  readonly subject: string;
+  /** Shown only if everything was read, and there is nothing. */
+  readonly empty: string;
+  readonly children: (items: readonly Item[]) => ComponentChildren;
+}
+
+/** Shows a list, and says so if it could not be read or has more items. */
+export function ListSection<Item>({ section, subject, empty, children }: ListProps<Item>) {
+  if (section.kind === 'failed') return <Unread subject={subject} reason={section.reason} />;
+  const { length } = section.value;
+  return (
+    <>
+      {length > 0 && children(section.value)}
+      {section.kind === 'read' && length === 0 && <p class="note">{empty}</p>}
+      {section.kind === 'cut-off' && (
+        <p class="note">
+          {length > 0
+            ? `There may be more than these ${formatNumber(length)}.`
+            : `Only a part of ${subject} was read.`}
+        </p>
+      )}
+    </>
+  );
+}
+
+export function Unread({ subject, reason }: { subject: string; reason: string }) {
+  return (
+    <Banner tone="amber">
+      Could not read {subject}: {reason}
+    </Banner>
+  );
+}
+
+export function UnreadJobs({ jobs }: { jobs: readonly UnreadJob[] }) {
+  return (
+    <>
+      {jobs.map(({ id, reason }) => (
+        <Unread key={id} subject={`the job ${id}`} reason={reason} />
+      ))}
+    </>
+  );
+}
+
+/** With `isProblem`, any number but 0 is red. */
+export function Count({ section, isProblem }: { section: Section<number>; isProblem?: boolean }) {
+  if (section.kind === 'failed')
+    return (
+      <span class="amber" title={section.reason}>
+        not read
+      </span>
+    );
+  const text = formatTotal(section.value, section.kind);
+  return isProblem && section.value > 0 ? <b class="red">{text}</b> : <span>{text}</span>;
+}

@@ -1,0 +1,21 @@
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { Duration } from '../../../core/time.ts';
+import { formatAge } from '../../../operations/format.ts';
+import { formatDistance, formatFullTime, formatTime } from '../format.ts';
+
+/** The source's time when the page was read. The browser's clock won't do, because the playground has its own. */
+export const NowContext = createContext(0);
+
+export const useNow = (): number => useContext(NowContext);
+
+const formats = {
+  clock: formatTime,
+  distance: formatDistance,
+  age: (time: number, now: number) => formatAge(Math.max(0, now - time) as Duration),
+};
+
+/** Shows `18:41:07` as `clock`, `5 min ago` as `distance`, and `5 min` as `age`. */
+export function Time({ time, as = 'clock' }: { time: number; as?: keyof typeof formats }) {
+  return <time title={formatFullTime(time)}>{formats[as](time, useNow())}</time>;
+}

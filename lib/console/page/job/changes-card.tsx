@@ -1,0 +1,34 @@
+import type { JobChange, JobDetails } from '../../../operations/jobs/views.ts';
+import { toAddress } from '../address.ts';
+import { Card } from '../components/card.tsx';
+import { CopyButton } from '../components/copy-button.tsx';
+import { Unread } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Time } from '../components/time.tsx';
+
+const columns: readonly Column<JobChange>[] = [
+  { title: 'Change', isUntitled: true, class: 'tight', render: ({ title }) => title },
+  { title: 'Detail', isUntitled: true, render: ({ detail }) => <small>{detail}</small> },
+  { title: 'Time', isUntitled: true, class: 'number', render: ({ time }) => <Time time={time} /> },
+];
+
+export function ChangesCard({ details }: { details: JobDetails }) {
+  const { job, parent, limit, changes, refusedWrites } = details;
+  const refused = refusedWrites.kind === 'failed' ? [] : refusedWrites.value;
+  const rows = [...changes, ...refused].sort((a, b) => a.time - b.time);
+  return (
+    <Card title="Events and changes">
+      {refusedWrites.kind === 'failed' && (
+        <Unread subject="the refused writes" reason={refusedWrites.reason} />
+      )}
+      <Table rows={rows} columns={columns} getKey={(row) => String(rows.indexOf(row))} />
+      {refusedWrites.kind === 'cut-off' && <p class="note">More writes were refused than these.</p>}
+      <footer>
+        {parent && <a href={toAddress({ kind: 'job', id: parent })}>Open its parent</a>}
+        {job.group && <a href={toAddress({ kind: 'group', ...job.group })}>Open its group</a>}
+        {limit && <a href={toAddress({ kind: 'limit', ...limit })}>Open its limit</a>}
+        <CopyButton text={job.id} label="Copy its ID" />
+      </footer>
+    </Card>
+  );
+}

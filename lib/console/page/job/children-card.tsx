@@ -1,0 +1,78 @@
+import { Fragment } from 'preact';
+import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
+import { Heading } from '../components/card.tsx';
+import { JobLink, StatusIcon } from '../components/job-link.tsx';
+import { Unread, UnreadJobs } from '../components/section.tsx';
+import { Table } from '../components/table.tsx';
+import { formatNumber, formatTotal } from '../format.ts';
+
+/** Has a part for each `job.all` or `job.call`. */
+export function ChildrenCard({
+  steps,
+  onCount,
+}: {
+  steps: readonly ChildrenView[];
+  onCount(): void;
+}) {
+  return (
+    <section class="card">
+      {steps.map(({ span, name, count, progress }) => (
+        <Fragment key={span}>
+          <Heading title="Children" note={`${formatNumber(count)} in ${name}`} />
+          {progress === undefined && (
+            <p class="note">
+              Counting so many takes many reads.{' '}
+              <button type="button" class="link" onClick={onCount}>
+                Count them
+              </button>
+            </p>
+          )}
+          {progress?.kind === 'failed' && (
+            <Unread subject="the children" reason={progress.reason} />
+          )}
+          {progress && progress.kind !== 'failed' && (
+            <Progress progress={progress.value} kind={progress.kind} />
+          )}
+        </Fragment>
+      ))}
+    </section>
+  );
+}
+
+function Progress({ progress, kind }: { progress: ChildrenProgress; kind: 'read' | 'cut-off' }) {
+  const { succeeded, failed, open, examples, unread } = progress;
+  return (
+    <>
+      <p class="note buttons">
+        {failed > 0 && <span class="pill red">{formatTotal(failed, kind)} failed</span>}
+        {open > 0 && <span class="pill blue">{formatNumber(open)} open</span>}
+        <span class="pill green">{formatTotal(succeeded, kind)} succeeded</span>
+      </p>
+      <UnreadJobs jobs={unread} />
+      {examples.length > 0 && (
+        <Table
+          rows={examples}
+          getKey={({ id }) => id}
+          columns={[
+            {
+              title: 'Key',
+              isUntitled: true,
+              render: (job) => (
+                <>
+                  <StatusIcon job={job} />
+                  <JobLink job={job} />
+                </>
+              ),
+            },
+            {
+              title: 'Status',
+              isUntitled: true,
+              render: (job) =>
+                job.status === 'failed' ? <code>{job.code}</code> : <small>{job.label}</small>,
+            },
+          ]}
+        />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,72 @@
+import type { JobData, JobSummary } from '../../../operations/jobs/views.ts';
+import { Card, Heading } from '../components/card.tsx';
+import { CopyButton } from '../components/copy-button.tsx';
+import { FailureMessage } from '../components/failure-message.tsx';
+import { Json } from '../components/json.tsx';
+import { Unread } from '../components/section.tsx';
+import { type DataAccess, Revealed } from './data-access.tsx';
+
+/** The input and the output of a job, and whatever else it was given or has noted. */
+export function DataCard({ job, access }: { job: JobSummary; access: DataAccess }) {
+  const input = access.answer?.data.input;
+  const copy = input && input.kind !== 'failed' && (
+    <CopyButton text={JSON.stringify(input.value, undefined, 2)} />
+  );
+  return (
+    <Card title={access.answer ? 'Input' : 'Input and output'} end={copy}>
+      <Revealed access={access} label="Show input and output">
+        {(data) => (
+          <>
+            <Input input={data.input} />
+            <Output job={job} data={data} />
+            <Value title="Progress" value={data.progress} />
+            <Value
+              title="Notifications"
+              value={data.notifications.length > 0 ? data.notifications : undefined}
+            />
+            <Value
+              title="Reasons of operators"
+              value={Object.keys(data.reasons).length > 0 ? data.reasons : undefined}
+            />
+          </>
+        )}
+      </Revealed>
+    </Card>
+  );
+}
+
+function Input({ input }: Pick<JobData, 'input'>) {
+  if (input === undefined) return <p class="note">It was erased.</p>;
+  if (input.kind === 'failed') return <Unread subject="the input" reason={input.reason} />;
+  return <Json value={input.value} />;
+}
+
+function Output({ job, data: { output, file, failure } }: { job: JobSummary; data: JobData }) {
+  if (job.status === 'failed' && failure)
+    return (
+      <>
+        <Heading title="Failure" />
+        <FailureMessage failure={failure} />
+      </>
+    );
+  const isOpen = ['queued', 'running', 'waiting'].includes(job.status);
+  return (
+    <>
+      {output === undefined && !file && (
+        <Heading title="Output" note={isOpen ? 'none yet' : 'none'} />
+      )}
+      <Value title="Output" value={output} />
+      <Value title="File" value={file} />
+    </>
+  );
+}
+
+function Value({ title, value }: { title: string; value: unknown }) {
+  if (value === undefined) return null;
+  return (
+    <>
+      <Heading title={title} />
+      <Json value={value} />
+    </>
+  );
+}

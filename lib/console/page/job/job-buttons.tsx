@@ -1,0 +1,155 @@
+import type { InferRequestType } from 'hono/client';
+import { Plus, RotateCw } from 'lucide-preact';
+import { assertNever } from '../../../core/assert-never.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { Offer } from '../../../operations/jobs/requests.ts';
+import { type Action, type Field, parseJsonField, type Values } from '../actions/action.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { api, receive } from '../api.ts';
+import { useSource } from '../shell/source.ts';
+
+type JobAction = InferRequestType<typeof api.actions.job.$post>['json'];
+
+export function SubmitButton({
+  name,
+  isPrimary,
+}: {
+  name?: string | undefined;
+  isPrimary?: boolean;
+}) {
+  const choices = useSource().catalog.jobs.map((job) => job.name);
+  if (choices.length === 0) return null;
+  const createAction = () => createSubmission(choices, name ?? choices[0] ?? '', '{}');
+  return (
+    <ActionButton
+      label="Submit a job"
+      Icon={Plus}
+      isPrimary={isPrimary}
+      asks
+      createAction={createAction}
+    />
+  );
+}
+
+interface OfferButtonsProps {
+  readonly offers: readonly Offer[];
+  /** Highlights the first offer, unless it ends the job. */
+  readonly hasPrimary?: boolean;
+}
+
+export function OfferButtons({ offers, hasPrimary }: OfferButtonsProps) {
+  return (
+    <>
+      {offers.map((offer, index) => (
+        <ActionButton
+          key={`${offer.job.id} ${offer.label}`}
+          label={offer.label.replace(/…$/, '')}
+          Icon={offer.kind === 'retry' ? RotateCw : undefined}
+          isPrimary={hasPrimary && index === 0 && !['cancel', 'copy'].includes(offer.kind)}
+          asks={
+            ['notify', 'correct', 'copy'].includes(offer.kind) || ('force' in offer && offer.force)
+          }
+          createAction={() => acceptOffer(offer)}
+        />
+      ))}
+    </>
+  );
+}
+
+async function acceptOffer(offer: Offer): Promise<Action> {
+  const { label, job } = offer;
+  switch (offer.kind) {
+    case 'retry':
+    case 'cancel': {
+      const { kind, force } = offer;
+      return { label, takesReason: true, ...send((_, reason) => ({ kind, job, force, reason })) };
+    }
+    case 'skip':
+      return { label, ...send(() => ({ kind: 'skip', job })) };
+    case 'correct':
+      return {
+        label,
+        takesReason: true,
+        fields: [createInputField(await readInput(job.id))],
+        ...send(({ input }, reason) => ({
+          kind: 'correct',
+          job,
+          input: parseJsonField(input),
+          reason,
+        })),
+      };
+    case 'notify':
+      return createNotification(offer);
+    case 'copy':
+      return createSubmission([offer.name], offer.name, await readInput(job.id));
+    default:
+      return assertNever(offer);
+  }
+}
+
+function createNotification({ label, job, names }: Offer & { kind: 'notify' }): Action {
+  // A job accepts each id once, so sending this dialog twice notifies it once.
+  const id = `console-${crypto.randomUUID()}`;
+  return {
+    label,
+    fields: [
+      {
+        kind: 'choice',
+        name: 'name',
+        label: 'Notification',
+        choices: names,
+        initial: names[0] ?? '',
+      },
+      { kind: 'json', name: 'data', label: 'Data, as JSON', initial: '{}' },
+    ],
+    ...send(({ name = '', data }) => ({
+      kind: 'notify',
+      job,
+      id,
+      name,
+      data: parseJsonField(data),
+    })),
+  };
+}
+
+function createSubmission(choices: readonly string[], initial: string, input: string): Action {
+  return {
+    label: 'Submit a job',
+    fields: [
+      { kind: 'choice', name: 'name', label: 'Job', choices, initial },
+      {
+        kind: 'text',
+        name: 'key',
+        label: 'Key',
+        initial: `console-${crypto.randomUUID().slice(0, 8)}`,
+      },
+      createInputField(input),
+    ],
+    ...send(({ name = '', key = '', input }) => ({
+      kind: 'submit',
+      name,
+      key,
+      input: parseJsonField(input),
+    })),
+  };
+}
+
+function createInputField(initial: string): Field {
+  return { kind: 'json', name: 'input', label: 'Input, as JSON', initial };
+}
+
+async function readInput(id: JobId): Promise<string> {
+  const { input } = (await receive(api.job.data.$get({ query: { id } }))).data;
+  if (input?.kind === 'failed') throw new Error(`Could not read the input: ${input.reason}`);
+  return JSON.stringify(input ? input.value : {}, undefined, 2);
+}
+
+function send(
+  toRequest: (values: Values, reason?: string) => JobAction,
+): Pick<Action, 'preview' | 'apply'> {
+  return {
+    preview: async (values) => receive(api.previews.job.$post({ json: toRequest(values) })),
+    apply: async (values, reason) =>
+      receive(api.actions.job.$post({ json: toRequest(values, reason) })),
+  };
+}

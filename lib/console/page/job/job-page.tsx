@@ -1,0 +1,97 @@
+import { useState } from 'preact/hooks';
+import type { JobDetails } from '../../../operations/jobs/views.ts';
+import { toAddress, useQuery } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { getJobLook } from '../components/looks.ts';
+import { Sentence } from '../components/sentence.tsx';
+import { Title } from '../components/title.tsx';
+import { Loaded } from '../shell/loaded.tsx';
+import { useSource } from '../shell/source.ts';
+import { useUpdates } from '../updates.ts';
+import { usePoll } from '../use-poll.ts';
+import { ChangesCard } from './changes-card.tsx';
+import { ChildrenCard } from './children-card.tsx';
+import type { DataAccess } from './data-access.tsx';
+import { DataCard } from './data-card.tsx';
+import { OfferButtons } from './job-buttons.tsx';
+import { SpanPanel } from './span-panel.tsx';
+import { Waterfall } from './waterfall.tsx';
+import { findRowToShow, listRows } from './waterfall-layout.ts';
+
+export function JobPage() {
+  const { id = '' } = useQuery<'id'>();
+  const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
+  const [countsAllChildren, setCountsAllChildren] = useState(false);
+  const { refresh } = useUpdates();
+  const query = countsAllChildren ? ({ id, countsAllChildren: 'true' } as const) : { id };
+  const poll = usePoll(id, () => receive(api.job.$get({ query })));
+  const data = usePoll(isRevealed ? id : undefined, () =>
+    receive(api.job.data.$get({ query: { id } })),
+  );
+  const access = { ...data, reveal: isRevealed ? undefined : () => setRevealed(true) };
+  function countChildren() {
+    setCountsAllChildren(true);
+    refresh();
+  }
+  return (
+    <>
+      {poll.error && !poll.answer && <Title text={id} trail={[['Jobs', 'jobs']]} />}
+      <Loaded poll={poll}>
+        {(details) => (
+          <>
+            <JobTitle details={details} />
+            <History details={details} access={access} />
+            <div class="thirds">
+              <DataCard job={details.job} access={access} />
+              {details.children.length > 0 && (
+                <ChildrenCard steps={details.children} onCount={countChildren} />
+              )}
+              <ChangesCard details={details} />
+            </div>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function JobTitle({ details: { job, sentence, offers } }: { details: JobDetails }) {
+  const { Icon, tone } = getJobLook(job);
+  const sameName = toAddress({ kind: 'jobs', name: job.name });
+  return (
+    <>
+      <Title
+        text={job.key}
+        trail={[
+          ['Jobs', 'jobs'],
+          [job.name, sameName],
+        ]}
+      >
+        <span class={`pill ${tone}`}>
+          <Icon />
+          {job.label}
+        </span>
+        <div class="buttons">
+          <OfferButtons offers={offers} hasPrimary />
+        </div>
+      </Title>
+      <p class="lead">
+        <Sentence text={sentence} />
+      </p>
+    </>
+  );
+}
+
+/** The panel follows the newest failure until the user picks a row. */
+function History({ details, access }: { details: JobDetails; access: DataAccess }) {
+  const [pickedId, pick] = useState<string>();
+  const rows = listRows(details.waterfall);
+  const shown = rows.find(({ span }) => span.id === pickedId) ?? findRowToShow(rows);
+  if (shown === undefined) return null;
+  return (
+    <div class="card split">
+      <Waterfall rows={rows} shownId={shown.span.id} onPick={pick} />
+      <SpanPanel row={shown} access={access} />
+    </div>
+  );
+}

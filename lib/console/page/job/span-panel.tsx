@@ -1,0 +1,68 @@
+import { Fragment } from 'preact';
+import type { JobData, Span } from '../../../operations/jobs/views.ts';
+import { Heading } from '../components/card.tsx';
+import { FailureMessage } from '../components/failure-message.tsx';
+import { Json } from '../components/json.tsx';
+import { Unread } from '../components/section.tsx';
+import { Sentence } from '../components/sentence.tsx';
+import { Time } from '../components/time.tsx';
+import { type DataAccess, Revealed } from './data-access.tsx';
+import { getSpanLook } from './span-look.ts';
+import { StackTrace } from './stack-trace.tsx';
+import type { Row } from './waterfall-layout.ts';
+
+const stateLabels = { open: 'Open', done: 'Done', failed: 'Failed', stopped: 'Stopped' } as const;
+
+/** Shows one row of the waterfall: its failure or its value, and its facts. */
+export function SpanPanel({ row: { span, parent }, access }: { row: Row; access: DataAccess }) {
+  const hasValue = span.state === 'done' && (span.kind === 'step' || span.kind === 'notification');
+  return (
+    <section class="panel" aria-label="Details">
+      <Heading
+        title={parent ? `${parent.name}: ${span.name}` : span.name}
+        end={<span class={`pill ${getSpanLook(span).tone}`}>{stateLabels[span.state]}</span>}
+      />
+      {(access.answer || hasValue || span.state === 'failed') && (
+        <Revealed
+          access={access}
+          label={hasValue ? 'Show the value' : 'Show failure and stack trace'}
+        >
+          {(data) => <SpanContent span={span} spans={data.spans} />}
+        </Revealed>
+      )}
+      <dl>
+        <dt>Started</dt>
+        <dd>
+          <Time time={span.start} />
+        </dd>
+        {span.facts.map(({ name, value }) => (
+          <Fragment key={name}>
+            <dt>{name}</dt>
+            <dd>
+              <Sentence text={value} />
+            </dd>
+          </Fragment>
+        ))}
+      </dl>
+    </section>
+  );
+}
+
+function SpanContent({ span, spans }: { span: Span; spans: JobData['spans'] }) {
+  if (spans.kind === 'failed')
+    return <Unread subject="values and failures" reason={spans.reason} />;
+  const data = spans.value[span.id];
+  if (data === undefined && span.state === 'failed')
+    return <small>The message of this failure is not stored any more.</small>;
+  if (data === undefined)
+    return spans.kind === 'cut-off' ? (
+      <small>Some large values of this job were not read.</small>
+    ) : null;
+  return (
+    <>
+      {data.failure && <FailureMessage failure={data.failure} />}
+      {data.stack && <StackTrace stack={data.stack} />}
+      {data.value !== undefined && <Json value={data.value} />}
+    </>
+  );
+}

@@ -1,0 +1,22 @@
+import { formatCount } from '../../../operations/format.ts';
+
+const libraryFrame = /^\s*at .*(node_modules|\bnode:|<anonymous>\)|\(index \d+\))/;
+
+/** Shows the frames of the user's own code, and the whole trace after a click. */
+export function StackTrace({ stack }: { stack: string }) {
+  const lines = stack.split('\n').map((line) => line.replace(/^ +/, ''));
+  const own = lines.filter((line) => !libraryFrame.test(line));
+  return (
+    <div class="stack-trace">
+      <pre>{own.join('\n')}</pre>
+      {own.length < lines.length && (
+        <details>
+          <summary>
+            With {formatCount(lines.length - own.length, 'frame')} of libraries and Node.js
+          </summary>
+          <pre>{lines.join('\n')}</pre>
+        </details>
+      )}
+    </div>
+  );
+}

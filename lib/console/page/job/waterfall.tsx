@@ -1,0 +1,92 @@
+import type { Span } from '../../../operations/jobs/views.ts';
+import { Time, useNow } from '../components/time.tsx';
+import { formatLength } from '../format.ts';
+import { getSpanLook, isWork } from './span-look.ts';
+import { getEnd, type Mark, placeMarks, type Row } from './waterfall-layout.ts';
+
+interface WaterfallProps {
+  readonly rows: readonly Row[];
+  readonly shownId: string;
+  onPick(id: string): void;
+}
+
+export function Waterfall({ rows, shownId, onPick }: WaterfallProps) {
+  const now = useNow();
+  const marks = placeMarks(rows, now);
+  const positions = new Map(marks.map(({ time, position }) => [time, position]));
+  // Further out, its label would touch those of the two ends.
+  const tick = marks.find(({ position }) => position > 28 && position < 56);
+  return (
+    <section class="waterfall" aria-label="Steps, waits and attempts">
+      <Axis marks={marks} tick={tick} isOpen={rows.some(({ span }) => span.end === undefined)} />
+      {rows.map(({ span, parent }) => {
+        const end = getEnd(span, now);
+        const left = positions.get(span.start) ?? 0;
+        const width = (positions.get(end) ?? 0) - left;
+        return (
+          <button
+            type="button"
+            key={span.id}
+            class={parent ? 'row nested' : 'row'}
+            aria-pressed={span.id === shownId}
+            onClick={() => onPick(span.id)}
+          >
+            <Label span={span} />
+            <small class="number tight">{formatLength(end - span.start)}</small>
+            <span class="track">
+              {tick && <i class="tick" style={{ left: `${tick.position}%` }} />}
+              <i class={getBarClass(span)} style={{ left: `${left}%`, width: `${width}%` }} />
+            </span>
+          </button>
+        );
+      })}
+    </section>
+  );
+}
+
+function Axis({
+  marks,
+  tick,
+  isOpen,
+}: {
+  marks: readonly Mark[];
+  tick: Mark | undefined;
+  isOpen: boolean;
+}) {
+  return (
+    <div class="row axis wide">
+      <small>Long parts are shortened</small>
+      <span />
+      <span class="track">
+        <small>
+          <Time time={marks[0]?.time ?? 0} />
+        </small>
+        {tick && (
+          <small style={{ left: `${tick.position}%` }}>
+            <Time time={tick.time} />
+          </small>
+        )}
+        <small style={{ right: 0 }}>
+          {isOpen ? 'now' : <Time time={marks.at(-1)?.time ?? 0} />}
+        </small>
+      </span>
+    </div>
+  );
+}
+
+function Label({ span }: { span: Span }) {
+  const { Icon, tone } = getSpanLook(span);
+  return (
+    <span class="label">
+      <Icon class={tone} />
+      <b>{span.name}</b> <small class="wide">{span.note}</small>
+      <span class="spoken">, {span.state},</span>
+    </span>
+  );
+}
+
+function getBarClass(span: Span): string {
+  const open = span.end === undefined ? ' open' : '';
+  if (span.parts.length > 0) return `bar span${open}`;
+  return `bar ${isWork(span) ? getSpanLook(span).tone : 'wait'}${open}`;
+}

@@ -1,0 +1,99 @@
+import type { Cause, GroupView, Lane } from '../../../operations/jobs/views.ts';
+import { toAddress, useQuery } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Finding } from '../components/finding.tsx';
+import { type Look, looks } from '../components/looks.ts';
+import { Unread } from '../components/section.tsx';
+import { Time } from '../components/time.tsx';
+import { Title } from '../components/title.tsx';
+import { OfferButtons } from '../job/job-buttons.tsx';
+import { ParkedHintFinding } from '../queues/parked-group.tsx';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+import { LargeLane } from './lane.tsx';
+import { LineTable } from './line-table.tsx';
+
+export function GroupPage() {
+  const { name = '', key = '' } = useQuery<'name' | 'key'>();
+  const poll = usePoll('group', () => receive(api.group.$get({ query: { name, key } })));
+  const trail = [['Groups', 'groups'], [name]] as const;
+  const allJobs = <a href={toAddress({ kind: 'jobs', group: key })}>All jobs of this group</a>;
+  return (
+    <>
+      {!poll.answer && <Title text={key} trail={trail} />}
+      <Loaded poll={poll}>
+        {(view) => (
+          <>
+            <Title text={key} trail={trail}>
+              <StuckPill lane={view.lane} />
+            </Title>
+            <section class="card" aria-label="Why the group waits">
+              <LargeLane lane={view.lane} lastEnded={view.lastEnded} />
+              <Chain view={view} />
+            </section>
+            <Card title="The line" note="in the order in which the jobs will run" end={allJobs}>
+              <LineTable line={view.lane} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function StuckPill({ lane: { isStuck, since } }: { lane: Lane }) {
+  if (!isStuck) return null;
+  return (
+    <span class="pill red">
+      <span>
+        Not moving{' '}
+        {since !== undefined && (
+          <>
+            for <Time time={since} as="age" />
+          </>
+        )}
+      </span>
+    </span>
+  );
+}
+
+function Chain({ view: { causes, parked } }: { view: GroupView }) {
+  const hints = parked.kind === 'failed' ? [] : parked.value;
+  return (
+    <>
+      {causes.length === 0 && (
+        <p class="note">This group has no open job, so the next one starts at once.</p>
+      )}
+      {causes.length + hints.length > 0 && (
+        <ol class="chain">
+          {causes.map((cause, index) => (
+            <Finding
+              key={index}
+              look={getCauseLook(cause)}
+              title={cause.title}
+              detail={cause.detail}
+              buttons={
+                cause.offers.length > 0 && (
+                  <OfferButtons
+                    offers={cause.offers}
+                    hasPrimary={index === causes.length - 1 && hints.length === 0}
+                  />
+                )
+              }
+            />
+          ))}
+          {hints.map((hint) => (
+            <ParkedHintFinding key={hint.queue} hint={hint} />
+          ))}
+        </ol>
+      )}
+      {parked.kind === 'failed' && <Unread subject="the parked groups" reason={parked.reason} />}
+    </>
+  );
+}
+
+function getCauseLook({ kind }: Cause): Look {
+  if (kind === 'line') return looks.turn;
+  return kind === 'notification' ? { ...looks.notification, tone: 'amber' } : looks[kind];
+}

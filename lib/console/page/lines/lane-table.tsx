@@ -1,0 +1,53 @@
+import type { GroupsView, Lane } from '../../../operations/jobs/views.ts';
+import { toAddress } from '../address.ts';
+import { ListSection } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Time } from '../components/time.tsx';
+import { SmallLane } from './lane.tsx';
+
+const toGroup = ({ name, key }: Lane) => toAddress({ kind: 'group', name, key });
+
+const columns: readonly Column<Lane>[] = [
+  {
+    title: 'Group',
+    render: (lane) => (
+      <a class="name" href={toGroup(lane)}>
+        {lane.key}
+      </a>
+    ),
+  },
+  { title: 'Line', class: 'wide lane-cell', render: (lane) => <SmallLane lane={lane} /> },
+  { title: 'Cause', render: ({ cause }) => cause },
+  {
+    title: 'Held for',
+    class: 'number',
+    render({ since, isStuck }) {
+      const age = since !== undefined && <Time time={since} as="age" />;
+      return isStuck ? <b class="red">{age}</b> : age;
+    },
+  },
+];
+
+export function LaneTable({
+  groups,
+  isUntitled = false,
+}: {
+  groups: GroupsView;
+  isUntitled?: boolean;
+}) {
+  return (
+    <ListSection
+      section={groups}
+      subject="the groups"
+      empty="No job waits for its turn in a group."
+    >
+      {(lanes) => (
+        <Table
+          rows={lanes}
+          columns={columns.map((column) => ({ ...column, isUntitled }))}
+          getKey={toGroup}
+        />
+      )}
+    </ListSection>
+  );
+}

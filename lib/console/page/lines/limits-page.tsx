@@ -1,0 +1,68 @@
+import { Fragment } from 'preact';
+import { formatCount } from '../../../operations/format.ts';
+import type { LimitView } from '../../../operations/jobs/views.ts';
+import { toAddress, useQuery } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { FilterField } from '../components/filter-field.tsx';
+import { ListSection } from '../components/section.tsx';
+import { Title } from '../components/title.tsx';
+import { formatLength } from '../format.ts';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+import { LineTable } from './line-table.tsx';
+import { Slots } from './slots.tsx';
+
+/** Shows all limits, or the one that the address names. */
+export function LimitsPage() {
+  const query = useQuery<'name' | 'key'>();
+  const poll = usePoll(JSON.stringify(query), () => receive(api.limits.$get({ query })));
+  return (
+    <>
+      <Title text={query.name ?? 'Limits'} trail={query.name ? [['Limits', 'limits']] : []} />
+      <Loaded poll={poll}>
+        {(limits) =>
+          limits.length === 0 ? (
+            <p class="card note">No job has a limit.</p>
+          ) : (
+            limits.map((limit) => <LimitCard key={limit.name} limit={limit} searched={query.key} />)
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function LimitCard({ limit, searched }: { limit: LimitView; searched: string | undefined }) {
+  const { name, hasKey, lines } = limit;
+  const search = (
+    <FilterField
+      label={`Key of ${name}`}
+      value={searched}
+      toAddress={(key) => toAddress({ kind: 'limit', name, key })}
+    />
+  );
+  return (
+    <Card title={name} note={describeLimit(limit)} end={hasKey && search}>
+      <ListSection
+        section={lines}
+        subject={`the slots of ${name}`}
+        empty="No job waits for a slot. To see who has the slots of a key, search for it."
+      >
+        {(found) =>
+          found.map((line) => (
+            <Fragment key={line.key}>
+              <Slots limit={limit} line={line} />
+              <LineTable line={line} />
+            </Fragment>
+          ))
+        }
+      </ListSection>
+    </Card>
+  );
+}
+
+function describeLimit({ concurrency, interval, hasKey }: LimitView): string {
+  const rate = interval === undefined ? '' : `, and one start every ${formatLength(interval)}`;
+  return `${formatCount(concurrency, 'job')} at once${rate}${hasKey ? ', for each key' : ''}`;
+}

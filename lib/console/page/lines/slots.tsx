@@ -1,0 +1,36 @@
+import type { LimitLine, LimitView } from '../../../operations/jobs/views.ts';
+import { toAddress } from '../address.ts';
+import { formatNumber, formatTotal } from '../format.ts';
+
+/** With more slots than this, the gaps between them would hide them. */
+const maxSegments = 40;
+
+/** Draws how many slots of one key of a limit are taken. */
+export function Slots({
+  limit: { name, concurrency },
+  line,
+}: {
+  limit: LimitView;
+  line: LimitLine;
+}) {
+  const { key, used } = line;
+  const style = {
+    '--used': used / concurrency,
+    '--segments': concurrency > maxSegments ? 1 : concurrency,
+  };
+  return (
+    <div class="limit">
+      <a href={toAddress({ kind: 'limit', name, key })}>{key ? `${name}: ${key}` : name}</a>
+      <small>
+        {formatNumber(used)} of {formatNumber(concurrency)} slots · {describeLine(line)}
+      </small>
+      <div class="slots" style={style} />
+    </div>
+  );
+}
+
+function describeLine({ waiting }: LimitLine): string {
+  if (waiting.kind === 'failed') return 'line not read';
+  if (waiting.kind === 'read' && waiting.value.length === 0) return 'no line';
+  return `${formatTotal(waiting.value.length, waiting.kind)} in line`;
+}

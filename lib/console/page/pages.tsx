@@ -1,0 +1,50 @@
+import { Activity, Calendar, Inbox, List, type LucideIcon, Send } from 'lucide-preact';
+import type { ComponentType } from 'preact';
+import type { SourceDescription } from '../source.ts';
+import { looks } from './components/looks.ts';
+import { Title } from './components/title.tsx';
+import { JobPage } from './job/job-page.tsx';
+import { JobsPage } from './jobs/jobs-page.tsx';
+import { SearchPage } from './jobs/search-page.tsx';
+import { GroupPage } from './lines/group-page.tsx';
+import { GroupsPage } from './lines/groups-page.tsx';
+import { LimitsPage } from './lines/limits-page.tsx';
+import { OverviewPage } from './overview/overview-page.tsx';
+import { EventsPage } from './queues/events-page.tsx';
+import { QueuePage } from './queues/queue-page.tsx';
+import { QueuesPage } from './queues/queues-page.tsx';
+import { SchedulesPage } from './queues/schedules-page.tsx';
+
+interface Page {
+  /** The last segment of its address. */
+  readonly name: string;
+  readonly Content: ComponentType;
+  readonly menu?: { readonly label: string; readonly Icon: LucideIcon };
+  /** The page whose item in the menu stands for this one. */
+  readonly parent?: string;
+  /** @default every source has it in its menu */
+  readonly sources?: readonly SourceDescription['kind'][];
+}
+
+export const pages: readonly Page[] = [
+  { name: 'overview', Content: OverviewPage, menu: { label: 'Overview', Icon: Activity } },
+  { name: 'jobs', Content: JobsPage, menu: { label: 'Jobs', Icon: List } },
+  { name: 'job', Content: JobPage, parent: 'jobs' },
+  { name: 'search', Content: SearchPage },
+  { name: 'groups', Content: GroupsPage, menu: { label: 'Groups', Icon: looks.turn.Icon } },
+  { name: 'group', Content: GroupPage, parent: 'groups' },
+  { name: 'limits', Content: LimitsPage, menu: { label: 'Limits', Icon: looks.slot.Icon } },
+  { name: 'limit', Content: LimitsPage, parent: 'limits' },
+  { name: 'queues', Content: QueuesPage, menu: { label: 'Queues', Icon: Inbox } },
+  { name: 'queue', Content: QueuePage, parent: 'queues' },
+  { name: 'schedules', Content: SchedulesPage, menu: { label: 'Schedules', Icon: Calendar } },
+  { name: 'events', Content: EventsPage, menu: { label: 'Events', Icon: Send } },
+];
+
+export function findPage(name: string): Page {
+  return pages.find((page) => page.name === name) ?? { name, Content: MissingPage };
+}
+
+function MissingPage() {
+  return <Title text="The console has no such page" />;
+}

@@ -1,0 +1,90 @@
+import { formatCount } from '../../../operations/format.ts';
+import type { DeadLetterView, QueueView } from '../../../operations/queues/views.ts';
+import type { Section } from '../../../operations/section.ts';
+import { code, say, time } from '../../../operations/text.ts';
+import { api, receive } from '../api.ts';
+import { ErrorBanner } from '../components/banner.tsx';
+import { Card } from '../components/card.tsx';
+import { Finding } from '../components/finding.tsx';
+import { looks } from '../components/looks.ts';
+import { ListSection, Unread } from '../components/section.tsx';
+import { useNow } from '../components/time.tsx';
+import { useRequest } from '../use-request.ts';
+import { QueueButton } from './queue-button.tsx';
+
+/** To list dead letters, the server must receive them, which hides them from others. So only a click does it. */
+export function DeadLetters({ queue, count }: { queue: string; count: QueueView['deadLetters'] }) {
+  const listing = useRequest<Section<readonly DeadLetterView[]> | undefined>();
+  const until = useNow();
+  const list = () => listing.start(() => receive(api['dead-letters'].$post({ json: { queue } })));
+  const forget = () => listing.start(async () => undefined);
+  const total = count.kind === 'failed' ? undefined : count.value;
+  const buttons = Boolean(total) && (
+    <>
+      <button type="button" aria-disabled={listing.isBusy} onClick={list}>
+        {listing.result ? 'List them again' : 'Show failures and bodies'}
+      </button>
+      <QueueButton
+        label="Redrive all"
+        request={{ kind: 'redrive', queue, until }}
+        onDone={forget}
+        isPrimary
+      />
+      <QueueButton label="Purge all" request={{ kind: 'purge', queue, until }} onDone={forget} />
+    </>
+  );
+  return (
+    <Card
+      title="Dead letters"
+      note={total ? `about ${formatCount(total, 'message')}` : undefined}
+      end={buttons}
+    >
+      {count.kind === 'failed' && <Unread subject="the dead letters" reason={count.reason} />}
+      {total === null && <p class="note">This queue has no dead-letter queue.</p>}
+      {total === 0 && !listing.result && <p class="note">There are no dead letters.</p>}
+      <ErrorBanner error={listing.error} />
+      {listing.result && (
+        <ListSection
+          section={listing.result}
+          subject="the dead letters"
+          empty="SQS returned no dead letter. Somebody else may be reading them."
+        >
+          {(letters) => (
+            <ul class="findings">
+              {letters.map((letter) => (
+                <DeadLetter key={letter.id} queue={queue} letter={letter} onDone={forget} />
+              ))}
+            </ul>
+          )}
+        </ListSection>
+      )}
+    </Card>
+  );
+}
+
+function DeadLetter({
+  queue,
+  letter,
+  onDone,
+}: {
+  queue: string;
+  letter: DeadLetterView;
+  onDone(): void;
+}) {
+  const request = { queue, id: letter.id, until: useNow() };
+  return (
+    <Finding
+      look={looks.failed}
+      title={say`A message${letter.groupId && ` of ${letter.groupId}`} failed at ${time(letter.failedAt)} with ${code(letter.code)}`}
+      detail={[letter.reason]}
+      buttons={
+        <>
+          <QueueButton label="Redrive" request={{ kind: 'redrive', ...request }} onDone={onDone} />
+          <QueueButton label="Purge" request={{ kind: 'purge', ...request }} onDone={onDone} />
+        </>
+      }
+    >
+      <pre>{letter.body}</pre>
+    </Finding>
+  );
+}

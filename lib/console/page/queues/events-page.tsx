@@ -1,0 +1,87 @@
+import { formatCount } from '../../../operations/format.ts';
+import type { TargetBacklog, UnpublishedEvent } from '../../../operations/queues/views.ts';
+import { toAddress } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Unread } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Time } from '../components/time.tsx';
+import { Title } from '../components/title.tsx';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+import { QueueButton } from './queue-button.tsx';
+
+const columns: readonly Column<UnpublishedEvent>[] = [
+  {
+    title: 'Job',
+    render: ({ job, jobKey }) => (
+      <a class="name" href={toAddress({ kind: 'job', id: job })}>
+        {jobKey}
+      </a>
+    ),
+  },
+  { title: 'Event', class: 'wide tight', render: ({ type }) => <code>{type}</code> },
+  { title: 'Last error', render: ({ error }) => error ?? '–' },
+  {
+    title: 'Next try',
+    class: 'wide',
+    render: ({ nextTry }) => nextTry !== undefined && <Time time={nextTry} as="distance" />,
+  },
+  { title: 'Age', class: 'number', render: ({ time }) => <Time time={time} as="age" /> },
+];
+
+export function EventsPage() {
+  const poll = usePoll('events', () => receive(api.events.$get()));
+  return (
+    <>
+      <Title text="Events">
+        <div class="buttons">
+          <QueueButton label="Resend now" request={{ kind: 'resend' }} />
+        </div>
+      </Title>
+      <p class="lead">
+        A job’s event stays in its row until the target has accepted it. These are still there.
+      </p>
+      <Loaded poll={poll}>
+        {(section) => {
+          if (section.kind === 'failed')
+            return <Unread subject="the events" reason={section.reason} />;
+          return (
+            <>
+              {section.value.map((backlog) => (
+                <Backlog key={backlog.target} backlog={backlog} />
+              ))}
+              {section.kind === 'cut-off' && (
+                <p class="card note">
+                  Only a part of the jobs was read, so more events may be waiting.
+                </p>
+              )}
+              {section.kind === 'read' && section.value.length === 0 && (
+                <p class="card note">No target is behind.</p>
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function Backlog({ backlog: { target, events } }: { backlog: TargetBacklog }) {
+  return (
+    <Card
+      title={target}
+      note={
+        events.length === 0
+          ? undefined
+          : `events of ${formatCount(events.length, 'job')}, oldest first`
+      }
+    >
+      {events.length === 0 ? (
+        <p class="note">No waiting event was found.</p>
+      ) : (
+        <Table rows={events} columns={columns} getKey={({ event }) => event} />
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,36 @@
+import type { InferRequestType } from 'hono/client';
+import type { Action } from '../actions/action.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { api, receive } from '../api.ts';
+
+type QueueAction = InferRequestType<typeof api.actions.queue.$post>['json'];
+
+interface QueueButtonProps {
+  readonly label: string;
+  readonly request: QueueAction;
+  readonly isPrimary?: boolean;
+  onDone?(): void;
+}
+
+/** A button for an action on a queue, its parked groups, its dead letters or the events. */
+export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonProps) {
+  const needsReason = request.kind === 'drop';
+  const createAction = (): Action => ({
+    label,
+    fields: needsReason ? [{ kind: 'text', name: 'reason', label: 'Reason', initial: '' }] : [],
+    preview: (values) => receive(api.previews.queue.$post({ json: { ...request, ...values } })),
+    async apply(values) {
+      const outcome = await receive(api.actions.queue.$post({ json: { ...request, ...values } }));
+      onDone?.();
+      return outcome;
+    },
+  });
+  return (
+    <ActionButton
+      label={label}
+      isPrimary={isPrimary}
+      asks={needsReason || request.kind === 'purge'}
+      createAction={createAction}
+    />
+  );
+}

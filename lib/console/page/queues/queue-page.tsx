@@ -1,0 +1,61 @@
+import { formatCount } from '../../../operations/format.ts';
+import type { QueueView } from '../../../operations/queues/views.ts';
+import { useQuery } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Unread } from '../components/section.tsx';
+import { Title } from '../components/title.tsx';
+import { formatNumber } from '../format.ts';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+import { DeadLetters } from './dead-letters.tsx';
+import { ParkedGroups } from './parked-group.tsx';
+import { QueueButton } from './queue-button.tsx';
+
+export function QueuePage() {
+  const { name = '' } = useQuery<'name'>();
+  const poll = usePoll(name, () => receive(api.queue.$get({ query: { name } })));
+  const reading = poll.answer?.data.reading;
+  const state = reading?.kind === 'failed' ? undefined : reading?.value;
+  return (
+    <>
+      <Title text={name} trail={[['Queues', 'queues']]}>
+        {state === 'paused' && <span class="pill amber">Paused</span>}
+        <div class="buttons">
+          {state === 'active' && (
+            <QueueButton label="Pause" request={{ kind: 'pause', queue: name }} />
+          )}
+          {state === 'paused' && (
+            <QueueButton label="Resume" request={{ kind: 'resume', queue: name }} isPrimary />
+          )}
+        </div>
+      </Title>
+      <Loaded poll={poll}>
+        {(queue) => (
+          <>
+            <Messages messages={queue.messages} />
+            {queue.reading.kind === 'failed' && (
+              <Unread subject="whether it is paused" reason={queue.reading.reason} />
+            )}
+            <Card title="Parked groups">
+              <ParkedGroups parked={queue.parked} />
+            </Card>
+            <DeadLetters queue={name} count={queue.deadLetters} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Messages({ messages }: Pick<QueueView, 'messages'>) {
+  if (messages.kind === 'failed')
+    return <Unread subject="the number of messages" reason={messages.reason} />;
+  const { waiting, inFlight } = messages.value;
+  return (
+    <p class="lead">
+      It has about {formatCount(waiting, 'waiting message')}, and {formatNumber(inFlight)} in
+      flight: being processed, or waiting for a retry.
+    </p>
+  );
+}

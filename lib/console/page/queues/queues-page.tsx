@@ -1,0 +1,85 @@
+import type { QueueView } from '../../../operations/queues/views.ts';
+import { mapSection } from '../../../operations/section.ts';
+import { toAddress } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Count } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Title } from '../components/title.tsx';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+import { ParkedGroups } from './parked-group.tsx';
+
+const contents = { job: 'Commands of jobs', queue: 'Your messages', consumer: 'Events' } as const;
+
+const columns: readonly Column<QueueView>[] = [
+  {
+    title: 'Queue',
+    render: ({ name, reading }) => (
+      <>
+        <a class="name" href={toAddress({ kind: 'queue', name })}>
+          {name}
+        </a>{' '}
+        {reading.kind !== 'failed' && reading.value === 'paused' && (
+          <span class="pill amber">Paused</span>
+        )}
+      </>
+    ),
+  },
+  { title: 'Carries', class: 'wide', render: ({ kind }) => contents[kind] },
+  {
+    title: 'Waiting',
+    class: 'number',
+    render: ({ messages }) => <Count section={mapSection(messages, ({ waiting }) => waiting)} />,
+  },
+  {
+    title: 'In flight',
+    class: 'number wide',
+    render: ({ messages }) => <Count section={mapSection(messages, ({ inFlight }) => inFlight)} />,
+  },
+  {
+    title: 'Parked groups',
+    class: 'number',
+    render: ({ parked }) => (
+      <Count section={mapSection(parked, ({ length }) => length)} isProblem />
+    ),
+  },
+  {
+    title: 'Dead letters',
+    class: 'number',
+    render: ({ deadLetters }) =>
+      deadLetters.kind !== 'failed' && deadLetters.value === null ? (
+        '–'
+      ) : (
+        <Count section={mapSection(deadLetters, Number)} isProblem />
+      ),
+  },
+];
+
+export function QueuesPage() {
+  const poll = usePoll('queues', () => receive(api.queues.$get()));
+  return (
+    <>
+      <Title text="Queues" />
+      <Loaded poll={poll}>
+        {(queues) => (
+          <>
+            <section class="card">
+              <Table rows={queues} columns={columns} getKey={({ name }) => name} />
+              <p class="note">SQS only estimates these counts.</p>
+            </section>
+            {queues.map(
+              ({ name, parked }) =>
+                parked.kind !== 'failed' &&
+                parked.value.length > 0 && (
+                  <Card key={name} title={`Parked groups of ${name}`}>
+                    <ParkedGroups parked={parked} />
+                  </Card>
+                ),
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+import type { ScheduleView } from '../../../operations/queues/views.ts';
+import { toAddress } from '../address.ts';
+import { api, receive } from '../api.ts';
+import { looks } from '../components/looks.ts';
+import { ListSection } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Time } from '../components/time.tsx';
+import { Title } from '../components/title.tsx';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+
+const columns: readonly Column<ScheduleView>[] = [
+  {
+    title: 'Schedule',
+    render: ({ id, job }) => (
+      <a class="name" href={toAddress({ kind: 'jobs', name: job })}>
+        {id}
+      </a>
+    ),
+  },
+  { title: 'Cron', class: 'wide tight', render: ({ cron }) => <code>{cron}</code> },
+  { title: 'Time zone', class: 'wide', render: ({ timeZone }) => timeZone },
+  { title: 'Next tick', render: (schedule) => <NextTick schedule={schedule} /> },
+  { title: 'Last job', render: (schedule) => <LastJob schedule={schedule} /> },
+  { title: 'Skipped ticks', class: 'wide number', render: ({ skippedTicks }) => skippedTicks },
+];
+
+export function SchedulesPage() {
+  const poll = usePoll('schedules', () => receive(api.schedules.$get()));
+  return (
+    <>
+      <Title text="Schedules" />
+      <Loaded poll={poll}>
+        {(section) => (
+          <section class="card">
+            <ListSection section={section} subject="the schedules" empty="No job has a schedule.">
+              {(schedules) => <Table rows={schedules} columns={columns} getKey={({ id }) => id} />}
+            </ListSection>
+          </section>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function NextTick({ schedule: { nextTick, state } }: { schedule: ScheduleView }) {
+  return (
+    <>
+      <Time time={nextTick} as="distance" />{' '}
+      <small class="wide">
+        <Time time={nextTick} />
+      </small>{' '}
+      {state === 'overdue' && <span class="pill red">Overdue</span>}
+    </>
+  );
+}
+
+function LastJob({ schedule: { lastJob, lastTick } }: { schedule: ScheduleView }) {
+  if (lastJob === undefined || lastTick === undefined) return <small>none yet</small>;
+  if (lastJob.status === undefined) return <small>expired</small>;
+  const { Icon, tone } = looks[lastJob.status];
+  return (
+    <>
+      <Icon class={tone} />
+      <a href={toAddress({ kind: 'job', id: lastJob.id })}>{lastJob.status}</a>{' '}
+      <small>
+        <Time time={lastTick} as="distance" />
+      </small>
+    </>
+  );
+}
