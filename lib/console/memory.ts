@@ -40,7 +40,7 @@ export function listWaitingMessages(memory: Memory, now: Instant) {
       count: messages.length,
       messages: messages.slice(0, maxMessagesPerGroup).map((one) => describeMessage(one, now)),
     }));
-    return { queue: queue.name, groupCount: groups.size, groups: firstGroups };
+    return { addresses: [queue.name, queue.arn], groupCount: groups.size, groups: firstGroups };
   });
 }
 

@@ -1,7 +1,7 @@
 import type { HandlerFactory } from '../../batch/sqs-handler.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { permanent } from '../../core/failure.ts';
-import { add, type Instant, milliseconds, multiply, seconds } from '../../core/time.ts';
+import { add, milliseconds, multiply, seconds } from '../../core/time.ts';
 import { createHandler } from '../../definitions/create-handler.ts';
 import type { Consumer } from '../../definitions/definition.ts';
 import { assembleParts, type LocalParts } from '../../local/assemble.ts';
@@ -29,7 +29,6 @@ export class PlaygroundEnvironment {
   readonly parts: LocalParts;
   readonly source: Source;
   readonly activity = new ActivityLog(() => this.parts.store);
-  readonly startedAt: Instant;
   /** The workers that are frozen or about to freeze, by name. */
   readonly #frozenWorkers = new Map<string, FrozenWorker>();
   #eventsToLose = 0;
@@ -49,7 +48,6 @@ export class PlaygroundEnvironment {
       },
     );
     this.local = startEnvironment(this.parts);
-    this.startedAt = this.local.clock.now();
     this.source = {
       kind: 'playground',
       name: playground.name,

@@ -69,9 +69,8 @@ export class PlaygroundSession implements ConsoleSource, AsyncDisposable {
 
   /** Returns all that the page shows about the playground itself. */
   describe() {
-    const { playground, startedAt, activity } = this.environment;
+    const { playground, activity } = this.environment;
     return {
-      startedAt,
       isRunning: this.#speed > 0,
       samples: playground.samples.map(({ label }) => label),
       tutorials: playground.tutorials.map(({ steps, ...tutorial }) => ({
@@ -84,7 +83,7 @@ export class PlaygroundSession implements ConsoleSource, AsyncDisposable {
     };
   }
 
-  /** Returns the address of the page to open, if a step of a tutorial names one. */
+  /** Returns the address of the page to open, after a reset or a step of a tutorial. */
   async handle(request: PlaygroundRequest): Promise<{ readonly address?: string }> {
     const address = await this.#enqueue(() => this.#dispatch(request));
     return typeof address === 'string' ? { address } : {};
@@ -163,10 +162,11 @@ export class PlaygroundSession implements ConsoleSource, AsyncDisposable {
     }
   }
 
-  async #startTutorial(index: number): Promise<void> {
+  async #startTutorial(index: number): Promise<string> {
     pickItem(this.environment.playground.tutorials, index);
-    await this.#reset();
+    const address = await this.#reset();
     this.#progress = { index, stepIndex: 0, isStepRunning: false };
+    return address;
   }
 
   /** Does nothing while a step is running, or after the last one. */
@@ -196,11 +196,12 @@ export class PlaygroundSession implements ConsoleSource, AsyncDisposable {
     await this.environment.local.queue(queue).send<unknown>(value, { group });
   }
 
-  /** Replaces the environment with an empty one. */
-  async #reset(): Promise<void> {
+  /** Replaces the environment with an empty one. The job on the current page is then gone, so it returns another address. */
+  async #reset(): Promise<string> {
     await this.#stop();
     this.environment = new PlaygroundEnvironment(this.#createPlayground());
     this.#progress = undefined;
+    return 'overview';
   }
 
   async #stop(): Promise<void> {

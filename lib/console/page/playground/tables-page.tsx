@@ -1,0 +1,43 @@
+import { api, receive } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Table } from '../components/table.tsx';
+import { Title } from '../components/title.tsx';
+import { formatNumber } from '../format.ts';
+import { Loaded } from '../shell/loaded.tsx';
+import { usePoll } from '../use-poll.ts';
+
+/** Shows the rows that the user's jobs, queues and consumers have written to tables in memory. */
+export function TablesPage() {
+  return (
+    <>
+      <Title text="Tables" />
+      <Loaded poll={usePoll('tables', () => receive(api.tables.$get()))}>
+        {(tables) =>
+          tables.length === 0 ? <p>No job, queue or consumer uses a table.</p> : tables.map((table) => <Rows key={table.name} {...table} />)
+        }
+      </Loaded>
+    </>
+  );
+}
+
+interface RowsProps {
+  readonly name: string;
+  readonly count: number;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+function Rows({ name, count, columns, rows }: RowsProps) {
+  const shown = rows.length < count ? `the first ${rows.length} of ` : '';
+  return (
+    <Card title={name} note={`${shown}${formatNumber(count)} ${count === 1 ? 'row' : 'rows'}`}>
+      {count > 0 && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a wide table scrolls, which the keyboard can do only with the focus
+        <div class="rows" tabIndex={0}>
+          <Table rows={rows} getKey={(row) => row.slice(0, 2).join(' ')}
+            columns={columns.map((title, index) => ({ title, render: (row) => row[index] }))} />
+        </div>
+      )}
+    </Card>
+  );
+}
