@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkAccess } from '../../lib/console/server.ts';
+import { checkAccess } from '../../lib/console/access.ts';
 
 type TestRequest = Readonly<Record<string, string | undefined>>;
 
@@ -7,7 +7,7 @@ const get: TestRequest = { method: 'GET', url: '/secret/', host: '127.0.0.1:4000
 const post: TestRequest = {
   ...get,
   method: 'POST',
-  url: '/secret/requests',
+  url: '/secret/api/actions/job',
   origin: 'http://127.0.0.1:4000',
   'content-type': 'application/json',
 };
@@ -20,7 +20,7 @@ describe('access to the console', () => {
   it.each([
     ['a request for the page', get],
     ['the host name localhost', { ...get, host: 'localhost:4000' }],
-    ['a request for a style sheet', { ...get, url: '/secret/base.css?v=1' }],
+    ['a request for a style sheet', { ...get, url: '/secret/main.css?v=1' }],
     ['a POST from its own page', post],
   ])('allows %s', (_, request) => {
     expect(check(request)).toEqual({ kind: 'allowed' });

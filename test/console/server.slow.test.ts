@@ -1,0 +1,137 @@
+import { request } from 'node:http';
+import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createShopPlayground } from '../../demo/shop/playground.ts';
+import { PlaygroundSession } from '../../lib/console/playground/session.ts';
+import { type ConsoleServer, startConsoleServer } from '../../lib/console/server.ts';
+
+describe('the console server', () => {
+  let session: PlaygroundSession;
+  let server: ConsoleServer;
+  let url: URL;
+  beforeAll(async () => {
+    session = new PlaygroundSession(createShopPlayground);
+    server = await startConsoleServer(session);
+    url = new URL(server.url);
+  });
+  afterAll(async () => {
+    await server[Symbol.asyncDispose]();
+    await session[Symbol.asyncDispose]();
+  });
+
+  const post = (path: string, body: string | ReadableStream, headers: Readonly<Record<string, string>> = {}) =>
+    fetch(`${url}api/${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', origin: url.origin, ...headers },
+      body,
+      duplex: 'half',
+    });
+
+  it('puts a new random token into its URL at every start', async () => {
+    await using other = await startConsoleServer(session);
+
+    expect(server.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/[\w-]{22}\/$/);
+    expect(new URL(other.url).pathname).not.toBe(url.pathname);
+  });
+
+  it('fails to start on a port that is in use', async () => {
+    const start = startConsoleServer(session, { port: Number(url.port) });
+
+    await expect(start).rejects.toMatchObject({ code: 'port-taken' });
+  });
+
+  it('listens only on the loopback address', async () => {
+    const externalAddress = Object.values(networkInterfaces())
+      .flat()
+      .find((info) => info?.family === 'IPv4' && !info.internal)?.address;
+    const isReachable = await new Promise<boolean>((resolve) => {
+      const socket = connect({ host: externalAddress ?? '127.0.0.2', port: Number(url.port) });
+      socket.on('connect', () => resolve(true));
+      socket.on('error', () => resolve(false));
+    });
+
+    expect(isReachable).toBe(false);
+  });
+
+  it('denies requests without the token, and requests for another host', async () => {
+    const withoutToken = await fetch(`${url.origin}/`);
+    const headers = { host: `evil.example:${url.port}` };
+    const otherHostStatus = await new Promise<number | undefined>((resolve, reject) =>
+      request(url, { headers }, ({ statusCode }) => resolve(statusCode))
+        .on('error', reject)
+        .end(),
+    );
+
+    expect([withoutToken.status, otherHostStatus]).toEqual([403, 421]);
+    expect(await withoutToken.text()).toContain('Open the URL that lanekeeper printed');
+  });
+
+  it('allows only its own scripts and styles, and no inline ones', async () => {
+    const page = await fetch(url);
+    const policy = page.headers.get('content-security-policy');
+
+    expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
+    expect(policy).not.toContain('unsafe');
+    expect(await page.text()).not.toMatch(/<script(?![^>]*\bsrc=)|<style|\son\w+=|\sstyle=/);
+  });
+
+  it.each(['', 'api/overview', 'api/job', 'missing.js', '/'])(
+    'sends the security headers for "%s"',
+    async (path) => {
+      const { headers, body } = await fetch(new URL(path, url));
+      await body?.cancel();
+
+      expect(headers.get('cache-control')).toBe('no-store');
+      expect(headers.get('cross-origin-resource-policy')).toBe('same-origin');
+    },
+  );
+
+  it('serves the files of the page and no others', async () => {
+    const names = ['main.css', 'main.js', 'jobs', 'logo.svg', '../server.ts', 'tsconfig.json'];
+    const responses = await Promise.all(
+      names.map((name) => fetch(`${url}${encodeURIComponent(name)}`)),
+    );
+
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 200, 404, 404]);
+  });
+
+  it('accepts a body that is sent in chunks', async () => {
+    const response = await post('playground', new Blob(['{"kind":"pause"}']).stream());
+
+    expect(await response.json()).toEqual({});
+  });
+
+  it('performs no action for a GET, another origin or an HTML form', async () => {
+    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito","amount":"1"}}';
+    const get = await fetch(`${url}api/actions/job?${encodeURIComponent(body)}`);
+    const otherOrigin = await post('actions/job', body, { origin: 'http://127.0.0.1:1' });
+    const form = await post('actions/job', body, { 'content-type': 'text/plain' });
+
+    expect([get.status, otherOrigin.status, form.status]).toEqual([404, 403, 415]);
+    expect(session.environment.parts.store.all('jobs')).toEqual([]);
+  });
+
+  it.each([
+    ['playground', '{"kind":"fly"}', 'but received "fly"'],
+    ['playground', 'invalid JSON', 'Malformed JSON'],
+    ['playground', '{"kind":"advance","seconds":-1}', '"seconds" is invalid'],
+    ['playground', '{"kind":"start-tutorial","index":9}', 'must be below 4, got 9'],
+    ['playground', '{"kind":"inject","fault":{"kind":"freeze","worker":"x"}}', '"x" no longer exists'],
+    ['actions/job', '{"kind":"cancel","job":{"id":"a"}}', '"job.generation" is invalid'],
+  ])('explains why it refuses %s %s', async (path, body, message) => {
+    const response = await post(path, body);
+
+    expect(await response.json()).toMatchObject({ error: { message: expect.stringContaining(message) } });
+  });
+
+  it('refuses a deeply nested input before it stores anything', async () => {
+    const deep = '['.repeat(20_000) + ']'.repeat(20_000);
+    const input = `{"shop":"Quito","amount":"1","more":${deep}}`;
+
+    const response = await post('actions/job', `{"kind":"submit","name":"order","key":"a","input":${input}}`);
+
+    expect(await response.json()).toHaveProperty('error');
+    expect(session.environment.parts.store.all('jobs')).toEqual([]);
+  });
+});
