@@ -120,9 +120,10 @@ function explainPoison({ payments, deployFix }: Shop): Tutorial {
 
 function explainLostEvent({ invoice, revenue, deployFix }: Shop): Tutorial {
   const hasConsumed =
-    (count: number) =>
+    (type: string) =>
     ({ local }: PlaygroundEnvironment) =>
-      local.events(invoice).length >= count && local.queue(revenue).waiting().length === 0;
+      local.events(invoice).some((event) => event.type === type) &&
+      local.queue(revenue).waiting().length === 0;
   return {
     title: 'The lost event',
     description: 'A projection misses an event, detects the gap and fills it.',
@@ -138,7 +139,7 @@ function explainLostEvent({ invoice, revenue, deployFix }: Shop): Tutorial {
           await environment.local.jobs.submit(invoice, { key: 'invoice-1', input });
           return 'workers';
         },
-        isDone: hasConsumed(1),
+        isDone: hasConsumed('invoice.failed'),
       },
       {
         title: 'You retry the job',
@@ -150,7 +151,7 @@ function explainLostEvent({ invoice, revenue, deployFix }: Shop): Tutorial {
           await local.jobs.retry(invoice, 'invoice-1');
           return 'tables';
         },
-        isDone: hasConsumed(2),
+        isDone: hasConsumed('invoice.succeeded'),
       },
     ],
     conclusion:

@@ -9,6 +9,7 @@ import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
+import { createJobChecks } from '../operations/job-checks.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import { usageError } from './errors.ts';
 
@@ -54,13 +55,19 @@ which runs your config in memory with a manual clock and faults. With only --con
 
 function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
   if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return true;
-  return options.config === undefined && env[environmentVariables.tables] !== undefined;
+  const isPlaygroundMeant = options.config !== undefined && !options.write;
+  return !isPlaygroundMeant && env[environmentVariables.tables] !== undefined;
 }
 
 async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
   // This module loads the AWS SDK, which would slow down the start of a playground.
   const { connect, locateDeployment } = await import('./deployment.ts');
-  const { source } = await connect(shell, options);
+  const deployment = await connect(shell, options);
+  const config =
+    options.config === undefined
+      ? undefined
+      : await loadConfig(pathToFileURL(findConfigFile(options.config, shell.cwd)));
+  const source = { ...deployment.source, checks: config && createJobChecks(config.jobs ?? []) };
   return {
     getSource: () => source,
     canWrite: options.write,

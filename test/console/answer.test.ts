@@ -12,9 +12,13 @@ async function readRows(count: number, more: Partial<ConsoleSource> = {}) {
   const fields = { text: 'x'.repeat(5_000) };
   await local.backend.store.commit([{ table: 'messages', key, kind: 'put', fields, when: [] }]);
   const source = { backend: local.backend } as Source;
-  return await readAnswer({ getSource: () => source, canWrite: false, ...more }, intervals.detail, async ({ backend }) => {
-    for (let index = 0; index < count; index++) await backend.store.read('messages', key);
-  });
+  return await readAnswer(
+    { getSource: () => source, canWrite: false, ...more },
+    intervals.detail,
+    async ({ backend }) => {
+      for (let index = 0; index < count; index++) await backend.store.read('messages', key);
+    },
+  );
 }
 
 describe('the answer for a page', () => {
@@ -27,6 +31,9 @@ describe('the answer for a page', () => {
   });
 
   it('costs nothing in memory, and repeats four times a second', async () => {
-    expect(await readRows(300, { memory: {} as never })).toMatchObject({ readUnits: undefined, pollAfter: 250 });
+    expect(await readRows(300, { memory: {} as never })).toMatchObject({
+      readUnits: undefined,
+      pollAfter: 250,
+    });
   });
 });

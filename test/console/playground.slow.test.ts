@@ -31,7 +31,9 @@ describe('the tutorials', () => {
     const parkedIds = local.telemetry('message-parked').map(({ messageId }) => messageId);
     const done = local.telemetry('message-done');
     expect(parkedIds).toHaveLength(3);
-    expect(done.map(({ messageId }) => messageId).filter((id) => parkedIds.includes(id))).toEqual(parkedIds);
+    expect(done.map(({ messageId }) => messageId).filter((id) => parkedIds.includes(id))).toEqual(
+      parkedIds,
+    );
     expect(listActivity(session)).toEqual([
       'The group Lisbon was parked, and its messages wait in order',
       'A message of Lisbon failed: expected an amount such as 12.50, got 12,50',
@@ -47,7 +49,12 @@ describe('the tutorials', () => {
       'The projection "totals" has caught up on invoice-1',
     ]);
     expect(listTableRows(session.memory)).toEqual([
-      { name: 'revenue', count: 1, columns: ['pk', 'sk', 'invoices', 'cents'], rows: [['Lisbon', 'total', '1', '1250']] },
+      {
+        name: 'revenue',
+        count: 1,
+        columns: ['pk', 'sk', 'invoices', 'cents'],
+        rows: [['Lisbon', 'total', '1', '1250']],
+      },
     ]);
   });
 
@@ -65,12 +72,23 @@ describe('the tutorials', () => {
 describe('the playground', () => {
   it('shows the messages of each group in order, and which one is in flight', async () => {
     const session = startSession();
+    await session.handle({
+      kind: 'inject',
+      fault: { kind: 'outage', service: 'dynamodb', seconds: 30 },
+    });
     await runSample(session, 'Send 12 payments');
-    const [waiting] = listWaitingMessages(session.memory, session.environment.local.clock.now()).filter(
-      ({ groupCount }) => groupCount > 0,
-    );
+    await session.handle({ kind: 'advance', seconds: 1 });
+    const [waiting] = listWaitingMessages(
+      session.memory,
+      session.environment.local.clock.now(),
+    ).filter(({ groupCount }) => groupCount > 0);
 
-    expect(waiting?.groups.map(({ group }) => group)).toEqual(['Lisbon', 'Nairobi', 'Osaka', 'Quito']);
+    expect(waiting?.groups.map(({ group }) => group)).toEqual([
+      'Lisbon',
+      'Nairobi',
+      'Osaka',
+      'Quito',
+    ]);
     expect(waiting?.groups[0]?.messages).toMatchObject([
       { label: 'payment-101', isInFlight: true },
       { label: 'payment-105', isInFlight: false },
@@ -107,13 +125,16 @@ describe('the playground', () => {
   });
 
   it('pauses and shows an error that occurs while the clock runs, and can run again', async () => {
-    const isDone = vi.fn(() => true).mockImplementationOnce(() => {
-      throw new Error('broken');
-    });
+    const isDone = vi
+      .fn(() => true)
+      .mockImplementationOnce(() => {
+        throw new Error('broken');
+      });
     const step = { title: '', text: '', button: '', speed: 1, start: () => 'overview', isDone };
     const tutorials = [{ title: '', description: '', conclusion: '', steps: [step] }];
     const session = startSession(() => ({ ...createShopPlayground(), tutorials }));
-    const waitForPause = () => vi.waitUntil(() => !session.describe().isRunning, { timeout: 60_000 });
+    const waitForPause = () =>
+      vi.waitUntil(() => !session.describe().isRunning, { timeout: 60_000 });
 
     await session.handle({ kind: 'next-step' });
     await waitForPause();
@@ -138,7 +159,10 @@ async function runTutorial(title: string): Promise<PlaygroundSession> {
   await session.handle({ kind: 'start-tutorial', index });
   for (const stepIndex of tutorials[index]?.steps.keys() ?? []) {
     // Both requests are queued at once, so that no tick of the running clock comes between them and ends the step.
-    await Promise.all([session.handle({ kind: 'next-step' }), session.handle({ kind: 'advance', seconds: 600 })]);
+    await Promise.all([
+      session.handle({ kind: 'next-step' }),
+      session.handle({ kind: 'advance', seconds: 600 }),
+    ]);
     expect(session.describe().progress?.stepIndex).toBe(stepIndex + 1);
   }
   return session;
@@ -150,5 +174,8 @@ async function runSample(session: PlaygroundSession, label: string): Promise<voi
 
 /** Oldest first. */
 function listActivity(session: PlaygroundSession): readonly string[] {
-  return session.describe().activity.map(({ text }) => text).reverse();
+  return session
+    .describe()
+    .activity.map(({ text }) => text)
+    .reverse();
 }

@@ -20,7 +20,11 @@ describe('the console server', () => {
     await session[Symbol.asyncDispose]();
   });
 
-  const post = (path: string, body: string | ReadableStream, headers: Readonly<Record<string, string>> = {}) =>
+  const post = (
+    path: string,
+    body: string | ReadableStream,
+    headers: Readonly<Record<string, string>> = {},
+  ) =>
     fetch(`${url}api/${path}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json', origin: url.origin, ...headers },
@@ -117,19 +121,28 @@ describe('the console server', () => {
     ['playground', 'invalid JSON', 'Malformed JSON'],
     ['playground', '{"kind":"advance","seconds":-1}', '"seconds" is invalid'],
     ['playground', '{"kind":"start-tutorial","index":9}', 'must be below 4, got 9'],
-    ['playground', '{"kind":"inject","fault":{"kind":"freeze","worker":"x"}}', '"x" no longer exists'],
+    [
+      'playground',
+      '{"kind":"inject","fault":{"kind":"freeze","worker":"x"}}',
+      '"x" no longer exists',
+    ],
     ['actions/job', '{"kind":"cancel","job":{"id":"a"}}', '"job.generation" is invalid'],
   ])('explains why it refuses %s %s', async (path, body, message) => {
     const response = await post(path, body);
 
-    expect(await response.json()).toMatchObject({ error: { message: expect.stringContaining(message) } });
+    expect(await response.json()).toMatchObject({
+      error: { message: expect.stringContaining(message) },
+    });
   });
 
   it('refuses a deeply nested input before it stores anything', async () => {
     const deep = '['.repeat(20_000) + ']'.repeat(20_000);
     const input = `{"shop":"Quito","amount":"1","more":${deep}}`;
 
-    const response = await post('actions/job', `{"kind":"submit","name":"order","key":"a","input":${input}}`);
+    const response = await post(
+      'actions/job',
+      `{"kind":"submit","name":"order","key":"a","input":${input}}`,
+    );
 
     expect(await response.json()).toHaveProperty('error');
     expect(session.environment.parts.store.all('jobs')).toEqual([]);

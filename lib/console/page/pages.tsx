@@ -1,4 +1,4 @@
-import { Activity, Calendar, Inbox, List, type LucideIcon, Send } from 'lucide-preact';
+import { Activity, Calendar, Cpu, Inbox, List, type LucideIcon, Send, Table2 } from 'lucide-preact';
 import type { ComponentType } from 'preact';
 import type { SourceDescription } from '../source.ts';
 import { looks } from './components/looks.ts';
@@ -10,6 +10,8 @@ import { GroupPage } from './lines/group-page.tsx';
 import { GroupsPage } from './lines/groups-page.tsx';
 import { LimitsPage } from './lines/limits-page.tsx';
 import { OverviewPage } from './overview/overview-page.tsx';
+import { TablesPage } from './playground/tables-page.tsx';
+import { WorkersPage } from './playground/workers-page.tsx';
 import { EventsPage } from './queues/events-page.tsx';
 import { QueuePage } from './queues/queue-page.tsx';
 import { QueuesPage } from './queues/queues-page.tsx';
@@ -39,6 +41,18 @@ export const pages: readonly Page[] = [
   { name: 'queue', Content: QueuePage, parent: 'queues' },
   { name: 'schedules', Content: SchedulesPage, menu: { label: 'Schedules', Icon: Calendar } },
   { name: 'events', Content: EventsPage, menu: { label: 'Events', Icon: Send } },
+  {
+    name: 'tables',
+    Content: TablesPage,
+    menu: { label: 'Tables', Icon: Table2 },
+    sources: ['playground', 'dev'],
+  },
+  {
+    name: 'workers',
+    Content: WorkersPage,
+    menu: { label: 'Workers', Icon: Cpu },
+    sources: ['playground'],
+  },
 ];
 
 export function findPage(name: string): Page {

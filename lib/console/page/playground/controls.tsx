@@ -4,10 +4,19 @@ import { useOverlays } from '../shell/overlays.tsx';
 import { FaultMenu, SampleMenu, TutorialMenu } from './menus.tsx';
 import { usePlayground, useSend } from './use-playground.ts';
 
-const jumps = [['+10 s', 10], ['+1 min', 60], ['+1 day', 86_400]] as const;
+const jumps = [
+  ['+10 s', 10],
+  ['+1 min', 60],
+  ['+1 day', 86_400],
+] as const;
 
 const clockFormat = new Intl.DateTimeFormat('en', {
-  month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23',
+  month: 'short',
+  day: 'numeric',
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  hourCycle: 'h23',
 });
 
 /** The playground's part of the header: its clock, and the buttons that open its menus. */
@@ -37,12 +46,18 @@ export function PlaygroundControls() {
         Inject a fault
       </button>
       {samples.length > 0 && (
-        <button type="button" onClick={open(<SampleMenu samples={samples} />)}>Samples</button>
+        <button type="button" onClick={open(<SampleMenu samples={samples} />)}>
+          Samples
+        </button>
       )}
       {tutorials.length > 0 ? (
-        <button type="button" onClick={open(<TutorialMenu tutorials={tutorials} />)}>Tutorials</button>
+        <button type="button" onClick={open(<TutorialMenu tutorials={tutorials} />)}>
+          Tutorials
+        </button>
       ) : (
-        <button type="button" onClick={() => send({ kind: 'reset' })}>Reset</button>
+        <button type="button" onClick={() => send({ kind: 'reset' })}>
+          Reset
+        </button>
       )}
     </>
   );

@@ -14,10 +14,18 @@ interface Choice {
 }
 
 export function TutorialMenu({ tutorials }: Pick<PlaygroundState, 'tutorials'>) {
-  const choices = tutorials.map(({ title, description }, index): Choice => ({
-    label: title, detail: description, request: { kind: 'start-tutorial', index },
-  }));
-  const reset: Choice = { label: 'Explore on your own', detail: 'Start without a tutorial.', request: { kind: 'reset' } };
+  const choices = tutorials.map(
+    ({ title, description }, index): Choice => ({
+      label: title,
+      detail: description,
+      request: { kind: 'start-tutorial', index },
+    }),
+  );
+  const reset: Choice = {
+    label: 'Explore on your own',
+    detail: 'Start without a tutorial.',
+    request: { kind: 'reset' },
+  };
   return (
     <Menu title="Tutorials" choices={[...choices, reset]}>
       Each one starts with an empty playground.
@@ -26,9 +34,13 @@ export function TutorialMenu({ tutorials }: Pick<PlaygroundState, 'tutorials'>) 
 }
 
 export function SampleMenu({ samples }: Pick<PlaygroundState, 'samples'>) {
-  const choices = samples.map((label, index): Choice => ({
-    label, request: { kind: 'run-sample', index }, notice: `${label}: done.`,
-  }));
+  const choices = samples.map(
+    (label, index): Choice => ({
+      label,
+      request: { kind: 'run-sample', index },
+      notice: `${label}: done.`,
+    }),
+  );
   return (
     <Menu title="Samples" choices={choices}>
       Workers act only while the clock runs.
@@ -36,21 +48,41 @@ export function SampleMenu({ samples }: Pick<PlaygroundState, 'samples'>) {
   );
 }
 
-const outages = [['dynamodb', 'DynamoDB'], ['sqs', 'SQS'], ['s3', 'S3'], ['stream', 'the table’s stream'], ['lambda', 'Lambda']] as const;
+const outages = [
+  ['dynamodb', 'DynamoDB'],
+  ['sqs', 'SQS'],
+  ['s3', 'S3'],
+  ['stream', 'the table’s stream'],
+  ['lambda', 'Lambda'],
+] as const;
 
 export function FaultMenu() {
   const { catalog } = useSource();
   const inject = (fault: Fault, label: string, notice: string): Choice => ({
-    label, notice, request: { kind: 'inject', fault },
+    label,
+    notice,
+    request: { kind: 'inject', fault },
   });
   const choices = [
-    inject({ kind: 'lose-response' }, 'Lose a response', 'The next job will be completed, but its worker will get no response.'),
+    inject(
+      { kind: 'lose-response' },
+      'Lose a response',
+      'The next job will be completed, but its worker will get no response.',
+    ),
     inject({ kind: 'lose-event' }, 'Lose an event', 'The next event will not reach its consumer.'),
     ...outages.map(([service, name]) =>
-      inject({ kind: 'outage', service, seconds: 30 }, `Stop ${name}`, `The outage of ${name} lasts 30 s.`),
+      inject(
+        { kind: 'outage', service, seconds: 30 },
+        `Stop ${name}`,
+        `The outage of ${name} lasts 30 s.`,
+      ),
     ),
     ...catalog.queues.map(({ name, address }) =>
-      inject({ kind: 'deliver-twice', queue: address }, `Deliver twice to ${name}`, `The next message of ${name} will arrive again after it was processed.`),
+      inject(
+        { kind: 'deliver-twice', queue: address },
+        `Deliver twice to ${name}`,
+        `The next message of ${name} will arrive again after it was processed.`,
+      ),
     ),
   ];
   return (

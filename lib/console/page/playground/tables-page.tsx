@@ -13,7 +13,11 @@ export function TablesPage() {
       <Title text="Tables" />
       <Loaded poll={usePoll('tables', () => receive(api.tables.$get()))}>
         {(tables) =>
-          tables.length === 0 ? <p>No job, queue or consumer uses a table.</p> : tables.map((table) => <Rows key={table.name} {...table} />)
+          tables.length === 0 ? (
+            <p>No job, queue or consumer uses a table.</p>
+          ) : (
+            tables.map((table) => <Rows key={table.name} {...table} />)
+          )
         }
       </Loaded>
     </>
@@ -34,8 +38,11 @@ function Rows({ name, count, columns, rows }: RowsProps) {
       {count > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a wide table scrolls, which the keyboard can do only with the focus
         <div class="rows" tabIndex={0}>
-          <Table rows={rows} getKey={(row) => row.slice(0, 2).join(' ')}
-            columns={columns.map((title, index) => ({ title, render: (row) => row[index] }))} />
+          <Table
+            rows={rows}
+            getKey={(row) => row.slice(0, 2).join(' ')}
+            columns={columns.map((title, index) => ({ title, render: (row) => row[index] }))}
+          />
         </div>
       )}
     </Card>

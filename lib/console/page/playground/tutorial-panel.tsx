@@ -11,7 +11,9 @@ export function TutorialPanel() {
   const tutorial = progress && tutorials[progress.index];
   if (progress === undefined || tutorial === undefined) return null;
   const step = tutorial.steps[progress.stepIndex];
-  const [label, request]: Button = step ? [step.button, { kind: 'next-step' }] : findNext(tutorials, progress.index);
+  const [label, request]: Button = step
+    ? [step.button, { kind: 'next-step' }]
+    : findNext(tutorials, progress.index);
   return (
     <section class="card tutorial" aria-label="Tutorial">
       <div class="heading">
@@ -21,8 +23,12 @@ export function TutorialPanel() {
       <div class="text">
         <p aria-live="polite">{step?.text ?? tutorial.conclusion}</p>
         {/* A button that is `disabled` would lose the keyboard's focus at each step. */}
-        <button type="button" class="primary" aria-disabled={progress.isStepRunning}
-          onClick={(event) => event.detail < 2 && send(request)}>
+        <button
+          type="button"
+          class="primary"
+          aria-disabled={progress.isStepRunning}
+          onClick={(event) => event.detail < 2 && send(request)}
+        >
           <Play />
           {label}
         </button>
@@ -46,7 +52,9 @@ function Steps({ steps, current }: Pick<Tutorial, 'steps'> & { current: number }
       {steps.map(({ title }, index) => (
         <li key={title} aria-current={index === current ? 'step' : undefined}>
           {index < current ? (
-            <i class="green"><Check role="img" aria-label="Done" /></i>
+            <i class="green">
+              <Check role="img" aria-label="Done" />
+            </i>
           ) : (
             <i class={index === current ? 'blue' : 'grey'}>{index + 1}</i>
           )}

@@ -25,6 +25,8 @@ export function useSend(): (request: PlaygroundRequest, notice?: string) => void
     refresh();
   }
   return (request, notice) => {
-    send(request, notice).catch(({ message }: Error) => showToast({ tone: 'red', content: message }));
+    send(request, notice).catch(({ message }: Error) =>
+      showToast({ tone: 'red', content: message }),
+    );
   };
 }

@@ -19,18 +19,24 @@ type Group = ReturnType<typeof listWaitingMessages>[number]['groups'][number];
 export function WaitingMessages({ name }: { name: string }) {
   const { kind, isInMemory, catalog } = useSource();
   const { showDialog } = useOverlays();
-  const { answer, error } = usePoll(isInMemory ? 'messages' : undefined, () => receive(api.messages.$get()));
+  const { answer, error } = usePoll(isInMemory ? 'messages' : undefined, () =>
+    receive(api.messages.$get()),
+  );
   const queue = catalog.queues.find((other) => other.name === name);
   if (!isInMemory || queue === undefined) return null;
   const waiting = answer?.data.find((other) => other.addresses.includes(queue.address));
   const sendButton = kind === 'playground' && queue.kind === 'queue' && (
-    <button type="button" onClick={() => showDialog(<SendDialog {...queue} />)}>Send a message…</button>
+    <button type="button" onClick={() => showDialog(<SendDialog {...queue} />)}>
+      Send a message…
+    </button>
   );
   return (
     <Card title="Messages in the queue" end={sendButton}>
       <ErrorBanner error={error} />
       {waiting?.groupCount === 0 && <p class="note">The queue is empty.</p>}
-      {waiting && waiting.groupCount > 0 && <Table rows={waiting.groups} columns={columns} getKey={({ group }) => group} />}
+      {waiting && waiting.groupCount > 0 && (
+        <Table rows={waiting.groups} columns={columns} getKey={({ group }) => group} />
+      )}
       {waiting && waiting.groupCount > waiting.groups.length && (
         <p class="note">These are the first of {waiting.groupCount} groups.</p>
       )}
@@ -40,7 +46,12 @@ export function WaitingMessages({ name }: { name: string }) {
 
 const columns: readonly Column<Group>[] = [
   { title: 'Group', isUntitled: true, render: ({ group }) => <b class="name">{group}</b> },
-  { title: 'Messages', isUntitled: true, class: 'messages', render: (group) => <Lane {...group} /> },
+  {
+    title: 'Messages',
+    isUntitled: true,
+    class: 'messages',
+    render: (group) => <Lane {...group} />,
+  },
 ];
 
 function Lane({ messages, count }: Group) {
@@ -69,11 +80,19 @@ function SendDialog({ name, address: queue }: CatalogQueue) {
   return (
     <Dialog title={`Send a message to ${name}`} onSubmit={() => request.start(send)}>
       <TextInput label="Message group" value={group} onInput={setGroup} />
-      <FieldInput field={{ kind: 'json', name: 'body', label: 'Body', initial: '' }} value={body} onInput={setBody} />
+      <FieldInput
+        field={{ kind: 'json', name: 'body', label: 'Body', initial: '' }}
+        value={body}
+        onInput={setBody}
+      />
       <ErrorBanner error={request.error} />
       <div class="buttons">
-        <button type="button" onClick={() => showDialog(undefined)}>Close</button>
-        <button type="submit" class="primary">Send</button>
+        <button type="button" onClick={() => showDialog(undefined)}>
+          Close
+        </button>
+        <button type="submit" class="primary">
+          Send
+        </button>
       </div>
     </Dialog>
   );

@@ -38,23 +38,45 @@ const columns: readonly Column<Worker>[] = [
 
 function State({ state, willFreeze, hasTimedOut }: Worker) {
   if (state === 'frozen')
-    return <span class="pill amber"><Snowflake />{hasTimedOut ? 'Frozen, replaced' : 'Frozen'}</span>;
+    return (
+      <span class="pill amber">
+        <Snowflake />
+        {hasTimedOut ? 'Frozen, replaced' : 'Frozen'}
+      </span>
+    );
   if (willFreeze) return <span class="pill amber">Will freeze</span>;
-  if (state === 'working') return <span class="pill blue"><Play />Working</span>;
+  if (state === 'working')
+    return (
+      <span class="pill blue">
+        <Play />
+        Working
+      </span>
+    );
   return <span class="pill grey">Idle</span>;
 }
 
 function FaultButtons({ name: worker, state, willFreeze }: Worker) {
   const send = useSend();
-  const [kind, label] = state === 'frozen' || willFreeze ? (['thaw', 'Resume'] as const) : (['freeze', 'Freeze'] as const);
+  const [kind, label] =
+    state === 'frozen' || willFreeze
+      ? (['thaw', 'Resume'] as const)
+      : (['freeze', 'Freeze'] as const);
   const notice = `${worker} will crash before its next write.`;
   return (
     <div class="buttons">
-      <button type="button" aria-label={`${label} ${worker}`} onClick={() => send({ kind: 'inject', fault: { kind, worker } })}>
+      <button
+        type="button"
+        aria-label={`${label} ${worker}`}
+        onClick={() => send({ kind: 'inject', fault: { kind, worker } })}
+      >
         {label}
       </button>
       {state !== 'frozen' && (
-        <button type="button" aria-label={`Crash ${worker}`} onClick={() => send({ kind: 'inject', fault: { kind: 'crash', worker } }, notice)}>
+        <button
+          type="button"
+          aria-label={`Crash ${worker}`}
+          onClick={() => send({ kind: 'inject', fault: { kind: 'crash', worker } }, notice)}
+        >
           Crash
         </button>
       )}
@@ -63,7 +85,10 @@ function FaultButtons({ name: worker, state, willFreeze }: Worker) {
 }
 
 const icons: Readonly<Record<PlaygroundState['activity'][number]['tone'], LucideIcon>> = {
-  grey: Dot, green: Check, amber: TriangleAlert, red: X,
+  grey: Dot,
+  green: Check,
+  amber: TriangleAlert,
+  red: X,
 };
 
 function Activity({ activity }: Pick<PlaygroundState, 'activity'>) {
@@ -74,9 +99,15 @@ function Activity({ activity }: Pick<PlaygroundState, 'activity'>) {
         const Icon = icons[tone];
         return (
           <li key={number}>
-            <small><Time time={time} /></small>
+            <small>
+              <Time time={time} />
+            </small>
             <Icon class={tone} />
-            {id === undefined ? <span>{text}</span> : <a href={toAddress({ kind: 'job', id })}>{text}</a>}
+            {id === undefined ? (
+              <span>{text}</span>
+            ) : (
+              <a href={toAddress({ kind: 'job', id })}>{text}</a>
+            )}
           </li>
         );
       })}

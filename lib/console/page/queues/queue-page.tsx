@@ -6,6 +6,7 @@ import { Card } from '../components/card.tsx';
 import { Unread } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
 import { formatNumber } from '../format.ts';
+import { WaitingMessages } from '../playground/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
@@ -37,6 +38,7 @@ export function QueuePage() {
             {queue.reading.kind === 'failed' && (
               <Unread subject="whether it is paused" reason={queue.reading.reason} />
             )}
+            <WaitingMessages name={name} />
             <Card title="Parked groups">
               <ParkedGroups parked={queue.parked} />
             </Card>

@@ -4,6 +4,7 @@ import { api, receive } from '../api.ts';
 import { Banner, ErrorBanner } from '../components/banner.tsx';
 import { NowContext } from '../components/time.tsx';
 import { findPage } from '../pages.tsx';
+import { TutorialPanel } from '../playground/tutorial-panel.tsx';
 import { UpdatesContext, useUpdatesState } from '../updates.ts';
 import { usePoll } from '../use-poll.ts';
 import { Header } from './header.tsx';
@@ -62,6 +63,7 @@ function Frame() {
             <pre>{source.loadError}</pre>
           </Banner>
         )}
+        {source.kind === 'playground' && <TutorialPanel />}
         <ReportReadContext.Provider value={reportRead}>
           <page.Content key={pageKey} />
         </ReportReadContext.Provider>
