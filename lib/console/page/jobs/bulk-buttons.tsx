@@ -1,10 +1,13 @@
+import type { InferRequestType } from 'hono/client';
 import { RotateCw } from 'lucide-preact';
-import type { BulkPreview, BulkSelection } from '../../../operations/jobs/requests.ts';
+import type { BulkPreview } from '../../../operations/jobs/requests.ts';
 import type { JobSummary, JobsQuery } from '../../../operations/jobs/views.ts';
 import { code, say } from '../../../operations/text.ts';
 import type { Action } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { api, receive } from '../api.ts';
+
+type BulkSelection = InferRequestType<typeof api.previews.jobs.$post>['json'];
 
 interface BulkButtonsProps {
   readonly query: JobsQuery;

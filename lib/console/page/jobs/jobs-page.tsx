@@ -12,9 +12,11 @@ import { JobFilters } from './job-filters.tsx';
 import { JobTable, type Selection } from './job-table.tsx';
 
 export function JobsPage() {
-  const query = useQuery() as JobsQuery;
+  const parameters = useQuery<keyof JobsQuery>();
+  // The server refuses a tab that it doesn't know.
+  const query = parameters as JobsQuery;
   const key = JSON.stringify(query);
-  const poll = usePoll(key, () => receive(api.jobs.$get({ query })));
+  const poll = usePoll(key, () => receive(api.jobs.$get({ query: parameters })));
   return (
     <>
       <Title text="Jobs">

@@ -1,0 +1,133 @@
+import { type Duration, hours, minutes, seconds } from 'lanekeeper';
+import type { ConsoleSource } from '../../lib/console/source.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import { assembleParts } from '../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
+import { type LocalEnvironment, startEnvironment } from '../../lib/local/start-local.ts';
+import { describeCatalog } from '../../lib/operations/catalog.ts';
+import { createJobChecks } from '../../lib/operations/job-checks.ts';
+import type { Source } from '../../lib/operations/source.ts';
+import { defineMarketplace } from './scene-jobs.ts';
+
+/** An address for each page, and for each state of a page that looks different. */
+export const sceneAddresses = {
+  overview: 'overview',
+  jobs: 'jobs',
+  'failed-jobs': 'jobs?tab=failed',
+  job: `job?id=${createJobId('month-end', '2026-11')}`,
+  'failed-job': `job?id=${createJobId('payout', 'po-21340')}`,
+  'missing-job': 'job?id=payout-0',
+  search: 'search?text=nobody',
+  groups: 'groups',
+  group: 'group?name=seller&key=seller-4821',
+  'held-group': 'group?name=seller&key=seller-0377',
+  'limited-group': 'group?name=seller&key=seller-9154',
+  limits: 'limits',
+  queues: 'queues',
+  queue: 'queue?name=webhooks',
+  'dead-letters': 'queue?name=mails',
+  schedules: 'schedules',
+  events: 'events',
+} as const;
+
+export type Scene = Awaited<ReturnType<typeof startScene>>;
+
+/** Runs a marketplace in memory until it has every kind of problem. Its clock then stands still. */
+export async function startScene() {
+  const market = defineMarketplace((duration) => local.backend.clock.sleep(duration));
+  const config = { jobs: Object.values(market.jobs), queues: Object.values(market.queues) };
+  const parts = assembleParts<string>({
+    ...config,
+    workers: 4,
+    now: new Date('2026-12-01T16:52:00Z'),
+  });
+  const local: LocalEnvironment<string> = startEnvironment(parts);
+  await causeProblems(local, market);
+
+  const queues = createMemoryQueueAdmin(() => parts.queueWorkers.values());
+  const deployment: Source = {
+    kind: 'deployment',
+    name: 'payouts-prod',
+    backend: local.backend,
+    queues: {
+      ...queues,
+      async describe(address) {
+        if (!address.includes('exports')) return queues.describe(address);
+        throw new Error('AccessDenied: your role lacks sqs:GetQueueAttributes');
+      },
+    },
+    catalog: describeCatalog(config),
+    checks: createJobChecks(config.jobs),
+    commandOptions: ['--stack', 'payouts-prod'],
+  };
+  const place = { account: '123456789012', region: 'eu-central-1' };
+  const sources = {
+    readOnly: { getSource: () => deployment, canWrite: false, ...place },
+    writable: { getSource: () => deployment, canWrite: true, ...place },
+    dev: {
+      getSource: () => ({ ...deployment, kind: 'dev', name: 'payouts', commandOptions: [] }),
+      canWrite: true,
+      getLoadState: () => ({ loadedAt: local.clock.now() - minutes(2), loadError: undefined }),
+      memory: {
+        store: parts.store,
+        listTables: () => [],
+        listQueues: () => [...parts.queueWorkers.values()].map(({ queue }) => queue),
+      },
+    },
+  } satisfies Record<string, ConsoleSource>;
+  return { local, ...sources, [Symbol.asyncDispose]: () => local[Symbol.asyncDispose]() };
+}
+
+async function causeProblems(
+  local: LocalEnvironment<string>,
+  { jobs, queues }: ReturnType<typeof defineMarketplace>,
+) {
+  async function pay(key: string, sellerId: string, then: Duration, change = {}) {
+    const input = { sellerId, cents: 4_200, iban: 'DE02120300000000202051', ...change };
+    await local.jobs.submit(key.startsWith('rf') ? jobs.refund : jobs.payout, { key, input });
+    await local.clock.advance(then);
+  }
+
+  // A payout waits for a confirmation, whose webhook is parked. The seller's later payouts wait behind it.
+  await pay('po-20874', 'seller-4821', minutes(1));
+  await pay('po-20931', 'seller-4821', minutes(6), { cents: 250_000 });
+  for (const ref of ['T-po-20931', 'T-po-20874'])
+    await local.queue<unknown>(queues.webhooks).send({ ref }, { group: 'seller-4821' });
+  await local
+    .queue<unknown>(queues.mails)
+    .send({ to: 'ada@example.com' }, { group: 'seller-0112' });
+  for (const key of ['po-21017', 'po-21102', 'po-21188', 'rf-0412', 'po-21266'])
+    await pay(key, 'seller-4821', hours(5));
+
+  // A failed payout holds its group.
+  await pay('po-21340', 'seller-0377', minutes(5), { iban: 'DE00' });
+  for (const key of ['po-21371', 'po-21388']) await pay(key, 'seller-0377', minutes(10));
+
+  // The end of the month has failed children, and an upload that fails, loses its worker, and fails again.
+  for (const month of ['2026-11', '2026-12'])
+    await local.jobs.submit(jobs.monthEnd, {
+      key: month,
+      input: { month, currency: 'EUR', minimumCents: 500 },
+    });
+  await local.clock.advance(minutes(16));
+  await local.jobs.notify(jobs.monthEnd, '2026-11', {
+    name: 'approval',
+    id: 'a',
+    data: { by: 'Ada' },
+  });
+  await local.clock.advance(seconds(5));
+  const frozen = local.faults.freeze({
+    at: 'claim',
+    when: 'after',
+    functionName: 'commands-month-end',
+  });
+  await local.clock.advance(minutes(10));
+  frozen.thaw();
+
+  // The bank's limit is full, and the topic refuses events.
+  local.faults.outage('events', hours(1));
+  await pay('po-21402', 'seller-5530', seconds(5));
+  for (const number of [0, 1, 2, 3, 4])
+    await pay(`rf-042${number}`, `seller-915${number}`, seconds(20));
+  await pay('po-21410', 'seller-9154', minutes(2));
+}
