@@ -63,6 +63,7 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
     group: { name: 'ledger', key: () => 'accounting' },
     notifications: { approval: z.object({ by: z.string() }) },
     uses: [statement],
+    runOn: 'container',
     retry: { maxAttempts: 8, baseDelay: minutes(4), maxDelay: minutes(30) },
     async run(job) {
       const sellers = await job.step('list-sellers', () => work(seconds(0.412)).then(() => 12));

@@ -2,7 +2,6 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Outcome, Preview } from '../../../operations/action.ts';
 import { formatText } from '../../../operations/text.ts';
 import { ErrorBanner } from '../components/banner.tsx';
-import { CopyButton } from '../components/copy-button.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { useOverlays } from '../shell/overlays.tsx';
@@ -10,6 +9,7 @@ import { useSource } from '../shell/source.ts';
 import { SourceName } from '../shell/source-name.tsx';
 import { useRequest } from '../use-request.ts';
 import type { Action, Values } from './action.ts';
+import { Command } from './command.tsx';
 import { FieldInput, TextInput } from './inputs.tsx';
 import { useShowOutcome } from './use-show-outcome.tsx';
 
@@ -41,11 +41,7 @@ export function ActionDialog({ action }: { action: Action }) {
           onInput={(value) => setValues({ ...values, [field.name]: value })}
         />
       ))}
-      {preview?.effects.map((effect) => (
-        <p key={formatText(effect)}>
-          <Sentence text={effect} />
-        </p>
-      ))}
+      {preview && <Effects effects={preview.effects} />}
       {isOffered && action.takesReason && kind === 'deployment' && (
         <TextInput label="Reason" value={reason} onInput={setReason} />
       )}
@@ -61,7 +57,7 @@ export function ActionDialog({ action }: { action: Action }) {
         />
       )}
       <ErrorBanner error={error ?? applying.error} />
-      <Command preview={preview} />
+      <Command preview={error ? undefined : preview} />
       <Buttons
         label={isOffered ? (preview?.button ?? action.label) : undefined}
         isEnabled={isReady && !applying.isBusy}
@@ -104,25 +100,15 @@ function useApply(apply: () => Promise<Outcome>) {
   return { ...request, start: () => request.start(applyAndClose) };
 }
 
-function Command({ preview }: { preview: Preview | undefined }) {
-  const { kind, canWrite } = useSource();
-  if (kind !== 'deployment') return null;
-  const command = preview?.isPossible ? preview.command : undefined;
+function Effects({ effects }: Pick<Preview, 'effects'>) {
   return (
-    <>
-      {!canWrite && (
-        <p>
-          This console is read-only. {command ? 'Run this command, or start' : 'To act here, start'}{' '}
-          it with <code>--write</code>.
+    <div class="effects">
+      {effects.map((effect) => (
+        <p key={formatText(effect)}>
+          <Sentence text={effect} />
         </p>
-      )}
-      {command && (
-        <div class="command">
-          <pre>{command}</pre>
-          <CopyButton text={command} />
-        </div>
-      )}
-    </>
+      ))}
+    </div>
   );
 }
 

@@ -14,3 +14,14 @@ export function StatusIcon({ job }: { job: JobSummary }) {
   const { Icon, tone } = getJobLook(job);
   return <Icon class={tone} />;
 }
+
+export function Status({ job }: { job: JobSummary }) {
+  return (
+    <>
+      <StatusIcon job={job} />
+      <span class={`status ${getJobLook(job).tone}`}>
+        {job.status.replace(/^./, (letter) => letter.toUpperCase())}
+      </span>
+    </>
+  );
+}

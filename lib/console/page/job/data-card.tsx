@@ -20,14 +20,12 @@ export function DataCard({ job, access }: { job: JobSummary; access: DataAccess 
             <Input input={data.input} />
             <Output job={job} data={data} />
             <Value title="Progress" value={data.progress} />
-            <Value
-              title="Notifications"
-              value={data.notifications.length > 0 ? data.notifications : undefined}
-            />
-            <Value
-              title="Reasons of operators"
-              value={Object.keys(data.reasons).length > 0 ? data.reasons : undefined}
-            />
+            {data.notifications.map(({ id, name, data }) => (
+              <Value key={id} title="Notification" note={name} value={data} />
+            ))}
+            {Object.entries(data.reasons).map(([action, reason]) => (
+              <Value key={action} title={`Reason to ${action}`} value={reason} />
+            ))}
           </>
         )}
       </Revealed>
@@ -61,11 +59,11 @@ function Output({ job, data: { output, file, failure } }: { job: JobSummary; dat
   );
 }
 
-function Value({ title, value }: { title: string; value: unknown }) {
+function Value({ title, note, value }: { title: string; note?: string; value: unknown }) {
   if (value === undefined) return null;
   return (
     <>
-      <Heading title={title} />
+      <Heading title={title} note={note} />
       <Json value={value} />
     </>
   );

@@ -90,7 +90,7 @@ function History({ details, access }: { details: JobDetails; access: DataAccess 
   if (shown === undefined) return null;
   return (
     <div class="card split">
-      <Waterfall rows={rows} shownId={shown.span.id} onPick={pick} />
+      <Waterfall rows={rows} childSteps={details.children} shownId={shown.span.id} onPick={pick} />
       <SpanPanel row={shown} access={access} />
     </div>
   );

@@ -1,11 +1,11 @@
 import { Fragment } from 'preact';
 import type { JobData, Span } from '../../../operations/jobs/views.ts';
+import { time } from '../../../operations/text.ts';
 import { Heading } from '../components/card.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
 import { Unread } from '../components/section.tsx';
 import { Sentence } from '../components/sentence.tsx';
-import { Time } from '../components/time.tsx';
 import { type DataAccess, Revealed } from './data-access.tsx';
 import { getSpanLook } from './span-look.ts';
 import { StackTrace } from './stack-trace.tsx';
@@ -16,6 +16,9 @@ const stateLabels = { open: 'Open', done: 'Done', failed: 'Failed', stopped: 'St
 /** Shows one row of the waterfall: its failure or its value, and its facts. */
 export function SpanPanel({ row: { span, parent }, access }: { row: Row; access: DataAccess }) {
   const hasValue = span.state === 'done' && (span.kind === 'step' || span.kind === 'notification');
+  // An attempt has its own start, which is before that of its row if it ran other steps first.
+  const start = span.kind === 'attempt' ? [] : [{ name: 'Started', value: [time(span.start)] }];
+  const facts = [...start, ...span.facts];
   return (
     <section class="panel" aria-label="Details">
       <Heading
@@ -31,11 +34,7 @@ export function SpanPanel({ row: { span, parent }, access }: { row: Row; access:
         </Revealed>
       )}
       <dl>
-        <dt>Started</dt>
-        <dd>
-          <Time time={span.start} />
-        </dd>
-        {span.facts.map(({ name, value }) => (
+        {facts.map(({ name, value }) => (
           <Fragment key={name}>
             <dt>{name}</dt>
             <dd>

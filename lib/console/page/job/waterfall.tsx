@@ -1,4 +1,4 @@
-import type { Span } from '../../../operations/jobs/views.ts';
+import type { ChildrenView, Span } from '../../../operations/jobs/views.ts';
 import { Time, useNow } from '../components/time.tsx';
 import { formatLength } from '../format.ts';
 import { getSpanLook, isWork } from './span-look.ts';
@@ -6,11 +6,12 @@ import { getEnd, type Mark, placeMarks, type Row } from './waterfall-layout.ts';
 
 interface WaterfallProps {
   readonly rows: readonly Row[];
+  readonly childSteps: readonly ChildrenView[];
   readonly shownId: string;
   onPick(id: string): void;
 }
 
-export function Waterfall({ rows, shownId, onPick }: WaterfallProps) {
+export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps) {
   const now = useNow();
   const marks = placeMarks(rows, now);
   const positions = new Map(marks.map(({ time, position }) => [time, position]));
@@ -35,7 +36,9 @@ export function Waterfall({ rows, shownId, onPick }: WaterfallProps) {
             <small class="number tight">{formatLength(end - span.start)}</small>
             <span class="track">
               {tick && <i class="tick" style={{ left: `${tick.position}%` }} />}
-              <i class={getBarClass(span)} style={{ left: `${left}%`, width: `${width}%` }} />
+              <i class={getBarClass(span)} style={{ left: `${left}%`, width: `${width}%` }}>
+                <EndedChildren step={childSteps.find((step) => step.span === span.id)} />
+              </i>
             </span>
           </button>
         );
@@ -82,6 +85,19 @@ function Label({ span }: { span: Span }) {
       <b>{span.name}</b> <small class="wide">{span.note}</small>
       <span class="spoken">, {span.state},</span>
     </span>
+  );
+}
+
+/** Fills the bar of a wait for children with the shares of those that have ended. */
+function EndedChildren({ step }: { step: ChildrenView | undefined }) {
+  if (step?.progress?.kind !== 'read') return null;
+  const { succeeded, failed } = step.progress.value;
+  const toWidth = (part: number) => ({ width: `${(part / step.count) * 100}%` });
+  return (
+    <>
+      {succeeded > 0 && <i class="green" style={toWidth(succeeded)} />}
+      {failed > 0 && <i class="red" style={toWidth(failed)} />}
+    </>
   );
 }
 

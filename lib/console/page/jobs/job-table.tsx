@@ -1,7 +1,6 @@
 import type { JobSummary } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
-import { JobLink, StatusIcon } from '../components/job-link.tsx';
-import { getJobLook } from '../components/looks.ts';
+import { JobLink, Status } from '../components/job-link.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
@@ -67,17 +66,6 @@ const columns: readonly Column<JobSummary>[] = [
   },
   { title: 'Duration', class: 'wide number', render: (job) => <Duration job={job} /> },
 ];
-
-function Status({ job }: { job: JobSummary }) {
-  return (
-    <>
-      <StatusIcon job={job} />
-      <span class={`status ${getJobLook(job).tone}`}>
-        {job.status.replace(/^./, (letter) => letter.toUpperCase())}
-      </span>
-    </>
-  );
-}
 
 function Duration({ job: { status, submittedAt, changedAt } }: { job: JobSummary }) {
   if (['queued', 'running', 'waiting'].includes(status))

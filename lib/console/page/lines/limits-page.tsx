@@ -52,7 +52,7 @@ function LimitCard({ limit, searched }: { limit: LimitView; searched: string | u
         {(found) =>
           found.map((line) => (
             <Fragment key={line.key}>
-              <Slots limit={limit} line={line} />
+              <Slots limit={limit} line={line} label={line.key} />
               <LineTable line={line} />
             </Fragment>
           ))

@@ -1,16 +1,21 @@
 import type { JobSummary, LineView } from '../../../operations/jobs/views.ts';
-import { JobLink } from '../components/job-link.tsx';
+import { JobLink, Status } from '../components/job-link.tsx';
 import { Unread, UnreadJobs } from '../components/section.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 
 const columns: readonly Column<JobSummary>[] = [
+  { title: 'Status', class: 'tight', render: (job) => <Status job={job} /> },
   { title: 'Key', render: (job) => <JobLink job={job} /> },
   { title: 'Job', class: 'wide tight', render: ({ name }) => name },
   { title: 'What is happening', render: ({ activity }) => <Sentence text={activity} /> },
   { title: 'Submitted', class: 'wide', render: (job) => <Time time={job.submittedAt} /> },
-  { title: 'For', class: 'number', render: (job) => <Time time={job.changedAt} as="age" /> },
+  {
+    title: 'Changed',
+    class: 'number wide',
+    render: (job) => <Time time={job.changedAt} as="distance" />,
+  },
 ];
 
 /** Lists the holders of a group or a limit, and then the jobs that wait. */

@@ -2,17 +2,17 @@ import type { LimitLine, LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { formatNumber, formatTotal } from '../format.ts';
 
+interface SlotsProps {
+  readonly limit: LimitView;
+  readonly line: LimitLine;
+  readonly label: string;
+}
+
 /** With more slots than this, the gaps between them would hide them. */
 const maxSegments = 40;
 
 /** Draws how many slots of one key of a limit are taken. */
-export function Slots({
-  limit: { name, concurrency },
-  line,
-}: {
-  limit: LimitView;
-  line: LimitLine;
-}) {
+export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps) {
   const { key, used } = line;
   const style = {
     '--used': used / concurrency,
@@ -20,7 +20,7 @@ export function Slots({
   };
   return (
     <div class="limit">
-      <a href={toAddress({ kind: 'limit', name, key })}>{key ? `${name}: ${key}` : name}</a>
+      {label && <a href={toAddress({ kind: 'limit', name, key })}>{label}</a>}
       <small>
         {formatNumber(used)} of {formatNumber(concurrency)} slots · {describeLine(line)}
       </small>

@@ -89,7 +89,12 @@ function Limits({ limits }: Pick<Overview, 'limits'>) {
         return (
           <Fragment key={name}>
             {lines.value.map((line) => (
-              <Slots key={line.key} limit={limit} line={line} />
+              <Slots
+                key={line.key}
+                limit={limit}
+                line={line}
+                label={line.key ? `${name}: ${line.key}` : name}
+              />
             ))}
             {lines.value.length === 0 && (
               <div class="limit">

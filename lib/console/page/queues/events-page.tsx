@@ -39,9 +39,7 @@ export function EventsPage() {
           <QueueButton label="Resend now" request={{ kind: 'resend' }} />
         </div>
       </Title>
-      <p class="lead">
-        A job’s event stays in its row until the target has accepted it. These are still there.
-      </p>
+      <p class="lead">An event stays in its job’s row until its target has accepted it.</p>
       <Loaded poll={poll}>
         {(section) => {
           if (section.kind === 'failed')
@@ -70,7 +68,7 @@ export function EventsPage() {
 function Backlog({ backlog: { target, events } }: { backlog: TargetBacklog }) {
   return (
     <Card
-      title={target}
+      title={`Target ${target}`}
       note={
         events.length === 0
           ? undefined

@@ -66,7 +66,7 @@ export function ParkedHintFinding({ hint }: { hint: ParkedHint }) {
       isHint
       buttons={<ReleaseButton parked={hint} />}
     >
-      <ParkedMessages queue={hint.queue} group={hint.group} />
+      <ParkedMessages queue={hint.queue} group={hint.group} failureCode={hint.code} />
     </Finding>
   );
 }
@@ -83,13 +83,24 @@ function ReleaseButton({ parked }: { parked: ParkedGroupView | ParkedHint }) {
   );
 }
 
-function ParkedMessages(query: { queue: string; group: string }) {
+function ParkedMessages({
+  failureCode,
+  ...query
+}: {
+  queue: string;
+  group: string;
+  failureCode?: string | undefined;
+}) {
   const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
   const { answer, error } = usePoll(isRevealed ? JSON.stringify(query) : undefined, () =>
     receive(api.queue['group-data'].$get({ query })),
   );
   if (!isRevealed)
-    return <RevealButton label="Show failure and bodies" onClick={() => setRevealed(true)} />;
+    return (
+      <RevealButton label="Show failure and bodies" onClick={() => setRevealed(true)}>
+        {failureCode && <code class="red">{failureCode}</code>}
+      </RevealButton>
+    );
   if (answer === undefined) return <ErrorBanner error={error} />;
   const { parked, messages } = answer.data;
   return (

@@ -3,7 +3,7 @@ import { mapSection } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
 import { api, receive } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Count } from '../components/section.tsx';
+import { Count, Unread } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
@@ -68,6 +68,9 @@ export function QueuesPage() {
               <Table rows={queues} columns={columns} getKey={({ name }) => name} />
               <p class="note">SQS only estimates these counts.</p>
             </section>
+            {queues.map((queue) => (
+              <UnreadParts key={queue.name} queue={queue} />
+            ))}
             {queues.map(
               ({ name, parked }) =>
                 parked.kind !== 'failed' &&
@@ -82,4 +85,17 @@ export function QueuesPage() {
       </Loaded>
     </>
   );
+}
+
+/** Gives the reasons for the cells that say "not read". */
+function UnreadParts({
+  queue: { name, messages, deadLetters, parked, reading },
+}: {
+  queue: QueueView;
+}) {
+  const reasons = [messages, deadLetters, parked, reading].flatMap((section) =>
+    section.kind === 'failed' ? section.reason : [],
+  );
+  if (reasons.length === 0) return null;
+  return <Unread subject={`everything about ${name}`} reason={[...new Set(reasons)].join(' ')} />;
 }

@@ -1,6 +1,7 @@
 import { X } from 'lucide-preact';
 import { type ComponentChildren, createContext, type VNode } from 'preact';
-import { useContext, useEffect, useMemo, useState } from 'preact/hooks';
+import { useContext, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLocation } from 'preact-iso/router';
 import { Banner } from '../components/banner.tsx';
 import type { Tone } from '../components/looks.ts';
 
@@ -24,6 +25,9 @@ export function OverlaysProvider({ children }: { children: ComponentChildren }) 
   const [dialog, showDialog] = useState<VNode>();
   const [toast, showToast] = useState<Toast>();
   const overlays = useMemo(() => ({ showDialog, showToast }), []);
+  // A link in a dialog leads away from it.
+  const { url } = useLocation();
+  useLayoutEffect(() => showDialog(undefined), [url]);
   useEffect(() => {
     // Bad news stays until the user closes it.
     if (toast?.tone !== 'green') return;
