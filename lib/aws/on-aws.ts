@@ -4,6 +4,7 @@ import { monotonicFactory } from 'ulid';
 import { systemClock } from '../batch/system-clock.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
+import { environmentVariables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { seconds } from '../core/time.ts';
 import type { Backend, DeployedJobs, Observer } from '../ports/backend.ts';
@@ -14,6 +15,7 @@ import { parseDeployedJobs } from './deployed-jobs.ts';
 import { DynamoStore } from './dynamo-store.ts';
 import { withMetrics } from './embedded-metrics.ts';
 import { HttpHandler } from './http-handler.ts';
+import { onDev } from './on-dev.ts';
 import { S3Bucket } from './s3-bucket.ts';
 import {
   type AwsSettings,
@@ -43,6 +45,8 @@ export function createSystemRandom(): Random {
  * its file without any. In a bundled function it loads only the SDK for DynamoDB at the start, and that of any other
  * service with the first request to it.
  *
+ * If `LANEKEEPER_DEV` is set, the backend uses the services of `lanekeeper dev` instead, and never AWS.
+ *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting
  * @example
  * const jobs = createJobs(onAws());
@@ -62,7 +66,11 @@ export function onAws(settings: AwsSettings = {}): Backend {
     throw settingFailure(
       `maxSockets must be a whole number of at least 1, got the ${typeof maxSockets} ${maxSockets}`,
     );
-  return new AwsBackend(settings);
+  const backend = new AwsBackend(settings);
+  const devUrl = process.env[environmentVariables.dev];
+  if (!devUrl) return backend;
+  const { clock, random, observe } = backend;
+  return { clock, random, observe, ...onDev(devUrl, settings) };
 }
 
 const logToStdout = jsonLinesObserver((line) => void process.stdout.write(`${line}\n`));

@@ -29,7 +29,7 @@ export async function transactItems(list: unknown, backend: Backend): Promise<Tr
   if (!('resolveTableName' in store))
     throw permanent(
       'backend-not-on-aws',
-      'transactItems needs a backend that was created by onAws()',
+      'transactItems needs a backend that was created by onAws(), on DynamoDB. To use it under lanekeeper dev, start that with --endpoint',
     );
   const writes = 'table' in Object(list) ? [list as Write] : await convertWrites(backend, list);
   return writes.map((write) =>

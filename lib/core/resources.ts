@@ -102,6 +102,8 @@ export const environmentVariables = {
   metrics: 'LANEKEEPER_METRICS',
   /** The URL of the queue that a container passes to `startWorker`. */
   queue: 'LANEKEEPER_QUEUE',
+  /** The URL of a running `lanekeeper dev`, with its token. Only `dev` sets it, and `onAws` then never uses AWS. */
+  dev: 'LANEKEEPER_DEV',
 } as const;
 
 /** In the variables for targets, mappings and jobs, this entry holds the key of an object with further entries. */

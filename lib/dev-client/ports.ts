@@ -1,0 +1,124 @@
+import { ensureScopeOpen } from '../core/invocation-scope.ts';
+import { targets } from '../core/resources.ts';
+import type { Backend, DeployedJobs } from '../ports/backend.ts';
+import type { Bucket } from '../ports/bucket.ts';
+import { checkWrites } from '../ports/check-writes.ts';
+import type { QueueAdmin } from '../ports/queue-admin.ts';
+import type { Receiver } from '../ports/receiver.ts';
+import { checkSendRequest, type Sender, type SendResult } from '../ports/sender.ts';
+import type { Store } from '../ports/store.ts';
+import type { Visibility } from '../ports/visibility.ts';
+import { DevConnection } from './connection.ts';
+
+/** The methods of a backend that send a request. */
+export interface DevPorts extends Pick<Backend, 'visibility'> {
+  readonly store: Omit<Store, 'knows'>;
+  readonly bucket: Omit<Bucket, 'name'>;
+  readonly sender: Omit<Sender, 'knows'>;
+  /** Asks each time, because a reload can change the jobs. */
+  readDeployedJobs(): Promise<DeployedJobs>;
+}
+
+/**
+ * Creates the parts of a backend that call `lanekeeper dev`. `onAws()` loads it at its first request.
+ *
+ * @param url - the value of `LANEKEEPER_DEV`
+ * @param deadLetters - the ARN for the target `dead-letters`, which each handler has for itself
+ */
+export function openDevPorts(url: string, deadLetters?: string): DevPorts {
+  const dev = new DevConnection(url);
+  return {
+    store: createStore(dev),
+    bucket: createBucket(dev),
+    sender: createSender(dev, deadLetters),
+    visibility: createVisibility(dev),
+    readDeployedJobs: () => dev.call('dev/readDeployedJobs'),
+  };
+}
+
+function createStore(dev: DevConnection): DevPorts['store'] {
+  return {
+    read: (...args) => dev.call('store/read', args),
+    async commit(writes, scope) {
+      // A value that no store accepts, such as a function, gets its usual error instead of one from the encoder.
+      checkWrites(writes);
+      ensureScopeOpen(scope);
+      return dev.call('store/commit', [writes]);
+    },
+    query: (...args) => dev.iterate('store/query', args),
+    scan: (...args) => dev.iterate('store/scan', args),
+  };
+}
+
+function createBucket(dev: DevConnection): DevPorts['bucket'] {
+  return {
+    // The object will be in memory anyway, so it is collected first and sent in one request.
+    async create(key, source, { scope, ...metadata }) {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of source) {
+        ensureScopeOpen(scope);
+        chunks.push(new Uint8Array(chunk));
+      }
+      ensureScopeOpen(scope);
+      return dev.call('bucket/create', [key, metadata], chunks);
+    },
+    head: (...args) => dev.call('bucket/head', args),
+    open: (...args) => dev.iterate('bucket/open', args),
+    url: (...args) => dev.call('bucket/url', args),
+    list: (...args) => dev.iterate('bucket/list', args),
+    async delete(key, scope) {
+      ensureScopeOpen(scope);
+      await dev.call('bucket/delete', [key]);
+    },
+  };
+}
+
+function createSender(dev: DevConnection, deadLetters: string | undefined): DevPorts['sender'] {
+  const resolve = (target: string) =>
+    target === targets.deadLetters ? (deadLetters ?? target) : target;
+  return {
+    async send(target, messages, scope) {
+      checkSendRequest(messages);
+      const failAll = (reason: string) => messages.map(() => ({ kind: 'outage' as const, reason }));
+      if (scope?.isOpen() === false) return failAll('the invocation has ended');
+      return dev
+        .call<readonly SendResult[]>('sender/send', [resolve(target), messages])
+        .catch((error: Error) => failAll(error.message));
+    },
+    countMessages: (target) =>
+      dev.call<number>('sender/countMessages', [resolve(target)]).catch(() => undefined),
+  };
+}
+
+function createVisibility(dev: DevConnection): Visibility {
+  return {
+    changeVisibility: (queueArn, changes) =>
+      dev
+        .call<('hidden' | 'lost')[]>('visibility/changeVisibility', [queueArn, changes])
+        .catch(() => changes.map(() => 'outage' as const)),
+  };
+}
+
+export function createDevReceiver(
+  dev: DevConnection,
+  { arn, maxReceiveCount }: Pick<Receiver, 'arn' | 'maxReceiveCount'>,
+): Receiver {
+  return {
+    arn,
+    maxReceiveCount,
+    receive: (request) => dev.call('receiver/receive', [arn, request]),
+    delete: (handles) => dev.call('receiver/delete', [arn, handles]),
+    changeVisibility: (changes) => dev.call('receiver/changeVisibility', [arn, changes]),
+  };
+}
+
+export function createDevQueueAdmin(dev: DevConnection): QueueAdmin {
+  return {
+    describe: (...args) => dev.call('queues/describe', args),
+    receive: (...args) => dev.call('queues/receive', args),
+    delete: (...args) => dev.call('queues/delete', args),
+    makeVisible: (...args) => dev.call('queues/makeVisible', args),
+    listMappings: (...args) => dev.call('queues/listMappings', args),
+    setMappingEnabled: (...args) => dev.call('queues/setMappingEnabled', args),
+  };
+}
