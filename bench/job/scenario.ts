@@ -3,7 +3,7 @@ import type { SQSBatchResponse } from 'aws-lambda';
 import { seconds } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import { StreamSource } from '../../lib/aws/emulator/stream-source.ts';
-import { pollStream } from '../../lib/dev/stream-poller.ts';
+import { pollStream } from '../../lib/dev/emulator/stream-poller.ts';
 import { QueueSource } from '../../test/aws/support/queue-source.ts';
 import { countMessages, drainQueue } from '../../test/aws/support/queues.ts';
 import { type Contestant, type ContestantName, contestants } from './contestants.ts';

@@ -5,7 +5,7 @@ import type { Context, SQSEvent } from 'aws-lambda';
 import type { Backend } from 'lanekeeper';
 import { StreamSource } from '../../lib/aws/emulator/stream-source.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
-import { pollStream } from '../../lib/dev/stream-poller.ts';
+import { pollStream } from '../../lib/dev/emulator/stream-poller.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import { QueueSource } from '../../test/aws/support/queue-source.ts';
 import { createContext } from '../job/environment.ts';

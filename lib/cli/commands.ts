@@ -26,7 +26,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'dev',
-    summary: 'Run the handlers of lanekeeper.config.ts against an AWS emulator',
+    summary: 'Run the jobs and handlers of lanekeeper.config.ts on this machine, with the console',
     load: async () => (await import('./dev.ts')).dev,
   },
   {

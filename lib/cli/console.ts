@@ -3,14 +3,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { systemClock } from '../batch/system-clock.ts';
 import { createProjectPlayground, type Playground } from '../console/playground/playground.ts';
 import { PlaygroundSession } from '../console/playground/session.ts';
 import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';
 import { environmentVariables } from '../core/resources.ts';
+import { seconds } from '../core/time.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
+import { findRunningDev } from './dev-files.ts';
 import { usageError } from './errors.ts';
 
 export const serverOptions = {
@@ -37,9 +40,12 @@ type ConsoleOptions = OptionValues<typeof consoleOptions>;
 
 export const consoleCommand = defineCommand({
   options: consoleOptions,
-  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, or a playground,
-which runs your config in memory with a manual clock and faults. With only --config, it is always the playground.`,
+  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, the
+"lanekeeper dev" that runs in this folder, or a playground, which runs your config in memory with a manual clock and
+faults. With only --config, it is always the playground.`,
   async run(shell, options) {
+    const devUrl = await findDevConsole(shell, options);
+    if (devUrl !== undefined) return showDevConsole(shell, devUrl, options);
     if (isDeploymentMeant(shell, options))
       return serve(shell, await openDeployment(shell, options), options);
     if (options.write)
@@ -52,6 +58,26 @@ which runs your config in memory with a manual clock and faults. With only --con
     return servePlayground(shell, createPlayground, options);
   },
 });
+
+/** `lanekeeper dev` serves a console itself, at the URL of its services. */
+async function findDevConsole({ env, cwd }: Shell, options: ConsoleOptions) {
+  if ((options.stack ?? options.endpoint ?? options.region ?? options.config) !== undefined)
+    return undefined;
+  const url = env[environmentVariables.dev];
+  if (!url) return env[environmentVariables.tables] ? undefined : findRunningDev(cwd)?.url;
+  // The variable outlives `dev`, so check that it answers.
+  await (await import('./dev-source.ts')).connectToDev(url);
+  return url;
+}
+
+async function showDevConsole(shell: Shell, url: string, options: ServerOptions) {
+  shell.print(url);
+  shell.log('This is the console of lanekeeper dev. For a playground, pass --config.');
+  using redirectPage = options.open ? openBrowser(url, shell.env) : undefined;
+  // The browser must read the page before it is deleted.
+  if (redirectPage !== undefined) await systemClock.sleep(seconds(10));
+  return 'succeeded' as const;
+}
 
 function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
   if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return true;

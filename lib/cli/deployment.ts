@@ -10,13 +10,14 @@ import { environmentVariables } from '../core/resources.ts';
 import type { Source } from '../operations/source.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OptionValues, Shell } from './command.ts';
+import { connectToDev, selectDev } from './dev-source.ts';
 
 /** Every command that works on a deployment has these options. */
 export const deploymentOptions = {
   stack: {
     type: 'string',
     value: 'NAME',
-    help: 'the CloudFormation stack (default: the resources in the LANEKEEPER_* variables)',
+    help: 'the CloudFormation stack (default: the LANEKEEPER_* variables, or a running dev)',
   },
   endpoint: {
     type: 'string',
@@ -44,8 +45,24 @@ export interface Deployment extends Shell {
   printList(items: readonly object[], lines: readonly string[]): void;
 }
 
-/** Connects to the resources of `--stack`, or else to those in the environment variables. */
+/** Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`. */
 export async function connect(shell: Shell, options: DeploymentOptions): Promise<Deployment> {
+  const devUrl = selectDev(shell, options);
+  const source = devUrl ? await connectToDev(devUrl) : await connectToAws(shell, options);
+  const printList: Deployment['printList'] = (items, lines) => {
+    if (options.json) for (const item of items) shell.print(JSON.stringify(item));
+    else for (const line of lines) shell.print(line);
+  };
+  return {
+    ...shell,
+    source,
+    backend: source.backend,
+    printResult: (result, lines) => printList([result], lines),
+    printList,
+  };
+}
+
+async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<Source> {
   const { env } = shell;
   await configureSdk(env, options);
   if (options.stack !== undefined) {
@@ -64,19 +81,7 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
     const targets = await loadNames(resolveTargets({}, env), () => onAws().bucket);
     env[environmentVariables.targets] = JSON.stringify(targets);
   }
-
-  const printList: Deployment['printList'] = (items, lines) => {
-    if (options.json) for (const item of items) shell.print(JSON.stringify(item));
-    else for (const line of lines) shell.print(line);
-  };
-  const source = await createSource(env, options);
-  return {
-    ...shell,
-    source,
-    backend: source.backend,
-    printResult: (result, lines) => printList([result], lines),
-    printList,
-  };
+  return createSource(env, options);
 }
 
 async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {
@@ -111,6 +116,8 @@ export async function locateDeployment({ env }: Shell, { stack }: DeploymentOpti
 
 /** Passes endpoint and region to the AWS SDK through the environment, and checks that a deployment is specified. */
 export async function configureSdk(env: Shell['env'], options: DeploymentOptions): Promise<void> {
+  // With this variable, `onAws()` would use `lanekeeper dev` instead of the deployment.
+  delete env[environmentVariables.dev];
   if (options.endpoint !== undefined) env['AWS_ENDPOINT_URL'] = parseEndpoint(options.endpoint);
   if (options.region !== undefined) env['AWS_REGION'] = options.region;
   if (env['AWS_ENDPOINT_URL'] !== undefined) setEmulatorDefaults(env);
@@ -143,7 +150,7 @@ function requireResourceVariables(env: Shell['env']): void {
   if ([tables, bucket, targets].some((name) => env[name] !== undefined)) return;
   throw permanent(
     'resources-unnamed',
-    `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. For those of lanekeeper dev, run: set -a; . .lanekeeper/dev.env; set +a`,
+    `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. All commands except doctor also use a "lanekeeper dev" that runs in this folder`,
   );
 }
 

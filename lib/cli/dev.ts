@@ -1,10 +1,11 @@
+import { createRequire } from 'node:module';
 import { extname, relative, resolve } from 'node:path';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
-import { permanent } from '../core/failure.ts';
-import { targets } from '../core/resources.ts';
-import type { DevServer } from '../dev/dev.ts';
+import { type Failure, isFailure, permanent } from '../core/failure.ts';
+import { environmentVariables } from '../core/resources.ts';
 import { type DevEvent, formatDevEvent } from '../dev/events.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
+import type { Services, Variables } from '../dev/services.ts';
 import { quoteForShell } from '../operations/format.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import {
@@ -13,7 +14,9 @@ import {
   parseEndpoint,
   setEmulatorDefaults,
 } from './deployment.ts';
-import { envFile, removePidFile, writeDevFiles } from './dev-files.ts';
+import { type RunningDev, startDevWithConsole } from './dev-console.ts';
+import { envFile, findRunningDev, readLastServer, saveServer, saveVariables } from './dev-files.ts';
+import { usageError } from './errors.ts';
 import { splitAndIndent } from './format.ts';
 
 const devOptions = {
@@ -22,110 +25,166 @@ const devOptions = {
     value: 'FILE',
     help: "the project's config (default: lanekeeper.config.ts, .mts, .js or .mjs)",
   },
-  endpoint: { type: 'string', value: 'URL', help: 'the emulator (default: AWS_ENDPOINT_URL)' },
-  prefix: { type: 'string', value: 'NAME', default: 'dev', help: 'prefix of all resource names' },
+  port: {
+    type: 'string',
+    value: 'N',
+    help: 'the port of the services and the console (default: that of the last start, or a free one)',
+  },
+  endpoint: {
+    type: 'string',
+    value: 'URL',
+    help: 'use this AWS emulator instead of services in memory',
+  },
+  prefix: {
+    type: 'string',
+    value: 'NAME',
+    help: 'with --endpoint, the prefix of all resource names (default: dev)',
+  },
   workers: { type: 'string', value: 'N', default: '2', help: 'worker processes' },
   watch: { type: 'boolean', default: true, help: "don't reload the code when it changes" },
   json: deploymentOptions.json,
 } as const;
 
+type DevOptions = OptionValues<typeof devOptions>;
+
 export const dev = defineCommand({
   options: devOptions,
   async run(shell, options) {
-    setEmulatorDefaults(shell.env);
-    const { startDev } = await importDevServer();
-    const settings = parseSettings(shell, options);
-    const emit = (event: DevEvent) => reportEvent(shell, event, options.json);
+    const settings = await parseSettings(shell, options);
+    const emit = (event: DevEvent) => reportEvent(shell, options, event);
 
     const shutdown = new AbortController();
     const { signal } = shutdown;
     const interrupt = shell.waitForInterrupt().then(() => shutdown.abort());
-    await using server = await startDev({ ...settings, emit, signal }).catch((error: unknown) => {
-      if (signal.aborted) return undefined;
-      throw error;
-    });
-    if (server === undefined) return 'succeeded';
+    await using running = await startDevWithConsole({ ...settings, emit, signal }).catch(
+      (error: unknown) => {
+        if (signal.aborted) return undefined;
+        throw isFailure(error, 'port-taken') ? explainTakenPort(shell, settings, error) : error;
+      },
+    );
+    if (running === undefined) return 'succeeded';
 
-    const { environment } = server;
-    writeEnvFile(shell, environment);
+    const { url } = running;
+    const { environment } = running.server.loaded.deployment;
+    writeEnvFile(shell, options, environment);
+    saveServer(shell.cwd, { url, pid: process.pid });
     const runHint = formatRunHint(shell, settings.config);
-    if (options.json) shell.print(JSON.stringify({ kind: 'ready', environment }));
-    else for (const line of formatBanner(server, settings.endpoint, runHint)) shell.print(line);
+    if (options.json) shell.print(JSON.stringify({ kind: 'ready', url, environment }));
+    else for (const line of formatBanner(running, options, runHint)) shell.print(line);
     shell.progress.end();
 
     await interrupt;
-    removePidFile(shell.cwd);
+    saveServer(shell.cwd, { url });
     return 'succeeded';
   },
 });
 
-/** The server needs SDK clients that are optional peer dependencies, so they may be missing. */
-async function importDevServer() {
-  try {
-    return await import('../dev/dev.ts');
-  } catch (error) {
-    const packageName = /package '(@aws-sdk\/[^']+)'/.exec(String(error))?.[1];
-    if (packageName === undefined) throw error;
-    throw permanent(
-      'package-missing',
-      `lanekeeper dev needs ${packageName}: npm install --save-dev @aws-sdk/client-dynamodb-streams @aws-sdk/client-sns`,
-      { cause: error },
-    );
-  }
+async function parseSettings(shell: Shell, options: DevOptions) {
+  const { env, cwd } = shell;
+  const { endpoint, prefix } = options;
+  if (endpoint === undefined && prefix !== undefined)
+    throw usageError('--prefix names the resources in an emulator, so it needs --endpoint');
+  // The terminal may have loaded the variables of an earlier start.
+  delete env[environmentVariables.dev];
+  const last = readLastServer(cwd);
+  return {
+    env,
+    config: findConfigFile(options.config, cwd),
+    watch: options.watch,
+    workers: parseInteger('--workers', options.workers, { max: 100 }),
+    port:
+      options.port === undefined
+        ? last?.port
+        : parseInteger('--port', options.port, { min: 0, max: 65_535 }),
+    token: last?.token,
+    emulator: endpoint === undefined ? undefined : await openEmulator(shell, endpoint, prefix),
+  };
 }
 
-function parseSettings({ env, cwd }: Shell, options: OptionValues<typeof devOptions>) {
-  const { prefix, endpoint = env['AWS_ENDPOINT_URL'] } = options;
+/** These are optional peer dependencies, because only an emulator needs them. */
+const emulatorPackages = ['@aws-sdk/client-dynamodb-streams', '@aws-sdk/client-sns'] as const;
+
+async function openEmulator({ env }: Shell, url: string, prefix = 'dev'): Promise<Services> {
   if (!/^[a-z0-9][a-z0-9-]{0,19}$/.test(prefix))
     throw permanent(
       'setting-malformed',
       `--prefix is part of a bucket's name, so it must be 1 to 20 lowercase letters, digits and dashes, got "${prefix}"`,
     );
-  const config = findConfigFile(options.config, cwd);
-  if (endpoint === undefined || endpoint === '')
+  const endpoint = parseEndpoint(url);
+  const missing = emulatorPackages.filter((name) => !isInstalled(name));
+  if (missing.length > 0)
     throw permanent(
-      'endpoint-missing',
-      'lanekeeper dev creates queues, tables and a bucket, so it needs an emulator. Set --endpoint or AWS_ENDPOINT_URL, for example to http://127.0.0.1:4566',
+      'package-missing',
+      `lanekeeper dev --endpoint needs ${missing.join(' and ')}. Run: npm install --save-dev ${missing.join(' ')}`,
     );
-  return {
-    env,
-    config,
-    prefix,
-    watch: options.watch,
-    endpoint: parseEndpoint(endpoint),
-    workers: parseInteger('--workers', options.workers, { max: 100 }),
-  };
+  setEmulatorDefaults(env);
+  const { createEmulatorServices } = await import('../dev/emulator/emulator-services.ts');
+  return createEmulatorServices({ endpoint, prefix, env });
 }
 
-function reportEvent(shell: Shell, event: DevEvent, asJson: boolean): void {
+function isInstalled(name: string): boolean {
+  try {
+    return createRequire(import.meta.url).resolve(name) !== '';
+  } catch {
+    return false;
+  }
+}
+
+/** The port is that of the last start, so it is most likely taken because that one still runs. */
+function explainTakenPort({ cwd }: Shell, { port }: { port: number | undefined }, error: Failure) {
+  const url = findRunningDev(cwd)?.url;
+  if (url === undefined || new URL(url).port !== String(port)) return error;
+  return permanent(
+    'port-taken',
+    `lanekeeper dev is already running in this folder. Stop it first, or open its console at ${url}`,
+  );
+}
+
+function reportEvent(shell: Shell, options: DevOptions, event: DevEvent): void {
   // The file is written first, so it is up to date when a user or a script sees the event.
-  if (event.kind === 'reloaded') writeEnvFile(shell, event.environment);
-  const text = asJson ? JSON.stringify(event) : formatDevEvent(event);
+  if (event.kind === 'reloaded') writeEnvFile(shell, options, event.environment);
+  const text = options.json ? JSON.stringify(event) : formatDevEvent(event);
   for (const line of splitAndIndent(text)) shell.print(line);
 }
 
 /** Saves the variables that `onAws()` reads, for the user's own processes. Real credentials are never written. */
-function writeEnvFile({ cwd, env }: Shell, environment: DevServer['environment']): void {
+function writeEnvFile({ cwd, env }: Shell, { endpoint }: DevOptions, environment: Variables): void {
   const hasEmulatorCredentials = env['AWS_ACCESS_KEY_ID'] === emulatorCredentials.AWS_ACCESS_KEY_ID;
-  const variables = {
-    ...environment,
+  const forSdk = {
     AWS_REGION: env['AWS_REGION'] ?? '',
-    ...(hasEmulatorCredentials ? emulatorCredentials : {}),
+    ...(hasEmulatorCredentials && emulatorCredentials),
   };
-  writeDevFiles(cwd, variables);
+  saveVariables(cwd, { ...environment, ...(endpoint !== undefined && forSdk) });
 }
 
-function formatBanner({ resources, plan }: DevServer, endpoint: string, runHint: string): string[] {
+function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: string): string[] {
+  const { plan, deployment } = running.server.loaded;
+  const { tables, bucket, targets, queues } = deployment.resources;
+  const storage =
+    endpoint === undefined
+      ? ['data      in memory, until you stop with Ctrl-C']
+      : [
+          `endpoint  ${endpoint}`,
+          `tables    ${Object.values(tables).join(', ')}`,
+          `bucket    ${bucket}`,
+          `topic     ${targets['events'] ?? 'none'}`,
+        ];
+  // Only the user's own queues get messages from the user's code. The URLs of the others matter only in an emulator.
+  const shownQueues = plan.queues
+    .filter(({ role }) => role === 'own' || endpoint !== undefined)
+    .flatMap(({ name }) => queues[name] ?? []);
+  const jobs = plan.catalog.jobs.map(({ name }) => name);
+  const consumers = plan.queues.filter(({ role }) => role === 'consumer').map(({ key }) => key);
   return [
-    `endpoint  ${endpoint}`,
-    `tables    ${Object.values(resources.tables).join(', ')}`,
-    `bucket    ${resources.bucket}`,
-    `topic     ${resources.targets['events'] ?? 'none'}`,
-    ...listHandlerQueues(resources).map(
-      ({ arn, url }) => `queue     ${queueNameFromArn(arn)}  ${url}`,
-    ),
-    `jobs      ${plan.jobs.join(', ') || 'none'}`,
+    ...storage,
+    `jobs      ${jobs.join(', ') || 'none'}`,
+    ...consumers.map((name) => `consumer  ${name}`),
+    ...shownQueues.map(({ arn, url }) => `queue     ${queueNameFromArn(arn)}  ${url}`),
+    ...jobs
+      .slice(0, 1)
+      .map((name) => `submit    npx lanekeeper jobs submit ${name} KEY --input JSON`),
     `settings  ${envFile}, for your own processes: ${runHint}`,
+    `console   ${running.url}`,
   ];
 }
 
@@ -142,9 +201,4 @@ export function formatRunHint(shell: Pick<Shell, 'nodeCommand' | 'cwd'>, config:
   const loader = findTsx(resolve(shell.cwd, script)) === undefined ? [] : ['--import', 'tsx'];
   const words = [node, ...flags, ...loader, `--env-file=${envFile}`, script];
   return words.map(quoteForShell).join(' ');
-}
-
-/** Leaves out the timer's queue, which a developer never has to name. */
-function listHandlerQueues({ queues }: DevServer['resources']) {
-  return Object.entries(queues).flatMap(([name, queue]) => (name === targets.wakeUps ? [] : queue));
 }

@@ -9,7 +9,6 @@ const usageErrorCodes: ReadonlySet<string> = new Set([
   'setting-malformed',
   'setting-missing',
   'region-missing',
-  'endpoint-missing',
   'config-missing',
   'resources-unnamed',
   'replay-invalid',

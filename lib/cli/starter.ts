@@ -46,7 +46,7 @@ export function planNewProject(folder: string, packageSpec: string): InitPlan {
     const target = name.replace(/^_git/, '.git').replace(/^_/, '');
     files.set(target, text.replaceAll(namePlaceholder, projectName));
   }
-  return { files, commands: ['npm install', 'npm test'] };
+  return { files, commands: ['npm install', 'npm test', 'npx lanekeeper dev'] };
 }
 
 /** Returns a name that both npm and CloudFormation accept, and that no dependency has. */

@@ -1,5 +1,5 @@
-import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { isEqualInConstantTime } from '../core/constant-time.ts';
 
 /**
  * Allows only requests that know the token and don't come from another website.
@@ -30,11 +30,6 @@ export function checkAccess(
   if (!/^application\/json\b/.test(contentType))
     return deny(415, `the Content-Type must be application/json, got ${contentType}`);
   return { kind: 'allowed' } as const;
-}
-
-function isEqualInConstantTime(actual: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(actual), Buffer.from(expected)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }
 
 export const securityHeaders = {

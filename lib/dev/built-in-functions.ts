@@ -1,14 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Context } from 'aws-lambda';
-import { StreamSource } from '../aws/emulator/stream-source.ts';
-import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { systemClock } from '../batch/system-clock.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../core/time.ts';
 import type { Job } from '../jobs/define-job.ts';
 import { sweepHandler } from '../jobs/sweeper.ts';
-import { needsRelay, relayHandler } from '../outbox/relay.ts';
+import { relayHandler } from '../outbox/relay.ts';
 import type { Backend } from '../ports/backend.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
@@ -16,7 +14,7 @@ import { createLambdaContext } from '../worker/lambda-protocol.ts';
 import { type QueueHandler, Worker } from '../worker/worker.ts';
 import { type DevEvent, toReason } from './events.ts';
 import { workerTimes } from './plan.ts';
-import { pollStream } from './stream-poller.ts';
+import type { Deployment } from './services.ts';
 
 interface ScheduleSettings {
   /** Stops the invocations. */
@@ -25,25 +23,19 @@ interface ScheduleSettings {
 }
 
 interface BuiltInSettings extends ScheduleSettings {
-  readonly endpoint: string;
-  readonly jobsTable: string;
-  readonly wakeUpQueueUrl: string;
   /** Called for each invocation, because a reload may add targets. */
-  getBackend(): Backend;
+  getDeployment(): Deployment;
 }
 
 const invocationTimeout = minutes(5);
 
 /** Runs relay, timer and sweeper. They need none of the project's code, so they keep running during a reload. */
 export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<void> {
-  const { endpoint, jobsTable, getBackend, signal, emit } = settings;
+  const { getDeployment, signal, emit } = settings;
+  const getBackend = () => getDeployment().backend;
   await Promise.all([
-    pollStream({
-      name: 'relay',
-      source: new StreamSource(endpoint, jobsTable),
-      filter: needsRelay,
-      invoke: (event) => relayHandler(getBackend())(event, createContext('relay')),
-      clock: systemClock,
+    getDeployment().readStream({
+      invoke: async (event) => relayHandler(getBackend())(event, createContext('relay')),
       signal,
       emit,
     }),
@@ -61,18 +53,13 @@ export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<vo
 }
 
 /** Passes the messages of the wake-up queue to the timer, so that short waits end on time. */
-async function runWakeUps(settings: BuiltInSettings): Promise<void> {
-  const { endpoint, wakeUpQueueUrl, getBackend, signal } = settings;
-  const sqs = createReceiverClient({ endpoint });
-  try {
-    const receiver = await openReceiver(sqs, wakeUpQueueUrl);
-    const worker = new Worker(getBackend(), workerTimes);
-    onAbort(signal, () => worker.stop());
-    const handler: QueueHandler = (event, context) => timerHandler(getBackend())(event, context);
-    await worker.run([{ receiver, handler, timeout: invocationTimeout }]);
-  } finally {
-    sqs.destroy();
-  }
+async function runWakeUps({ getDeployment, signal }: BuiltInSettings): Promise<void> {
+  const receiver = await getDeployment().openWakeUps(signal);
+  const worker = new Worker(getDeployment().backend, workerTimes);
+  onAbort(signal, () => worker.stop());
+  const handler: QueueHandler = (event, context) =>
+    timerHandler(getDeployment().backend)(event, context);
+  await worker.run([{ receiver, handler, timeout: invocationTimeout }]);
 }
 
 /** Submits the ticks of schedules every second without looking ahead, so that it stops at once for a reload. */

@@ -1,21 +1,22 @@
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import pLimit from 'p-limit';
-import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import type { Resources } from '../aws/emulator/create-resources.ts';
-import { onAws } from '../aws/on-aws.ts';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import { systemClock } from '../batch/system-clock.ts';
-import { environmentVariables, tables, targets } from '../core/resources.ts';
-import type { Backend } from '../ports/backend.ts';
+import { unavailable } from '../core/failure.ts';
+import { environmentVariables } from '../core/resources.ts';
+import type { Instant } from '../core/time.ts';
+import type { CatalogQueue, JobChecks, Source } from '../operations/source.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
 import { type DevEvent, toReason } from './events.ts';
 import type { DevPlan } from './plan.ts';
-import { prepareResources, type ResourceSettings } from './resources.ts';
+import type { Deployment, Services, Variables } from './services.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
 import { type ProcessSettings, readPlan, superviseWorker } from './worker-process.ts';
 
-interface DevSettings extends ResourceSettings {
+export interface DevSettings {
+  readonly services: Services;
+  readonly env: ProcessSettings['env'];
   /** The absolute path of the project's config file. */
   readonly config: string;
   /** The number of worker processes. Races between workers need at least two. */
@@ -27,33 +28,16 @@ interface DevSettings extends ResourceSettings {
   readonly signal?: AbortSignal;
 }
 
-/**
- * Runs a project's handlers in worker processes, on the queues of an AWS emulator.
- *
- * @throws Error if the config can't be loaded or is invalid, AggregateError with all problems of the resources
- */
-export async function startDev(settings: DevSettings): Promise<DevServer> {
-  const server = new DevServer(settings);
-  const stop = () => void server[Symbol.asyncDispose]();
-  settings.signal?.addEventListener('abort', stop);
-  try {
-    await server.start();
-    return server;
-  } catch (error) {
-    await server[Symbol.asyncDispose]();
-    throw error;
-  } finally {
-    settings.signal?.removeEventListener('abort', stop);
-  }
+/** The code that runs, and what belongs to it. */
+interface LoadedCode {
+  readonly plan: DevPlan;
+  readonly deployment: Deployment;
+  readonly checks: JobChecks | undefined;
+  readonly loadedAt: Instant;
 }
 
 /** Runs the built-in functions itself, and the project's code in workers, which it replaces at each reload. */
 export class DevServer implements AsyncDisposable {
-  // `start` sets these three, and each reload replaces them.
-  plan!: DevPlan;
-  resources!: Resources;
-  #backend!: Backend;
-
   readonly #settings: DevSettings;
   readonly #shutdown = new AbortController();
   readonly #killSwitch = new AbortController();
@@ -62,33 +46,71 @@ export class DevServer implements AsyncDisposable {
   readonly #workers = new Set<ReturnType<typeof superviseWorker>>();
   readonly #importedFiles = new Set<string>();
   readonly #changedFiles: string[] = [];
+  /** The reasons why the newest code, or one of its handlers, could not be loaded. */
+  readonly #loadErrors = new Set<string>();
   #hasLoadFailed = false;
+  #loaded: LoadedCode | undefined;
+  /** The relay must know the queues of new jobs before their workers have started. */
+  #newestDeployment!: Deployment;
   #builtInFunctions: Promise<void> | undefined;
   #watcher: SourceWatcher | undefined;
 
   constructor(settings: DevSettings) {
-    this.#settings = settings;
+    const emit = (event: DevEvent): void => {
+      if (event.kind === 'load-failed') this.#loadErrors.add(event.reason);
+      settings.emit(event);
+    };
+    this.#settings = { ...settings, emit };
     // Every worker process listens to this signal.
     setMaxListeners(0, this.#killSwitch.signal);
     process.once('exit', this.#killAllProcesses);
   }
 
-  /** The variables that `onAws()` reads. A reload may change them. */
-  get environment(): Readonly<Record<string, string>> {
-    return this.#buildEnvironment(this.plan, this.resources);
+  /** @throws Failure `dev-starting` until the first workers run */
+  get loaded(): LoadedCode {
+    if (this.#loaded !== undefined) return this.#loaded;
+    throw unavailable('dev-starting', 'lanekeeper dev is still loading your code. Try again');
   }
 
-  /** Starts watching before it loads the code, so an edit during the start causes a reload after it. */
+  /** Returns what the console and the command line read and change. */
+  createSource(name: string): Source {
+    const { plan, deployment, checks } = this.loaded;
+    const { backend, queues, resources } = deployment;
+    const withArn = (queue: CatalogQueue) => ({
+      ...queue,
+      address: resources.queues[queue.address]?.arn ?? '',
+    });
+    const catalog = { ...plan.catalog, queues: plan.catalog.queues.map(withArn) };
+    return { kind: 'dev', name, backend, queues, catalog, checks, commandOptions: [] };
+  }
+
+  getLoadState() {
+    const loadError = [...this.#loadErrors].join('\n\n') || undefined;
+    return { loadedAt: this.#loaded?.loadedAt, loadError };
+  }
+
+  /**
+   * Starts watching before it loads the code, so an edit during the start causes a reload after it.
+   *
+   * @throws Error if the config can't be loaded or is invalid, AggregateError with all problems of the resources
+   */
   async start(): Promise<void> {
-    const { config, watch, emit } = this.#settings;
-    if (watch)
-      this.#watcher = await watchSources(
-        dirname(config),
-        systemClock,
-        (files) => void this.reload(files),
-        (error) => emit({ kind: 'source-failed', name: 'watch', reason: toReason(error) }),
-      );
-    await this.#enqueueLoad(() => this.#load());
+    const { config, watch, emit, signal } = this.#settings;
+    const stop = () => void this[Symbol.asyncDispose]();
+    signal?.addEventListener('abort', stop);
+    try {
+      if (watch)
+        this.#watcher = await watchSources(
+          dirname(config),
+          systemClock,
+          (files) => void this.reload(files),
+          (error) => emit({ kind: 'source-failed', name: 'watch', reason: toReason(error) }),
+        );
+      signal?.throwIfAborted();
+      await this.#enqueueLoad(() => this.#load());
+    } finally {
+      signal?.removeEventListener('abort', stop);
+    }
   }
 
   /** Loads the project's code again if it imports one of the files. Reloads run in turn, so the latest code wins. */
@@ -103,7 +125,7 @@ export class DevServer implements AsyncDisposable {
         const newNames = this.#listQueueNames();
         const added = newNames.filter((name) => !oldNames.includes(name));
         const removed = oldNames.filter((name) => !newNames.includes(name));
-        emit({ kind: 'reloaded', added, removed, environment: this.environment });
+        emit({ kind: 'reloaded', added, removed, environment: this.loaded.deployment.environment });
       } catch (error) {
         this.#hasLoadFailed = true;
         if (!this.#shutdown.signal.aborted)
@@ -127,53 +149,48 @@ export class DevServer implements AsyncDisposable {
   }
 
   #listQueueNames(): readonly string[] {
-    return Object.values(this.resources.queues).map(({ arn }) => queueNameFromArn(arn));
+    const { queues } = this.loaded.deployment.resources;
+    return Object.values(queues).map(({ arn }) => queueNameFromArn(arn));
   }
 
   /** Leaves the old workers alone until the new code has loaded and its resources exist. */
   async #load(): Promise<void> {
-    const { endpoint, emit } = this.#settings;
+    const { services, emit } = this.#settings;
     const { signal } = this.#shutdown;
     this.#importedFiles.clear();
     this.#hasLoadFailed = false;
-    const plan = await readPlan(this.#buildProcessSettings({ AWS_ENDPOINT_URL: endpoint }));
-    const resources = await prepareResources(plan, this.#settings);
+    this.#loadErrors.clear();
+    const plan = await readPlan(this.#buildProcessSettings(services.environment));
+    const deployment = await services.deploy(plan);
     signal.throwIfAborted();
-    this.#backend = onAws({
-      tables: resources.tables,
-      bucket: resources.bucket,
-      targets: resources.targets,
-      jobs: formatDeployedJobs(plan.deployedJobs),
-      endpoint,
-    });
+    this.#newestDeployment = deployment;
 
-    if (plan.jobs.length > 0)
-      this.#builtInFunctions ??= runBuiltInFunctions({
-        endpoint,
-        jobsTable: resources.tables[tables.jobs] ?? '',
-        wakeUpQueueUrl: resources.queues[targets.wakeUps]?.url ?? '',
-        getBackend: () => this.#backend,
-        signal,
-        emit,
-      });
-    await this.#replaceWorkers(plan, resources);
+    const getDeployment = () => this.#newestDeployment;
+    if (plan.catalog.jobs.length > 0)
+      this.#builtInFunctions ??= runBuiltInFunctions({ getDeployment, signal, emit });
+    await this.#replaceWorkers(plan, deployment);
     signal.throwIfAborted();
-    this.plan = plan;
-    this.resources = resources;
   }
 
   /** The new workers can fail although the plan was read, because the user may have saved again since then. */
-  async #replaceWorkers(plan: DevPlan, resources: Resources): Promise<void> {
+  async #replaceWorkers(plan: DevPlan, deployment: Deployment): Promise<void> {
     const oldWorkers = [...this.#workers];
-    const { workers: length } = this.#settings;
-    const settings = this.#buildProcessSettings(this.#buildEnvironment(plan, resources));
+    const { workers: length, services } = this.#settings;
+    const { resources, environment } = deployment;
+    const settings = this.#buildProcessSettings(environment);
+    const devUrl = environment[environmentVariables.dev];
     const workers = Array.from({ length }, (_, index) =>
-      superviseWorker(settings, { resources, runsSchedules: index === 0 }),
+      superviseWorker(settings, { resources, devUrl, runsSchedules: index === 0 }),
     );
     for (const worker of workers) this.#workers.add(worker);
     const starts = await Promise.all(workers.map(({ firstStart }) => firstStart));
-    if (starts.every(Boolean)) return this.#stopWorkers(oldWorkers);
+    if (starts.every(Boolean)) {
+      this.#loaded = { plan, deployment, checks: workers[0]?.checks, loadedAt: systemClock.now() };
+      return this.#stopWorkers(oldWorkers);
+    }
     await this.#stopWorkers(workers);
+    // The old code keeps running, so it needs the queues back that the new plan has removed.
+    if (this.#loaded) this.#newestDeployment = await services.deploy(this.#loaded.plan);
     throw new Error('a new worker did not start, for the reason above');
   }
 
@@ -182,17 +199,7 @@ export class DevServer implements AsyncDisposable {
     for (const worker of workers) this.#workers.delete(worker);
   }
 
-  #buildEnvironment(plan: DevPlan, resources: Resources): Record<string, string> {
-    return {
-      AWS_ENDPOINT_URL: this.#settings.endpoint,
-      [environmentVariables.tables]: JSON.stringify(resources.tables),
-      [environmentVariables.bucket]: resources.bucket,
-      [environmentVariables.targets]: JSON.stringify(resources.targets),
-      [environmentVariables.jobs]: JSON.stringify(formatDeployedJobs(plan.deployedJobs)),
-    };
-  }
-
-  #buildProcessSettings(variables: DevSettings['env']): ProcessSettings {
+  #buildProcessSettings(variables: Variables): ProcessSettings {
     const { config, env, emit } = this.#settings;
     const onImport = (file: string): void => {
       this.#importedFiles.add(file);

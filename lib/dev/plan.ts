@@ -5,12 +5,15 @@ import { seconds } from '../core/time.ts';
 import { toQueueName } from '../definitions/definition.ts';
 import { describeJobs } from '../jobs/deployment.ts';
 import { groupByQueue } from '../jobs/shared-queues.ts';
+import { describeCatalog } from '../operations/catalog.ts';
+import type { Catalog } from '../operations/source.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { TableReference } from '../ports/table.ts';
 
 /** A project's config without its code, so that a worker process can send it to the dev server. */
 export interface DevPlan {
-  readonly jobs: readonly string[];
+  /** The address of each queue is its name without the prefix. */
+  readonly catalog: Catalog;
   readonly deployedJobs: DeployedJobs;
   readonly queues: readonly QueueSpec[];
   readonly tables: readonly TableReference[];
@@ -55,7 +58,7 @@ export function createDevPlan(config: Config): DevPlan {
     name: toQueueName(definition),
   }));
   return {
-    jobs: jobs.map(({ name }) => name),
+    catalog: describeCatalog(config),
     deployedJobs: describeJobs(jobs),
     queues: [...commandQueues, ...otherQueues],
     tables: listTables(definitions),

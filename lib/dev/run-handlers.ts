@@ -1,13 +1,16 @@
 import { once } from 'node:events';
 import { onAws } from '../aws/on-aws.ts';
 import type { QueueAddress } from '../aws/queues.ts';
-import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import type { Config } from '../config/config.ts';
 import { onAbort } from '../core/on-abort.ts';
+import { sqsMaximum } from '../core/queue-limits.ts';
 import { targets } from '../core/resources.ts';
 import { add, max, seconds } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
+import { DevConnection } from '../dev-client/connection.ts';
+import { createDevReceiver } from '../dev-client/ports.ts';
+import type { Receiver } from '../ports/receiver.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedules } from './built-in-functions.ts';
@@ -27,14 +30,14 @@ interface HandlerSettings extends WorkerTask {
 /** Opens a project's queues, and returns the function that runs them in a {@link Worker} until it has shut down. */
 export async function prepareHandlers(settings: HandlerSettings): Promise<() => Promise<unknown>> {
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
-  const sqs = createReceiverClient();
+  const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
   for (const spec of plan.queues) {
     const address = resources.queues[spec.name];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
     const name = queueNameFromArn(address.arn);
-    const receiver = await openReceiver(sqs, address.url);
+    const receiver = await openQueue(address);
     try {
       const reporter = new QueueReporter(name, emit);
       const { handler, timeout } = prepareHandler(settings, spec, address, reporter);
@@ -55,6 +58,19 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
       // A worker whose handlers are all broken waits for the reload too.
       signal.aborted || once(signal, 'abort'),
     ]);
+}
+
+/** Returns the function that opens a queue of the dev server's memory, or else of the emulator. */
+async function chooseReceivers(
+  devUrl: string | undefined,
+): Promise<(address: QueueAddress) => Receiver | Promise<Receiver>> {
+  if (devUrl) {
+    const dev = new DevConnection(devUrl);
+    return ({ arn }) => createDevReceiver(dev, { arn, maxReceiveCount: sqsMaximum.receiveCount });
+  }
+  const { createReceiverClient, openReceiver } = await import('../aws/receiver.ts');
+  const sqs = createReceiverClient();
+  return ({ url }) => openReceiver(sqs, url);
 }
 
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */

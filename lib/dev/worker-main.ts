@@ -3,10 +3,13 @@
 import * as module from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { decode, encodeAnswer } from '../dev-client/encoding.ts';
+import { createJobChecks } from '../operations/job-checks.ts';
+import type { JobChecks } from '../operations/source.ts';
 import { type DevEvent, toStack } from './events.ts';
 import { loadConfig } from './load-config.ts';
 import { createDevPlan } from './plan.ts';
-import type { WorkerMessage } from './worker-process.ts';
+import type { ServerMessage, WorkerMessage } from './worker-process.ts';
 
 const [configFile = '', task] = process.argv.slice(2);
 const shutdown = new AbortController();
@@ -14,7 +17,9 @@ const shutdown = new AbortController();
 // Ctrl-C reaches this process too, but the dev server decides when it ends.
 process.on('SIGINT', () => {});
 process.on('SIGTERM', () => shutdown.abort());
-process.on('message', () => shutdown.abort());
+process.on('message', (message: ServerMessage) => {
+  if (message.kind === 'stop') shutdown.abort();
+});
 process.on('disconnect', () => process.exit());
 module.enableCompileCache?.();
 exitWithParent();
@@ -43,6 +48,7 @@ async function load() {
   const emit = (event: DevEvent) => send({ kind: 'event', event });
   const settings = { ...JSON.parse(task ?? '{}'), config, plan, signal: shutdown.signal, emit };
   const runHandlers = await handlers?.prepareHandlers(settings);
+  answerChecks(createJobChecks(config.jobs ?? []));
   send({ kind: 'ready', plan });
   return runHandlers;
 }
@@ -56,6 +62,15 @@ function reportImports(): void {
         send({ kind: 'imported', file: fileURLToPath(result.url) });
       return result;
     },
+  });
+}
+
+function answerChecks(checks: JobChecks): void {
+  process.on('message', async (message: ServerMessage) => {
+    if (message.kind !== 'check') return;
+    const { id, method, args } = message;
+    const answer = await encodeAnswer(() => Reflect.apply(checks[method], checks, decode(args)));
+    send({ kind: 'checked', id, answer });
   });
 }
 

@@ -1,5 +1,6 @@
 // Starts the processes that load the project's code. They run worker-main.ts.
 import { type ChildProcess, fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -8,8 +9,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Resources } from '../aws/emulator/create-resources.ts';
 import { systemClock } from '../batch/system-clock.ts';
 import { escapeControlCharacters } from '../core/control-characters.ts';
+import { unavailable } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { addDuration, type Duration, formatDuration, seconds } from '../core/time.ts';
+import { decodeAnswer, encode } from '../dev-client/encoding.ts';
+import type { JobChecks } from '../operations/source.ts';
 import { type DevEvent, toReason } from './events.ts';
 import { type DevPlan, workerTimes } from './plan.ts';
 
@@ -27,6 +31,8 @@ export interface ProcessSettings {
 
 export interface WorkerTask {
   readonly resources: Resources;
+  /** The URL of the services in memory. Without it, the queues are in an emulator. */
+  readonly devUrl: string | undefined;
   /** Schedules need the project's code, so one of the workers runs them. */
   readonly runsSchedules: boolean;
 }
@@ -36,7 +42,18 @@ export type WorkerMessage =
   | { readonly kind: 'ready'; readonly plan: DevPlan }
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'imported'; readonly file: string }
-  | { readonly kind: 'event'; readonly event: DevEvent };
+  | { readonly kind: 'event'; readonly event: DevEvent }
+  | { readonly kind: 'checked'; readonly id: string; readonly answer: string };
+
+/** What the dev server asks of a process. `args` and the `answer` to a check are encoded. */
+export type ServerMessage =
+  | { readonly kind: 'stop' }
+  | {
+      readonly kind: 'check';
+      readonly id: string;
+      readonly method: keyof JobChecks;
+      readonly args: string;
+    };
 
 /** The extension is `.ts` in the repository and `.js` in the published package. */
 const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta.url);
@@ -55,9 +72,13 @@ export function readPlan(settings: ProcessSettings): Promise<DevPlan> {
 export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
   const shutdown = new AbortController();
   const { signal } = shutdown;
-  let onStart = (_hasLoaded: boolean): void => {};
+  let current: ChildProcess | undefined;
+  let onStart = (_loaded: ChildProcess | undefined): void => {};
   const firstStart = new Promise<boolean>((resolve) => {
-    onStart = resolve;
+    onStart = (loaded) => {
+      current = loaded;
+      resolve(loaded !== undefined);
+    };
   });
   async function keepRunning(): Promise<void> {
     const emit = skipRepeatedLoadErrors(settings.emit);
@@ -71,7 +92,11 @@ export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
     shutdown.abort();
     return running;
   }
-  return { firstStart, stop };
+  const checks: JobChecks = {
+    checkRequest: (...args) => requestCheck(current, 'checkRequest', args),
+    checkNotification: (...args) => requestCheck(current, 'checkNotification', args),
+  };
+  return { firstStart, stop, checks };
 }
 
 /** While the code on disk is broken, every restart fails with the same error. */
@@ -88,7 +113,7 @@ async function runWorker(
   settings: ProcessSettings,
   task: WorkerTask,
   shutdown: AbortSignal,
-  onStart: (hasLoaded: boolean) => void,
+  onStart: (loaded: ChildProcess | undefined) => void,
 ): Promise<void> {
   const { emit } = settings;
   const { child, ready, exitReason } = startProcess(settings, task);
@@ -96,12 +121,12 @@ async function runWorker(
   const unsubscribe = onAbort(shutdown, () => requestStop(child));
   try {
     await ready;
-    onStart(true);
+    onStart(child);
     emit({ kind: 'worker-started', pid });
     const reason = await exitReason;
     if (!shutdown.aborted || child.exitCode !== 0) emit({ kind: 'worker-crashed', pid, reason });
   } catch (error) {
-    onStart(false);
+    onStart(undefined);
     child.kill('SIGKILL');
     if (!shutdown.aborted) emit({ kind: 'load-failed', name: 'worker', reason: toReason(error) });
   } finally {
@@ -111,10 +136,38 @@ async function runWorker(
 
 /** Sends a message, because SIGTERM would end a process at once on Windows. */
 function requestStop(child: ChildProcess): void {
-  child.send('stop', () => {});
+  child.send({ kind: 'stop' } satisfies ServerMessage, () => {});
   const deadline = addDuration(systemClock.now(), workerTimes.killTimeout);
   const cancelAlarm = systemClock.alarm(deadline, () => child.kill('SIGKILL'));
   child.once('exit', cancelAlarm);
+}
+
+const checkTimeout = seconds(30);
+
+/** The schemas are the project's code, so a worker checks what the console submits. @throws Failure `worker-missing` */
+async function requestCheck<Result>(
+  child: ChildProcess | undefined,
+  method: keyof JobChecks,
+  args: readonly unknown[],
+): Promise<Result> {
+  const id = randomUUID();
+  let answer: string | undefined;
+  if (child?.connected) {
+    const answered = new AbortController();
+    const stopListening = onMessage(child, 'checked', (message) => {
+      if (message.id !== id) return;
+      answer = message.answer;
+      answered.abort();
+    });
+    child.send({ kind: 'check', id, method, args: encode(args) } satisfies ServerMessage, () => {});
+    await systemClock.sleep(checkTimeout, answered.signal);
+    stopListening();
+  }
+  if (answer !== undefined) return decodeAnswer(answer);
+  throw unavailable(
+    'worker-missing',
+    'no worker has answered, so the data could not be checked. Look at the terminal of lanekeeper dev, and try again',
+  );
 }
 
 function startProcess(settings: ProcessSettings, task?: WorkerTask) {
@@ -152,15 +205,18 @@ function startProcess(settings: ProcessSettings, task?: WorkerTask) {
   return { child, ready, exitReason };
 }
 
+/** Returns a function that stops listening. */
 function onMessage<Kind extends WorkerMessage['kind']>(
   child: ChildProcess,
   kind: Kind,
   listener: (message: Extract<WorkerMessage, { kind: Kind }>) => void,
-): void {
-  child.on('message', (data) => {
+): () => void {
+  const filter = (data: unknown): void => {
     const { lanekeeper: message } = Object(data);
     if (message?.kind === kind) listener(message);
-  });
+  };
+  child.on('message', filter);
+  return () => child.off('message', filter);
 }
 
 /** Shows control characters other than tabs as text, because logs and uncaught errors can quote a message's body. */

@@ -52,13 +52,9 @@ export function createMemoryStore(
   stream: ChangeStream,
   userTables: readonly TableReference[],
 ): MemoryStore {
-  const tablesWithTtl = [tables.messages, ...userTables].map(resolveTable);
-  return new MemoryStore({
-    [tables.jobs]: { stream, indexes: jobIndexes, ttl: 'ttl' },
-    ...Object.fromEntries(
-      tablesWithTtl.map(({ name, timeToLiveAttribute: ttl, ...keys }) => [name, { keys, ttl }]),
-    ),
-  });
+  const store = new MemoryStore({ [tables.jobs]: { stream, indexes: jobIndexes, ttl: 'ttl' } });
+  for (const table of [tables.messages, ...userTables]) store.createPlainTable(table);
+  return store;
 }
 
 /** DynamoDB in memory. A commit is atomic, because it checks its conditions and writes without an `await`. */
@@ -67,23 +63,14 @@ export class MemoryStore implements Store {
   #indexPauses = 0;
 
   constructor(definitions: Readonly<Record<string, TableSettings>>) {
-    for (const [name, { keys = defaultKeySchema, ...settings }] of Object.entries(definitions))
-      this.#tables.set(name, {
-        ...settings,
-        ...keys,
-        name,
-        rows: new Map(),
-        primaryIndex: new MemoryIndex({ pk: keys.partitionKey.name, sk: keys.sortKey?.name ?? '' }),
-        secondaryIndexes: new Map(
-          settings.indexes?.map(({ index, key, projects }) => [
-            index,
-            new MemoryIndex(key, projects),
-          ]),
-        ),
-        heldRows: new Map(),
-        staleRows: undefined,
-        listeners: [],
-      });
+    for (const [name, settings] of Object.entries(definitions))
+      this.#tables.set(name, createTable(name, settings));
+  }
+
+  /** Creates an empty table without indexes or a stream. It replaces any table with the same name. */
+  createPlainTable(table: TableReference): void {
+    const { name, timeToLiveAttribute: ttl, ...keys } = resolveTable(table);
+    this.#tables.set(name, createTable(name, { keys, ttl }));
   }
 
   knows(table: string): boolean {
@@ -245,6 +232,22 @@ export class MemoryStore implements Store {
     const names = [...this.#tables.keys()].join(', ');
     throw unavailable('table-unknown', `table "${name}" does not exist. Use one of: ${names}`);
   }
+}
+
+function createTable(name: string, { keys = defaultKeySchema, ...settings }: TableSettings): Table {
+  return {
+    ...settings,
+    ...keys,
+    name,
+    rows: new Map(),
+    primaryIndex: new MemoryIndex({ pk: keys.partitionKey.name, sk: keys.sortKey?.name ?? '' }),
+    secondaryIndexes: new Map(
+      settings.indexes?.map(({ index, key, projects }) => [index, new MemoryIndex(key, projects)]),
+    ),
+    heldRows: new Map(),
+    staleRows: undefined,
+    listeners: [],
+  };
 }
 
 function checkSizes(rows: readonly (Row | undefined)[]): void {

@@ -164,8 +164,8 @@ export function runsInContainer(job: Job, { runOn, jobs = [] }: SharedParts['set
   return runOn === 'container' || containerJobs.map(getQueueName).includes(getQueueName(job));
 }
 
-function createQueuePair(
-  { clock, random }: SharedParts,
+export function createQueuePair(
+  { clock, random }: Pick<Backend, 'clock' | 'random'>,
   name: string,
   timeout: Duration,
   maxReceiveCount: number = sqsMaximum.receiveCount,

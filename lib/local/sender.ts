@@ -78,9 +78,11 @@ function sendMessage(name: string, target: SendTarget, message: OutgoingMessage)
 export class MemoryTopic {
   readonly #subscribers: readonly MemoryQueue[];
   readonly #deduplication: DeduplicationWindow;
-  readonly #published: MessageInput[] = [];
+  readonly #published: MessageInput[] | undefined;
 
-  constructor(clock: Clock, subscribers: readonly MemoryQueue[]) {
+  /** Tests read all messages later. A process that runs for days turns off `keepsMessages`. */
+  constructor(clock: Clock, subscribers: readonly MemoryQueue[], { keepsMessages = true } = {}) {
+    this.#published = keepsMessages ? [] : undefined;
     this.#subscribers = subscribers;
     this.#deduplication = new DeduplicationWindow(clock);
   }
@@ -88,7 +90,7 @@ export class MemoryTopic {
   /** @throws Failure if SNS would refuse the message */
   send(message: MessageInput): void {
     validateMessage(message, true, sizeLimits.snsMessage);
-    this.#published.push(message);
+    this.#published?.push(message);
     if (this.#deduplication.findOriginal(message) !== undefined) return;
     this.#deduplication.add(message, message.dedupId);
     for (const queue of this.#subscribers) queue.send(message);
@@ -96,7 +98,7 @@ export class MemoryTopic {
 
   /** Returns all accepted messages in order, including duplicates. */
   published(): readonly MessageInput[] {
-    return this.#published;
+    return this.#published ?? [];
   }
 }
 

@@ -86,7 +86,7 @@ describe('wrong usage', () => {
     ['doctor prod', /^usage-wrong: expected no arguments, got "prod"/],
     ['doctor --stack x --endpoint localhost:4566', /^setting-malformed: .*got "localhost:4566"/],
     ['console --no-open --config none.ts', /^config-missing: there is no file .*none\.ts/],
-    ['dev --port 1', /^usage-wrong: Unknown option '--port' \(see "lanekeeper dev --help"\)/],
+    ['dev --host 1', /^usage-wrong: Unknown option '--host' \(see "lanekeeper dev --help"\)/],
   ])('"%s" prints one line and exits with 2', async (commandLine, message) => {
     const { code, stdout, stderr } = await runCli(commandLine.split(' '));
 

@@ -1,13 +1,19 @@
 import { execSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseEnv } from 'node:util';
 import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { formatRunHint } from '../../lib/cli/dev.ts';
-import { configWithIdleQueues, createProjectFolder, waitUntil } from '../dev/project.ts';
+import {
+  configWithIdleQueues,
+  configWithJobs,
+  createFolder,
+  isAlive,
+  waitUntil,
+  writeConfig,
+} from '../dev/project.ts';
 import {
   deploymentEnv,
   emulatorEndpoint,
@@ -21,7 +27,8 @@ describe('lanekeeper dev refuses to start', () => {
   const args = ['dev', '--endpoint', unreachableEndpoint];
 
   it.each([
-    [['dev'], /^endpoint-missing: .*needs an emulator.*AWS_ENDPOINT_URL/],
+    [['dev', '--prefix', 'shop'], /^usage-wrong: --prefix .* needs --endpoint/],
+    [['dev', '--port', '70000'], /^usage-wrong: --port .*got "70000"/],
     [['dev', '--endpoint', 'localhost:4566'], /^setting-malformed: .*got "localhost:4566"/],
     [[...args, '--prefix', 'My_App'], /^setting-malformed: --prefix .*got "My_App"/],
     [[...args, '--workers', '0'], /^usage-wrong: --workers .*got "0"/],
@@ -76,7 +83,10 @@ describe('lanekeeper dev refuses to start', () => {
       targets: { own: QueueUrl },
     });
 
-    const { code, stdout, stderr } = await runCli(['dev'], { cwd, env });
+    const { code, stdout, stderr } = await runCli(['dev', '--endpoint', emulatorEndpoint], {
+      cwd,
+      env,
+    });
 
     const codes = splitLines(stderr).map((line) => line.split(':')[0]);
     expect(codes.toSorted()).toEqual([
@@ -93,7 +103,7 @@ describe('lanekeeper dev refuses to start', () => {
   });
 });
 
-describe('lanekeeper dev', () => {
+describe('lanekeeper dev --endpoint', () => {
   const spawnDev = (cwd: string, prefix: string) =>
     spawnCli(
       [
@@ -107,31 +117,6 @@ describe('lanekeeper dev', () => {
       ],
       { cwd },
     );
-
-  it('stops at Ctrl-C while the config hangs, and leaves no process behind', async () => {
-    const cwd = createFolder(
-      `import { writeSync } from 'node:fs'; writeSync(1, 'loading in ' + process.pid + '\\n'); for (;;);`,
-    );
-    await using cli = spawnDev(cwd, 'hang');
-    const [, pid] = await cli.waitForOutput(/loading in (\d+)\n/);
-
-    expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
-    await waitUntil(() => !isAlive(Number(pid)));
-  });
-
-  it('leaves no process behind when it is killed, even one whose code blocks', async () => {
-    const cwd = createFolder(
-      `import { writeSync } from 'node:fs'; writeSync(1, 'loading in ' + process.pid + '\\n');
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);`,
-    );
-    await using cli = spawnDev(cwd, 'orphan');
-    const [, pid] = await cli.waitForOutput(/loading in (\d+)\n/);
-    expect(isAlive(Number(pid))).toBe(true);
-
-    cli.child.kill('SIGKILL');
-
-    await waitUntil(() => !isAlive(Number(pid)));
-  });
 
   it('lists its resources, notices edits during and right after its start, and leaves no process behind', async () => {
     const cwd = createFolder(configWithIdleQueues('first'));
@@ -157,47 +142,14 @@ describe('lanekeeper dev', () => {
     const cwd = createFolder(configWithIdleQueues('orders'));
     await using cli = spawnDev(cwd, 'names');
     const [, name = ''] = await cli.waitForOutput(/^queue +(\S+) /m);
-    const env = parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
 
-    const sent = await runCli(['queues', 'send', name, 'hello', '--group', 'bob'], { env });
-    const listed = await runCli(['dead-letters', 'list', name], { env });
-    const released = await runCli(['groups', 'release', name, 'bob'], { env });
+    const sent = await runCli(['queues', 'send', name, 'hello', '--group', 'bob'], { cwd });
+    const listed = await runCli(['dead-letters', 'list', name], { cwd });
+    const released = await runCli(['groups', 'release', name, 'bob'], { cwd });
 
     expect([sent.code, listed.code]).toEqual([0, 0]);
     expect(released.stderr).toContain(`group bob of ${name} is not parked`);
     await cli.waitForOutput(new RegExp(`^${name}  1 done`, 'm'));
-  });
-
-  it('is shown by the console while it runs, or if its variables are loaded', async () => {
-    const cwd = createFolder(configWithIdleQueues('orders'));
-    await using cli = spawnDev(cwd, 'shown');
-    await cli.waitForOutput(/^settings /m);
-    const variables = parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
-    const showsDev = async (flags: string[], env = {}) => {
-      await using page = spawnCli(['console', '--no-open', ...flags], { cwd, env });
-      const [url] = await page.waitForOutput(/http\S+\/(?=\n)/);
-      const reader = (await fetch(`${url}changes`)).body?.getReader();
-      const changes = new TextDecoder().decode((await reader?.read())?.value);
-      await reader?.cancel();
-      return changes.includes(emulatorEndpoint) && changes.includes('"readErrors":[]');
-    };
-
-    expect(await showsDev([])).toBe(true);
-    expect(await showsDev(['--playground'])).toBe(false);
-    cli.child.kill('SIGKILL');
-    await cli.result;
-    expect(await showsDev([])).toBe(false);
-    expect(await showsDev([], variables)).toBe(true);
-  });
-
-  it('reloads a config that is edited during the start', async () => {
-    const editItself = `(await import('node:fs')).writeFileSync(import.meta.filename, ${JSON.stringify(configWithJobs('first', 'second'))});`;
-    const cwd = createFolder(`${configWithJobs('first')}\n${editItself}`);
-    await using cli = spawnDev(cwd, 'early');
-
-    await cli.waitForOutput(/reloaded, added: \S+-commands-second/);
-
-    expect(await cli.interrupt()).toMatchObject({ code: 0 });
   });
 
   it('prints a command for the user’s scripts, and updates their variables before it reports a reload', async () => {
@@ -259,25 +211,6 @@ describe('the command for the user’s scripts', () => {
   });
 });
 
-function createFolder(config?: string): string {
-  const { folder, removeFolder } = createProjectFolder();
-  onTestFinished(removeFolder);
-  if (config !== undefined) writeConfig(folder, config);
-  return folder;
-}
-
-function writeConfig(folder: string, config: string): void {
-  writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
-}
-
-function configWithJobs(...names: readonly string[]): string {
-  return `
-    import { defineConfig, defineJob } from 'lanekeeper';
-    import * as v from 'valibot';
-    const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => {} });
-    export default defineConfig({ jobs: ${JSON.stringify(names)}.map(job) });`;
-}
-
 function createTableWithoutStream(TableName: string) {
   return new DynamoDBClient({}).send(
     new CreateTableCommand({
@@ -293,13 +226,4 @@ function createTableWithoutStream(TableName: string) {
       ],
     }),
   );
-}
-
-/** A killed process counts as alive until its parent has collected its exit status. */
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }

@@ -1,34 +1,29 @@
 import { expect, it, vi } from 'vitest';
-import { createResources } from '../../lib/aws/emulator/create-resources.ts';
-import { onAws } from '../../lib/aws/index.ts';
 import { systemClock } from '../../lib/batch/system-clock.ts';
-import { min, seconds } from '../../lib/core/time.ts';
+import { milliseconds, min } from '../../lib/core/time.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import type { DevEvent } from '../../lib/dev/events.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
-import { uniqueName } from '../aws/support/queues.ts';
-import { emulatorEndpoint } from '../support/cli.ts';
+import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
+import { type Observer, overrideBackend } from '../../lib/ports/backend.ts';
 import { waitUntil } from './project.ts';
+import { emptyPlan } from './services.ts';
 
 it('the dev server runs the sweeper and the timer at intervals', async () => {
-  const endpoint = emulatorEndpoint;
-  const plan = { endpoint, prefix: uniqueName(), tables: [], queues: [] };
-  const { tables, bucket, targets } = await createResources(plan);
-  const backend = onAws({ tables, bucket, targets, jobs: {} });
+  using services = new MemoryServices();
+  const deployment = await services.deploy(emptyPlan);
+  const { backend } = deployment;
   const { sleep } = systemClock;
   using _shortSleep = vi
     .spyOn(systemClock, 'sleep')
-    .mockImplementation((duration, signal) => sleep(min(duration, seconds(1)), signal));
+    .mockImplementation((duration, signal) => sleep(min(duration, milliseconds(50)), signal));
   using query = vi.spyOn(backend.store, 'query');
   const kinds: string[] = [];
+  const observe: Observer = ({ kind }) => void kinds.push(kind);
   const events: DevEvent[] = [];
   const shutdown = new AbortController();
 
   const running = runBuiltInFunctions({
-    endpoint,
-    jobsTable: tables['jobs'] ?? '',
-    wakeUpQueueUrl: targets['wake-ups'] ?? '',
-    getBackend: () => overrideBackend(backend, { observe: ({ kind }) => void kinds.push(kind) }),
+    getDeployment: () => ({ ...deployment, backend: overrideBackend(backend, { observe }) }),
     signal: shutdown.signal,
     emit: (event) => events.push(event),
   });

@@ -40,14 +40,10 @@ function queueSource(name: string, settings: string, timeout = seconds(120)): st
   return `defineQueue({ name: '${name}', parse: String, timeout: ${timeout}, ${settings} })`;
 }
 
-/** Returns the source of a config whose queues have these settings, and use these tables. */
-function configWithQueues(settings: Record<string, string>, tables: string[] = []): string {
-  const queues = Object.entries(settings).map(([name, own]) => queueSource(name, `uses, ${own}`));
-  return `
-    import { object, string } from 'valibot';
-    const item = object({ id: string() });
-    const uses = ${JSON.stringify(tables)}.map((name) => defineTable({ name, item, partitionKey: 'id' }));
-    export default defineConfig({ queues: [${queues}] });`;
+/** Returns the source of a config whose queues have these settings. */
+function configWithQueues(settings: Record<string, string>): string {
+  const queues = Object.entries(settings).map(([name, own]) => queueSource(name, own));
+  return `export default defineConfig({ queues: [${queues}] });`;
 }
 
 /** Returns the source of a `handle` that logs an expression for each message. */
@@ -177,7 +173,7 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
     await waitUntil(() => project.readLog().includes('A1'));
     expect(project.getEvents('load-failed')).toContainEqual({
       kind: 'load-failed',
-      name: `${project.prefix}-bad.fifo`,
+      name: 'bad.fifo',
       reason: expect.stringMatching(/concurrency.*got 0/),
     });
   });
@@ -203,9 +199,9 @@ describe('a reload', () => {
     expect(project.getEvents('reloaded')).toEqual([
       {
         kind: 'reloaded',
-        added: [`${project.prefix}-more.fifo`],
-        removed: [`${project.prefix}-gone.fifo`],
-        environment: project.server.environment,
+        added: ['more.fifo'],
+        removed: ['gone.fifo'],
+        environment: { LANEKEEPER_DEV: project.url },
       },
     ]);
   });
@@ -259,26 +255,6 @@ describe('a reload', () => {
     await waitForSuccess(project, 'one');
   });
 
-  it('gives the names of new tables to all workers, even while messages arrive', async () => {
-    const queues = {
-      own: loggingHandler(`body + ' ' + /new/.test(process.env.LANEKEEPER_TABLES)`),
-    };
-    await using project = await startProject(configWithQueues(queues, ['old']), { workers: 2 });
-
-    project.writeConfig(configWithQueues(queues, ['old', 'new']));
-    let isReloading = true;
-    const reload = project.reload().then(() => {
-      isReloading = false;
-    });
-    for (let n = 0; isReloading; n++) await project.send('own.fifo', `during-${n}`, `${n}`);
-    await reload;
-    for (const n of [1, 2, 3, 4]) await project.send('own.fifo', `after-${n}`, `after-${n}`);
-
-    const readLaterLines = () => project.readLog().filter((line) => line.startsWith('after'));
-    await waitUntil(() => readLaterLines().length === 4);
-    expect(readLaterLines().filter((line) => !line.endsWith('true'))).toEqual([]);
-  });
-
   it('starts nothing if the server stops in the meantime', async () => {
     await using project = await startProject(configWithQueues({ own }));
     project.writeConfig(configWithQueues({ own, late: own }));
@@ -300,13 +276,18 @@ describe('a reload', () => {
     expect(project.getEvents('load-failed')).toMatchObject([
       { name: 'config', reason: expect.stringContaining('half written') },
     ]);
+    expect(project.server.getLoadState().loadError).toContain('half written');
+
+    project.writeConfig(configWithQueues({ own }));
+    await project.reload();
+    expect(project.server.getLoadState().loadError).toBeUndefined();
   });
 
   it('keeps the old workers if the code breaks before the new ones have loaded it', async () => {
     await using project = await startProject(configWithQueues({ own }));
     const breakItself = `appendFileSync(import.meta.filename, 'const = ;');`;
 
-    project.writeConfig(`${configWithQueues({ own })} ${breakItself}`);
+    project.writeConfig(`${configWithQueues({ renamed: own })} ${breakItself}`);
     await project.reload();
 
     expect(project.getEvents('reloaded')).toEqual([]);
@@ -320,9 +301,7 @@ describe('a reload', () => {
     project.writeConfig(configWithQueues({ own, more: own }));
     await Promise.all([project.reload(), project.reload()]);
 
-    expect(project.getEvents('reloaded').map(({ added }) => added)).toEqual([
-      [`${project.prefix}-more.fifo`],
-    ]);
+    expect(project.getEvents('reloaded').map(({ added }) => added)).toEqual([['more.fifo']]);
   });
 });
 

@@ -30,12 +30,11 @@ it('says how jobs and messages have ended, and counts only successes as done', a
     project.getEvents('responded').filter(({ name }) => name.endsWith('.fifo'));
   await waitUntil(() => getCounts().length > 0);
 
-  const { prefix } = project;
   expect(project.getEvents('outcome').map(formatDevEvent).toSorted()).toEqual([
-    `${prefix}-commands-order.fifo  job order "bad" failed: no-stock: nothing is left`,
-    `${prefix}-commands-order.fifo  job order "good" succeeded`,
-    `${prefix}-commands-order.fifo  job order "slow" waits`,
-    `${prefix}-own.fifo  message ${MessageId} was dead-lettered: no-stock: nothing is left`,
+    `commands-order.fifo  job order "bad" failed: no-stock: nothing is left`,
+    `commands-order.fifo  job order "good" succeeded`,
+    `commands-order.fifo  job order "slow" waits`,
+    `own.fifo  message ${MessageId} was dead-lettered: no-stock: nothing is left`,
   ]);
-  expect(getCounts()).toMatchObject([{ name: `${prefix}-own.fifo`, count: 1, failed: 0 }]);
+  expect(getCounts()).toMatchObject([{ name: `own.fifo`, count: 1, failed: 0 }]);
 });

@@ -18,9 +18,8 @@ describe('a dev server', () => {
 
     await waitUntil(() => project.readLog().length === 2);
     expect(project.readLog().toSorted()).toEqual(['remind', 'welcome']);
-    expect(Object.keys(project.server.resources.queues)).toEqual([
-      'wake-ups',
-      'commands-mail.fifo',
+    expect(project.server.createSource('shop').catalog.queues).toMatchObject([
+      { name: 'mail', kind: 'job', jobs: ['welcome', 'remind'] },
     ]);
   });
 });

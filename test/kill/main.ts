@@ -7,13 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Context } from 'aws-lambda';
 import { exportJob } from '../../functions/export/job.ts';
-import { onAws } from '../../lib/aws/index.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
+import { createEmulatorServices } from '../../lib/dev/emulator/emulator-services.ts';
 import { createDevPlan } from '../../lib/dev/plan.ts';
-import { prepareResources } from '../../lib/dev/resources.ts';
 import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { overrideBackend } from '../../lib/ports/backend.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { showProgress } from '../../scripts/process.ts';
 import { setup } from '../aws/emulator.ts';
@@ -76,23 +76,15 @@ async function deploy() {
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   // Only its queue is used.
   const audit = defineConsumer({ name: 'audit', events: exportJob, async handle() {} });
-  const { tables, bucket, targets, queues } = await prepareResources(
+  const services = createEmulatorServices({ endpoint, prefix: `kill-${process.pid}`, env: {} });
+  const deployment = await services.deploy(
     createDevPlan({ jobs: [exportJob], consumers: [audit] }),
-    { endpoint, prefix: `kill-${process.pid}`, env: {} },
   );
-  const backend = onAws({
-    tables,
-    bucket,
-    targets,
-    jobs: { export: 'defaults' },
-    observe: () => {},
-  });
+  const { tables, bucket, targets, queues } = deployment.resources;
+  const backend = overrideBackend(deployment.backend, { observe: () => {} });
   const shutdown = new AbortController();
   const builtInFunctions = runBuiltInFunctions({
-    endpoint,
-    jobsTable: tables['jobs'] ?? '',
-    wakeUpQueueUrl: queues['wake-ups']?.url ?? '',
-    getBackend: () => backend,
+    getDeployment: () => ({ ...deployment, backend }),
     signal: shutdown.signal,
     emit: (event) => 'reason' in event && console.log(event),
   });

@@ -57,3 +57,16 @@ export function findHandle(records: readonly SQSRecord[], body: string): string 
     throw new Error(`${found.length} records have the body ${body}`);
   return found[0].receiptHandle;
 }
+
+/** Receives and deletes up to ten messages, in the format of the sender's contract. */
+export function drainQueue(queue: MemoryQueue) {
+  const records = queue.receive(10);
+  for (const { receiptHandle } of records) queue.delete(receiptHandle);
+  return records.map(({ body, attributes, messageAttributes }) => ({
+    body,
+    group: attributes.MessageGroupId ?? '',
+    attributes: Object.fromEntries(
+      Object.entries(messageAttributes).map(([name, { stringValue = '' }]) => [name, stringValue]),
+    ),
+  }));
+}

@@ -9,7 +9,7 @@ import { VirtualClock } from '../../lib/local/virtual-clock.ts';
 import { createMessage, senderContract } from '../contract/sender.contract.ts';
 import { standardQueueContract } from '../contract/standard-queue.contract.ts';
 import { testTime } from '../support/job-rows.ts';
-import { advanceSync, createQueue, messageNamed } from './queues.ts';
+import { advanceSync, createQueue, drainQueue, messageNamed } from './queues.ts';
 
 function createSender(kind: 'queue' | 'topic') {
   const clock = new VirtualClock(testTime(0));
@@ -31,20 +31,7 @@ async function openContractTarget(kind: 'queue' | 'topic') {
     sender,
     target: 'events',
     maxBytes: kind === 'queue' ? sizeLimits.sqsMessage : sizeLimits.snsMessage,
-    arrived: async () => {
-      const records = queue.receive(10);
-      for (const { receiptHandle } of records) queue.delete(receiptHandle);
-      return records.map(({ body, attributes, messageAttributes }) => ({
-        body,
-        group: attributes.MessageGroupId ?? '',
-        attributes: Object.fromEntries(
-          Object.entries(messageAttributes).map(([name, { stringValue = '' }]) => [
-            name,
-            stringValue,
-          ]),
-        ),
-      }));
-    },
+    arrived: async () => drainQueue(queue),
   };
 }
 

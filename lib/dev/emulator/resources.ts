@@ -1,10 +1,10 @@
-import { checkResources, notFifoFailure } from '../aws/doctor/check-resources.ts';
-import { createResources, type Resources } from '../aws/emulator/create-resources.ts';
-import { findResources } from '../aws/emulator/find-resources.ts';
-import { resolveTargets } from '../aws/settings.ts';
-import type { Failure } from '../core/failure.ts';
-import { environmentVariables, needsFifo, targets } from '../core/resources.ts';
-import { type DevPlan, workerTimes } from './plan.ts';
+import { checkResources, notFifoFailure } from '../../aws/doctor/check-resources.ts';
+import { createResources, type Resources } from '../../aws/emulator/create-resources.ts';
+import { findResources } from '../../aws/emulator/find-resources.ts';
+import { resolveTargets } from '../../aws/settings.ts';
+import type { Failure } from '../../core/failure.ts';
+import { environmentVariables, needsFifo, targets } from '../../core/resources.ts';
+import { type DevPlan, workerTimes } from '../plan.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */
@@ -44,7 +44,7 @@ async function findOrCreateResources(
     const queueNames = queues.map(({ name }) => name);
     const failures = await checkResources({ endpoint });
     throwIfAny([...failures, ...checkOwnQueues(queueNames, env)]);
-    const timerQueues = plan.jobs.length > 0 ? [targets.wakeUps] : [];
+    const timerQueues = plan.catalog.jobs.length > 0 ? [targets.wakeUps] : [];
     return findResources(endpoint, env, [...queueNames, ...timerQueues]);
   }
   // Checking the bucket first gives a clear error if the emulator is not running.

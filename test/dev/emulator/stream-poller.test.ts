@@ -1,11 +1,11 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { StreamPage, StreamShard } from '../../lib/aws/emulator/stream-source.ts';
-import { systemClock } from '../../lib/batch/system-clock.ts';
-import type { DevEvent } from '../../lib/dev/events.ts';
-import { pollStream, type StreamPoller } from '../../lib/dev/stream-poller.ts';
-import type { Clock } from '../../lib/ports/clock.ts';
-import { waitUntil } from './project.ts';
+import type { StreamPage, StreamShard } from '../../../lib/aws/emulator/stream-source.ts';
+import { systemClock } from '../../../lib/batch/system-clock.ts';
+import { pollStream, type StreamPoller } from '../../../lib/dev/emulator/stream-poller.ts';
+import type { DevEvent } from '../../../lib/dev/events.ts';
+import type { Clock } from '../../../lib/ports/clock.ts';
+import { waitUntil } from '../project.ts';
 
 /** Each sleep lasts one turn of the event loop, so that no test waits for the poller's intervals. */
 function createInstantClock(): Clock & { sleepCount: number } {

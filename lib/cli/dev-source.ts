@@ -1,0 +1,31 @@
+import { onAws } from '../aws/on-aws.ts';
+import { environmentVariables } from '../core/resources.ts';
+import { DevConnection } from '../dev-client/connection.ts';
+import { createDevQueueAdmin } from '../dev-client/ports.ts';
+import type { Source } from '../operations/source.ts';
+import type { Shell } from './command.ts';
+import { findRunningDev } from './dev-files.ts';
+
+type Target = Partial<Record<'stack' | 'endpoint' | 'region', string | undefined>>;
+
+/**
+ * Decides whether a command is meant for `lanekeeper dev`. Options come first, then variables. Without either, it loads
+ * the variables of a `dev` that runs in this folder.
+ *
+ * @returns the URL of the services, if they are those in the memory of `dev`
+ */
+export function selectDev({ env, cwd }: Shell, options: Target): string | undefined {
+  const { dev, tables, bucket, targets } = environmentVariables;
+  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
+  if (![dev, tables, bucket, targets].some((name) => env[name]))
+    Object.assign(env, findRunningDev(cwd)?.variables);
+  return env[dev] || undefined;
+}
+
+/** @throws Failure `setting-malformed`, `dev-unreachable` or `dev-refused` */
+export async function connectToDev(url: string): Promise<Source> {
+  const backend = onAws({ observe: () => {} });
+  const dev = new DevConnection(url);
+  const project = await dev.call<Pick<Source, 'name' | 'catalog'>>('dev/describeProject');
+  return { ...project, kind: 'dev', backend, queues: createDevQueueAdmin(dev), commandOptions: [] };
+}

@@ -1,0 +1,59 @@
+import { formatDeployedJobs } from '../../aws/deployed-jobs.ts';
+import { StreamSource } from '../../aws/emulator/stream-source.ts';
+import { onAws } from '../../aws/on-aws.ts';
+import { SqsQueueAdmin } from '../../aws/queue-admin.ts';
+import { createReceiverClient, openReceiver } from '../../aws/receiver.ts';
+import { systemClock } from '../../batch/system-clock.ts';
+import { environmentVariables, tables, targets } from '../../core/resources.ts';
+import { needsRelay } from '../../outbox/relay.ts';
+import type { QueueAdmin } from '../../ports/queue-admin.ts';
+import type { DevPlan } from '../plan.ts';
+import type { Deployment, Services } from '../services.ts';
+import { prepareResources, type ResourceSettings } from './resources.ts';
+import { pollStream } from './stream-poller.ts';
+
+/** The services of `lanekeeper dev --endpoint`. Their data outlives `dev`. */
+export function createEmulatorServices(settings: ResourceSettings): Services {
+  const admin = new SqsQueueAdmin({ endpoint: settings.endpoint });
+  return {
+    environment: { AWS_ENDPOINT_URL: settings.endpoint },
+    deploy: (plan) => deploy(settings, admin, plan),
+  };
+}
+
+/** @throws AggregateError with one Failure for each problem of the resources */
+async function deploy(
+  settings: ResourceSettings,
+  admin: QueueAdmin,
+  plan: DevPlan,
+): Promise<Deployment> {
+  const { endpoint } = settings;
+  const resources = await prepareResources(plan, settings);
+  const { queues, ...names } = resources;
+  const jobs = formatDeployedJobs(plan.deployedJobs);
+  return {
+    resources,
+    environment: {
+      AWS_ENDPOINT_URL: endpoint,
+      [environmentVariables.tables]: JSON.stringify(names.tables),
+      [environmentVariables.bucket]: names.bucket,
+      [environmentVariables.targets]: JSON.stringify(names.targets),
+      [environmentVariables.jobs]: JSON.stringify(jobs),
+      [environmentVariables.catalog]: JSON.stringify(plan.catalog.jobs),
+    },
+    backend: onAws({ ...names, jobs, endpoint }),
+    queues: admin,
+    readStream(reader) {
+      const source = new StreamSource(endpoint, names.tables[tables.jobs] ?? '');
+      return pollStream({
+        ...reader,
+        name: 'relay',
+        source,
+        filter: needsRelay,
+        clock: systemClock,
+      });
+    },
+    openWakeUps: () =>
+      openReceiver(createReceiverClient({ endpoint }), queues[targets.wakeUps]?.url ?? ''),
+  };
+}

@@ -1,0 +1,49 @@
+import { createHmac, randomBytes } from 'node:crypto';
+import { systemClock } from '../../batch/system-clock.ts';
+import { isEqualInConstantTime } from '../../core/constant-time.ts';
+import { addDuration, type Duration } from '../../core/time.ts';
+import { MemoryBucket } from '../../local/memory-bucket.ts';
+import { checkExpiresIn } from '../../ports/bucket.ts';
+
+/** A bucket in memory whose URLs work. They are signed as on S3, so that a link doesn't give away the token. */
+export class DownloadBucket extends MemoryBucket {
+  readonly #secret = randomBytes(32);
+  readonly #getServerUrl: () => string;
+
+  constructor(getServerUrl: () => string) {
+    super('results', systemClock);
+    this.#getServerUrl = getServerUrl;
+  }
+
+  override async url(key: string, expiresIn: Duration): Promise<string> {
+    checkExpiresIn(expiresIn);
+    const expires = String(addDuration(systemClock.now(), expiresIn));
+    const path = key.split('/').map(encodeURIComponent).join('/');
+    const query = new URLSearchParams({ expires, signature: this.#sign(key, expires) });
+    return new URL(`/files/${path}?${query}`, this.#getServerUrl()).href;
+  }
+
+  /** Answers a GET request for one of these URLs. */
+  async download(key: string, { expires = '', signature = '' }): Promise<Response> {
+    const refuse = (status: number, reason: string) => new Response(reason, { status });
+    if (!isEqualInConstantTime(signature, this.#sign(key, expires)))
+      return refuse(403, 'this link is not from the running lanekeeper dev. Ask for a new one');
+    if (Number(expires) <= systemClock.now())
+      return refuse(403, 'this link has expired. Ask for a new one');
+    const info = await this.head(key);
+    if (info === undefined) return refuse(404, 'this file has been deleted');
+    return new Response(this.open(key), {
+      headers: {
+        'content-type': info.contentType,
+        // The file has the console's origin, so a script in it must not run.
+        'content-security-policy': 'sandbox',
+        'x-content-type-options': 'nosniff',
+      },
+    });
+  }
+
+  #sign(key: string, expires: string): string {
+    const text = JSON.stringify([key, expires]);
+    return createHmac('sha256', this.#secret).update(text).digest('base64url');
+  }
+}

@@ -1,0 +1,126 @@
+// The part of SQS's JSON protocol that a producer needs (API reference, SendMessage and SendMessageBatch).
+import { randomUUID } from 'node:crypto';
+import * as v from 'valibot';
+import { isEqualInConstantTime } from '../../core/constant-time.ts';
+import { isFailure, permanent } from '../../core/failure.ts';
+import { md5 } from '../../core/ids.ts';
+import { mapValues, tryParseJson } from '../../core/json.ts';
+import { seconds } from '../../core/time.ts';
+import type { MemoryQueue } from '../../local/fifo-queue.ts';
+import type { MemoryServices } from './memory-services.ts';
+
+const optionalText = v.optional(v.string());
+
+const messageSchema = v.object({
+  MessageBody: v.string(),
+  MessageGroupId: optionalText,
+  MessageDeduplicationId: optionalText,
+  DelaySeconds: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(900)), 0),
+  MessageAttributes: v.optional(
+    v.record(
+      v.string(),
+      v.object({ DataType: v.string(), StringValue: optionalText, BinaryValue: optionalText }),
+    ),
+    {},
+  ),
+});
+
+const batchSchema = v.object({
+  Entries: v.pipe(v.array(v.looseObject({ Id: v.string() })), v.minLength(1), v.maxLength(10)),
+});
+
+/** Answers a request of an AWS SDK. Its credentials don't matter, because the queue's URL has the token. */
+export async function answerSqsRequest(
+  services: MemoryServices,
+  token: string,
+  request: Request,
+): Promise<Response> {
+  const headers = { 'content-type': 'application/x-amz-json-1.0' };
+  try {
+    return Response.json(await runAction(services, token, request), { headers });
+  } catch (error) {
+    const { Code, Message } = describeError(error);
+    const body = { __type: `com.amazonaws.sqs#${Code}`, message: Message };
+    return Response.json(body, { status: 400, headers });
+  }
+}
+
+async function runAction(services: MemoryServices, token: string, request: Request) {
+  if (request.headers.has('origin'))
+    throw permanent('AccessDenied', 'lanekeeper dev accepts no messages from a web page');
+  const action = request.headers.get('x-amz-target') ?? 'a request without X-Amz-Target';
+  if (!/^AmazonSQS\.SendMessage(Batch)?$/.test(action))
+    throw permanent(
+      'UnsupportedOperation',
+      `lanekeeper dev answers only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
+    );
+  const input = tryParseJson(await request.text());
+  const queue = findQueue(services, token, String(Object(input).QueueUrl));
+  return action.endsWith('Batch') ? sendBatch(queue, input) : sendMessage(queue, input);
+}
+
+function findQueue(services: MemoryServices, token: string, url: string): MemoryQueue {
+  const [, theirToken = '', name] = /\/([^/]+)\/queues\/([^/]+)$/.exec(url) ?? [];
+  if (!isEqualInConstantTime(theirToken, token))
+    throw permanent('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
+  const queues = services.listQueues();
+  const queue = queues.find((candidate) => candidate.name === name);
+  if (queue !== undefined) return queue;
+  const names = queues.map((known) => known.name).join(', ');
+  throw permanent('QueueDoesNotExist', `there is no queue "${name}". Use one of: ${names}`);
+}
+
+function sendBatch(queue: MemoryQueue, input: unknown) {
+  const response = { Successful: [] as object[], Failed: [] as object[] };
+  for (const entry of parse(batchSchema, input).Entries) {
+    try {
+      response.Successful.push({ Id: entry.Id, ...sendMessage(queue, entry) });
+    } catch (error) {
+      response.Failed.push({ Id: entry.Id, SenderFault: true, ...describeError(error) });
+    }
+  }
+  return response;
+}
+
+function sendMessage(queue: MemoryQueue, input: unknown) {
+  const message = parse(messageSchema, input);
+  if (queue.isFifo) checkFifoMessage(queue, message);
+  const { messageId } = queue.send({
+    body: message.MessageBody,
+    group: message.MessageGroupId ?? randomUUID(),
+    dedupId: message.MessageDeduplicationId ?? '',
+    delay: seconds(message.DelaySeconds),
+    attributes: mapValues(message.MessageAttributes, ({ DataType, StringValue, BinaryValue }) => ({
+      dataType: DataType,
+      ...(StringValue !== undefined && { stringValue: StringValue }),
+      ...(BinaryValue !== undefined && { binaryValue: BinaryValue }),
+    })),
+  });
+  return {
+    MessageId: messageId,
+    MD5OfMessageBody: md5(message.MessageBody),
+    SequenceNumber: queue.isFifo ? queue.peek(messageId)?.sequenceNumber : undefined,
+  };
+}
+
+function checkFifoMessage({ name }: MemoryQueue, message: v.InferOutput<typeof messageSchema>) {
+  for (const field of ['MessageGroupId', 'MessageDeduplicationId'] as const)
+    if (message[field] === undefined)
+      throw permanent('MissingParameter', `${name} is a FIFO queue, so a message needs a ${field}`);
+  if (message.DelaySeconds > 0)
+    throw permanent('delay-invalid', `${name} is a FIFO queue, so leave out DelaySeconds`);
+}
+
+function parse<Schema extends v.GenericSchema>(schema: Schema, input: unknown) {
+  const result = v.safeParse(schema, input);
+  if (result.success) return result.output;
+  const [issue] = result.issues;
+  throw permanent('request-invalid', `${v.getDotPath(issue) ?? 'the request'}: ${issue.message}`);
+}
+
+/** A code with a capital is one of SQS's own. For all other mistakes, SQS has one code. */
+function describeError(error: unknown) {
+  if (!isFailure(error)) throw error;
+  const Code = /^[A-Z]/.test(error.code) ? error.code : 'InvalidParameterValue';
+  return { Code, Message: error.message };
+}

@@ -1,0 +1,35 @@
+import type { DynamoDBStreamEvent } from 'aws-lambda';
+import type { Resources } from '../aws/emulator/create-resources.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { QueueAdmin } from '../ports/queue-admin.ts';
+import type { Receiver } from '../ports/receiver.ts';
+import type { DevEvent } from './events.ts';
+import type { DevPlan } from './plan.ts';
+
+export type Variables = Readonly<Record<string, string>>;
+
+/** The tables, bucket and queues of `lanekeeper dev`: in its own memory, or in an emulator. */
+export interface Services {
+  /** These keep a process away from AWS, even before the resources exist. */
+  readonly environment: Variables;
+  /** Creates the resources that are missing, and keeps the data of all others. */
+  deploy(plan: DevPlan): Promise<Deployment>;
+}
+
+/** The resources of one plan. */
+export interface Deployment {
+  readonly resources: Resources;
+  /** The variables that `onAws()` reads. */
+  readonly environment: Variables;
+  readonly backend: Backend;
+  readonly queues: QueueAdmin;
+  /** Passes the changes of jobs to the relay, until the signal fires. */
+  readStream(reader: StreamReader): Promise<void>;
+  openWakeUps(signal: AbortSignal): Promise<Receiver>;
+}
+
+export interface StreamReader {
+  invoke(event: DynamoDBStreamEvent): Promise<unknown>;
+  readonly signal: AbortSignal;
+  emit(event: DevEvent): void;
+}

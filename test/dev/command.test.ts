@@ -1,0 +1,111 @@
+import { once } from 'node:events';
+import { readFileSync, statSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { parseEnv } from 'node:util';
+import { describe, expect, it } from 'vitest';
+import { runCli, spawnCli, splitLines } from '../support/cli.ts';
+import {
+  configWithIdleQueues,
+  configWithJobs,
+  createFolder,
+  isAlive,
+  waitUntil,
+  writeConfig,
+} from './project.ts';
+
+const spawnDev = (cwd: string) => spawnCli(['dev', '--workers', '1'], { cwd });
+
+const consoleLine = /^console +(\S+)\n/m;
+
+const readVariables = (cwd: string) =>
+  parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
+
+describe('lanekeeper dev', () => {
+  it('serves the other commands in its folder, and a console that shows load errors', async () => {
+    const cwd = createFolder(configWithJobs('greet'));
+    await using cli = spawnDev(cwd);
+    const [, url] = await cli.waitForOutput(consoleLine);
+
+    const submitted = await runCli(['jobs', 'submit', 'greet', 'ada'], { cwd });
+    await cli.waitForOutput(/job greet "ada" succeeded/);
+    const shown = await runCli(['jobs', 'show', 'greet', 'ada'], { cwd });
+    const listed = await runCli(['dead-letters', 'list', 'greet'], { cwd });
+    const page = await runCli(['console', '--no-open'], { cwd });
+    writeConfig(cwd, `throw new Error('half written');`);
+    await cli.waitForOutput(/can't be loaded: Error: half written/);
+
+    expect([submitted.code, shown.code, listed.code]).toEqual([0, 0, 0]);
+    expect(shown.stdout).toContain('succeeded');
+    expect(page.stdout).toBe(`${url}\n`);
+    expect(await (await fetch(`${url}api/source`)).text()).toContain('half written');
+    expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
+  });
+
+  it('keeps its address in a private file, and explains a second start and a dead server', async () => {
+    const cwd = createFolder(configWithIdleQueues('orders'));
+    await using first = spawnDev(cwd);
+    const [, url] = await first.waitForOutput(consoleLine);
+    const env = readVariables(cwd);
+
+    const twice = await runCli(['dev'], { cwd });
+    first.child.kill('SIGKILL');
+    await first.result;
+    const dead = await runCli(['dead-letters', 'list', 'orders'], { cwd, env });
+    await using second = spawnDev(cwd);
+
+    expect((await second.waitForOutput(consoleLine))[1]).toBe(url);
+    expect(env).toEqual({ LANEKEEPER_DEV: url });
+    expect(statSync(join(cwd, '.lanekeeper/dev.env')).mode & 0o777).toBe(0o600);
+    expect(readFileSync(join(cwd, '.lanekeeper/.gitignore'), 'utf8')).toBe('*\n');
+    expect(twice.stderr).toMatch(/^port-taken: lanekeeper dev is already running in this folder/);
+    expect(dead.stderr).toMatch(/^dev-unreachable: .* Start it with "npx lanekeeper dev"/);
+  });
+
+  it('says so if another program has its port', async () => {
+    await using other = createServer().listen(0, '127.0.0.1');
+    await once(other, 'listening');
+    const { port } = Object(other.address());
+    const cwd = createFolder(configWithIdleQueues('orders'));
+
+    const { code, stderr } = await runCli(['dev', '--port', String(port)], { cwd });
+
+    expect(splitLines(stderr)).toEqual([expect.stringMatching(`^port-taken: .*${port}.* --port$`)]);
+    expect(code).toBe(1);
+  });
+
+  it('stops at Ctrl-C while the config hangs, and leaves no process behind', async () => {
+    const cwd = createFolder(
+      `import { writeSync } from 'node:fs'; writeSync(1, 'loading in ' + process.pid + '\\n'); for (;;);`,
+    );
+    await using cli = spawnDev(cwd);
+    const [, pid] = await cli.waitForOutput(/loading in (\d+)\n/);
+
+    expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
+    await waitUntil(() => !isAlive(Number(pid)));
+  });
+
+  it('leaves no process behind when it is killed, even one whose code blocks', async () => {
+    const cwd = createFolder(
+      `import { writeSync } from 'node:fs'; writeSync(1, 'loading in ' + process.pid + '\\n');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);`,
+    );
+    await using cli = spawnDev(cwd);
+    const [, pid] = await cli.waitForOutput(/loading in (\d+)\n/);
+    expect(isAlive(Number(pid))).toBe(true);
+
+    cli.child.kill('SIGKILL');
+
+    await waitUntil(() => !isAlive(Number(pid)));
+  });
+
+  it('reloads a config that is edited during the start', async () => {
+    const editItself = `(await import('node:fs')).writeFileSync(import.meta.filename, ${JSON.stringify(configWithJobs('first', 'second'))});`;
+    const cwd = createFolder(`${configWithJobs('first')}\n${editItself}`);
+    await using cli = spawnDev(cwd);
+
+    await cli.waitForOutput(/reloaded, added: commands-second/);
+
+    expect(await cli.interrupt()).toMatchObject({ code: 0 });
+  });
+});

@@ -1,0 +1,55 @@
+import { once } from 'node:events';
+import { SQSClient } from '@aws-sdk/client-sqs';
+import { serve } from '@hono/node-server';
+import { vi } from 'vitest';
+import { onAws } from '../../lib/aws/index.ts';
+import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
+import { createServiceRoutes } from '../../lib/dev/memory/routes.ts';
+import type { DevPlan } from '../../lib/dev/plan.ts';
+import type { Backend } from '../../lib/ports/backend.ts';
+
+export const emptyPlan: DevPlan = {
+  catalog: { jobs: [], queues: [] },
+  deployedJobs: {},
+  queues: [],
+  tables: [],
+};
+
+/** Serves the services of `lanekeeper dev` without workers, so that all messages stay in their queues. */
+export async function serveServices() {
+  const services = new MemoryServices();
+  const { fetch } = createServiceRoutes(services, 'token', () => {
+    throw new Error('these tests have no project');
+  });
+  const server = serve({ fetch, hostname: '127.0.0.1', port: 0, overrideGlobalObjects: false });
+  await once(server, 'listening');
+  services.url = `http://127.0.0.1:${Object(server.address()).port}/token/`;
+  return {
+    services,
+    backend: openBackend(services.url),
+    deploy: (plan: Partial<DevPlan>) => services.deploy({ ...emptyPlan, ...plan }),
+    async [Symbol.asyncDispose]() {
+      services[Symbol.dispose]();
+      await server[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Calls `onAws()` as an app does that has this value in `LANEKEEPER_DEV`. */
+export function openBackend(url: string, otherVariables: Record<string, string> = {}): Backend {
+  const variables = { ...otherVariables, LANEKEEPER_DEV: url };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+  try {
+    return onAws({ observe: () => {} });
+  } finally {
+    vi.unstubAllEnvs();
+  }
+}
+
+/** The SDK sends each request to the URL of its queue. */
+export function createSqsClient(): SQSClient {
+  const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
+  // Otherwise the SDK would warn at each request that this is not the endpoint of the region.
+  const logger = { debug() {}, info() {}, warn() {}, error() {} };
+  return new SQSClient({ region: 'us-east-1', credentials, logger });
+}
