@@ -51,6 +51,7 @@ describe('lanekeeper init', () => {
       'cd shop',
       'npm install',
       'npm test',
+      'npx lanekeeper dev',
       '',
     ]);
   });

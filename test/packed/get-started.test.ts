@@ -60,6 +60,20 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     expect(await project.shell('npx jest stack')).toMatch(/Tests: +1 passed/);
   });
 
+  it('lets a bundled app submit its job to dev', async () => {
+    await using dev = project.startDev();
+    await project.shell(
+      'npx esbuild functions/sign-up.ts --bundle --minify --platform=node --outfile=build/app.js',
+    );
+    await dev.waitForOutput(/^console /m);
+
+    const code = `require('./build/app.js').handler({ customerId: 'c-1', name: 'Ada' })`;
+    await project.run('node', '--env-file=.lanekeeper/dev.env', '-e', code);
+
+    await dev.waitForOutput(/job greet "c-1" succeeded/);
+    expect(project.readFile('build/app.js')).not.toContain('cursor/next');
+  });
+
   it('opens its config in the console', async () => {
     expect(await project.fetchConsolePage()).toContain('<title>');
   });

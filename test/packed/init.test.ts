@@ -1,15 +1,78 @@
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { chromium } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { findOrInstallChromium } from '../../scripts/console/chromium.ts';
 import { TempProject } from './temp-project.ts';
+
+const app = `
+  import { createJobs, declareJob } from 'lanekeeper';
+  import { onAws } from 'lanekeeper/aws';
+  import * as z from 'zod';
+  const greet = declareJob({ name: 'greet', input: z.any(), group: ({ customerId }) => customerId });
+  await createJobs(onAws()).submit(greet, { key: process.argv[2], input: { customerId: 'c-1', name: 'Ada' } });`;
+
+const waitingGreet = `
+  import { days, defineJob } from 'lanekeeper';
+  import * as z from 'zod';
+  export const greet = defineJob({
+    name: 'greet',
+    input: z.any(),
+    group: ({ customerId }) => customerId,
+    notifications: { go: z.boolean() },
+    async run(job) {
+      const saved = await job.step('note', async () => 'VERSION');
+      await job.waitFor('go', { timeout: days(1) });
+      console.log('step of the ' + saved + ' code, end of the VERSION code');
+    },
+  });`;
 
 describe('the project that lanekeeper init writes, with ES modules and Vitest', () => {
   const project = new TempProject();
   afterAll(() => project[Symbol.dispose]());
 
+  let setUpTime = 0;
+
   beforeAll(async () => {
     const tarball = inject('tarball');
     await project.installTools('--legacy-peer-deps', tarball, 'node@20.19.0');
+    const start = performance.now();
     await project.run('lanekeeper', 'init', '--from', tarball);
     await project.install();
+    setUpTime = performance.now() - start;
+  });
+
+  it('runs a job from a second process under dev, and keeps a waiting job through a save', async () => {
+    await using browser = await chromium.launch({ executablePath: findOrInstallChromium() });
+    const page = await browser.newPage();
+    page.setDefaultTimeout(120_000);
+    const original = project.readFile('functions/greet.ts');
+    onTestFinished(() => project.writeFile('functions/greet.ts', original));
+    const saveWaitingJob = (version: string) =>
+      project.writeFile('functions/greet.ts', waitingGreet.replaceAll('VERSION', version));
+    project.writeFile('app.mjs', app);
+    const runApp = (key: string) =>
+      project.run('node', '--env-file=.lanekeeper/dev.env', 'app.mjs', key);
+
+    const start = performance.now();
+    await using dev = project.startDev();
+    const [, url] = await dev.waitForOutput(/^console +(\S+)\n/m);
+    await page.goto(`${url}jobs`);
+    await runApp('first-order');
+    await page.getByRole('row', { name: /first-order.*succeeded/i }).waitFor();
+    const seconds = (setUpTime + performance.now() - start) / 1_000;
+    process.stdout.write(
+      `init, install, dev and a job in the browser took ${Math.round(seconds)} s\n`,
+    );
+
+    saveWaitingJob('old');
+    await dev.waitForOutput(/^reloaded/m);
+    await runApp('second-order');
+    await dev.waitForOutput(/"second-order" waits/);
+    saveWaitingJob('new');
+    await dev.waitForOutput(/^reloaded[\s\S]*^reloaded/m);
+    await project.shell('npx lanekeeper jobs notify greet second-order go --data true');
+
+    const [line] = await dev.waitForOutput(/^step of .*\n/m);
+    expect(line).toBe('step of the old code, end of the new code\n');
   });
 
   it('passes its own tests on the oldest Node', async () => {

@@ -71,6 +71,14 @@ describe('the package in an empty project', () => {
 
     expect(await project.run('npx', 'lanekeeper')).toContain('lanekeeper doctor');
   });
+
+  it('names all packages that dev lacks for an emulator', async () => {
+    project.writeFile('lanekeeper.config.ts', '');
+
+    await expect(project.shell('npx lanekeeper dev --endpoint http://127.0.0.1:1')).rejects.toThrow(
+      'npm install --save-dev @aws-sdk/client-dynamodb-streams @aws-sdk/client-sns',
+    );
+  });
 });
 
 describe('the package without the AWS SDK', () => {

@@ -1,4 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   copyFileSync,
   cpSync,
@@ -13,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { vi } from 'vitest';
 
 /** Nothing newer is installed, so that a release elsewhere can't break these tests. Move it when you update a dependency. */
 export const publishedBefore = new Date('2026-12-25');
@@ -79,6 +81,36 @@ export class TempProject {
     const errors = child.stderr.toArray();
     for await (const url of child.stdout) return await (await fetch(String(url))).text();
     throw new Error((await errors).join(''));
+  }
+
+  /** Starts `lanekeeper dev` where it finds no program but Node, no credentials and no other variable. */
+  startDev() {
+    const PATH = [join(this.#parent, 'tools/node_modules/.bin'), dirname(process.execPath)].join(
+      delimiter,
+    );
+    const child = spawn('node_modules/.bin/lanekeeper', ['dev'], {
+      cwd: this.folder,
+      env: { PATH, HOME: this.#parent },
+    });
+    const exit = once(child, 'exit');
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk) => {
+        output += chunk;
+      });
+    const waitForOutput = (pattern: RegExp) =>
+      vi.waitUntil(
+        () => {
+          if (child.exitCode !== null) throw new Error(`dev has ended: ${output}`);
+          return pattern.exec(output);
+        },
+        { timeout: 120_000 },
+      );
+    async function stop(): Promise<void> {
+      child.kill('SIGINT');
+      await exit;
+    }
+    return { waitForOutput, [Symbol.asyncDispose]: stop };
   }
 
   /** Loads each bundle in `cdk.out` as Lambda would, and returns the handlers' types. */
