@@ -281,7 +281,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
       bucket: this.bucket.bucketName,
       targets: { ...addresses.list(plan.builtIns.doctor.targets), ...Object.fromEntries(queues) },
       mappings,
-      ...(plan.jobs.length > 0 && { jobs: plan.deployedJobs }),
+      ...(plan.jobs.length > 0 && { jobs: plan.deployedJobs, catalog: plan.catalog }),
       monitoring: getMonitoringSettings(deployment),
     });
   }

@@ -16,6 +16,7 @@ import type { Job } from '../jobs/define-job.ts';
 import { describeJobs, listLineNames } from '../jobs/deployment.ts';
 import { getDefinition } from '../jobs/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
+import { createCatalogJobs } from '../operations/catalog.ts';
 import type { ConfigDescription, WorkerDescription } from './project.ts';
 
 export interface Inspection {
@@ -86,6 +87,7 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
       hasSchedules: Object.keys(getDefinition(job).schedules).length > 0,
     })),
     deployedJobs: describeJobs(jobs),
+    catalog: createCatalogJobs(jobs),
     tables: listTables(definitions).map(({ access, ...table }) => ({
       ...table,
       hasExpiringRows: managed.includes(table.name),

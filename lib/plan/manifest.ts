@@ -203,6 +203,8 @@ function describeCommandLine(plan: Plan) {
       ...referToStorage(doctor.tables),
       targets: { ...formatAddresses(doctor.targets), ...queues },
       jobs: plan.deployedJobs,
+      // The name of a notification may contain `${` or `%{`, which Terraform would take for a placeholder.
+      catalog: JSON.stringify(plan.catalog).replaceAll(/(?<=[$%])\{/g, '\\u007b'),
       mappings: referToMappings(plan),
     }),
   };

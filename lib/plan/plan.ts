@@ -35,6 +35,8 @@ export interface Plan {
   readonly jobs: readonly JobDescription[];
   /** The entries of `LANEKEEPER_JOBS`. */
   readonly deployedJobs: NameMap;
+  /** The value of `LANEKEEPER_CATALOG`. */
+  readonly catalog: Project['catalog'];
   /** The user's tables. */
   readonly tables: readonly TableDescription[];
   /** The logical names of the FIFO topics. */
@@ -93,7 +95,7 @@ export interface PlanSettings {
 
 /** @throws Failure `setting-invalid` if a function's permissions don't fit into its policy */
 export function createPlan(project: Project, settings: PlanSettings): Plan {
-  const { jobs } = project;
+  const { jobs, catalog } = project;
   const hasCanary = settings.canary && jobs.length > 0;
   const workers = [
     ...project.workers.map((worker) => planWorker(worker, project, settings)),
@@ -108,7 +110,7 @@ export function createPlan(project: Project, settings: PlanSettings): Plan {
     ...project.deployedJobs,
   });
   const builtIns = { ...engine, doctor };
-  return { jobs, deployedJobs, tables: project.tables, topics, workers, builtIns };
+  return { jobs, deployedJobs, catalog, tables: project.tables, topics, workers, builtIns };
 }
 
 /** Names a worker in errors. */

@@ -1,4 +1,5 @@
 import type { Duration } from '../core/time.ts';
+import type { CatalogJob } from '../operations/source.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { KeyAttribute } from '../ports/table.ts';
 
@@ -17,6 +18,8 @@ export interface ConfigDescription {
   readonly workers: readonly WorkerDescription[];
   readonly jobs: readonly JobDescription[];
   readonly deployedJobs: DeployedJobs;
+  /** What the console and the command line know about the jobs. */
+  readonly catalog: readonly CatalogJob[];
   /** The user's tables that a definition uses. */
   readonly tables: readonly TableDescription[];
 }

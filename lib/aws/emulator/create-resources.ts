@@ -86,12 +86,19 @@ export async function createResources(plan: ResourcePlan): Promise<Resources> {
     const { name, role, jobs = [] } = queuePlan;
     const queue = await createQueueWithDeadLetters(sqs, prefix, queuePlan);
     queues[name] = queue;
-    if (role === 'commands') addresses[name.replace(/\.fifo$/, '')] = queue.url;
+    addresses[getTargetName(queuePlan)] = queue.url;
     for (const job of jobs) addresses[targets.commands(job)] = queue.url;
     if (role === 'consumer') await subscribeQueue(sns, topicArn, queue.arn);
   }
   config.requestHandler.destroy();
   return { tables: tableNames, bucket, queues, targets: addresses };
+}
+
+/** Returns the name that a deployed stack gives the queue in its targets. */
+function getTargetName({ name, role }: QueuePlan): string {
+  const ownName = name.replace(/\.fifo$/, '');
+  if (role === 'commands') return ownName;
+  return role === 'consumer' ? targets.consumer(ownName) : targets.queue(ownName);
 }
 
 /** Includes the suffix `.fifo` (API reference of CreateQueue). */
