@@ -67,7 +67,7 @@ function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly C
 
 /** Whether the target is a queue that a job, a consumer or a handler reads. */
 function isReadQueue(target: string, address: string): boolean {
-  const others: readonly string[] = [targets.wakeUps, targets.deadLetters];
+  const others: readonly string[] = [targets.events, targets.wakeUps, targets.deadLetters];
   return !others.includes(target) && /^(https?:|arn:[\w-]+:sqs:)/.test(address);
 }
 

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { deadLetterAttribute } from '../../lib/batch/sqs-messages.ts';
-import { formatDeadLetters, scanDeadLetters } from '../../lib/cli/dead-letters.ts';
+import { formatDeadLetters } from '../../lib/cli/dead-letters.ts';
 import type { Instant } from '../../lib/core/time.ts';
 import { parseDeadLetterReason } from '../../lib/queue/dead-letter.ts';
 import { splitLines } from '../support/cli.ts';
@@ -110,41 +110,5 @@ describe('lanekeeper dead-letters', () => {
       code: 'bad',
       reason: 'the message had no space for the reason. See the log of its function',
     });
-  });
-});
-
-describe('a long scan of a dead-letter queue', () => {
-  /** Scans a queue that delivers these ids, each with its position as the receipt handle. */
-  async function scan(ids: readonly string[], matches: () => boolean) {
-    const pending = ids.map((id, i) => ({ id, receiptHandle: String(i), attributes: {} }));
-    const released: string[] = [];
-    const notices: string[] = [];
-    const letters = await scanDeadLetters({
-      deployment: { progress: { setDetail() {} }, log: (line: string) => notices.push(line) },
-      queue: {
-        receive: async () => pending.splice(0, 10),
-        makeVisible: async (handles: readonly string[]) => released.push(...handles),
-      },
-      limit: 100,
-      matches,
-    } as never);
-    return { listed: letters.map(({ id }) => id), released, notices };
-  }
-
-  it('lists a message once if SQS delivers it again, and keeps only its newest receipt handle', async () => {
-    expect(await scan(['a', 'b', 'a'], () => true)).toEqual({
-      listed: ['a', 'b'],
-      released: ['2', '1'],
-      notices: [],
-    });
-  });
-
-  it('stops after hiding 20,000 messages, and says so', async () => {
-    const ids = Array.from({ length: 30_000 }, (_, i) => `m-${i}`);
-
-    const { released, notices } = await scan(ids, () => false);
-
-    expect(released.length).toBe(20_000);
-    expect(notices).toEqual([expect.stringContaining('stopped after passing over 20000 messages')]);
   });
 });

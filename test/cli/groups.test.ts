@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { formatGroup, formatGroups, type MessageView } from '../../lib/cli/groups.ts';
+import { formatGroup, formatGroups } from '../../lib/cli/groups.ts';
 import type { Instant } from '../../lib/core/time.ts';
+import type { ParkedMessageView } from '../../lib/operations/queues/views.ts';
 import { splitLines } from '../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
@@ -22,7 +23,7 @@ describe('lanekeeper groups', () => {
       expect.stringMatching(/ A +3 +\d+ s +bad +A1 is bad$/),
     ]);
     expect(JSON.parse(show.stdout)).toMatchObject({
-      parked: { parkedCount: 3, code: 'bad' },
+      parked: { messages: 3, code: 'bad' },
       messages: [{ attempts: 1 }, { attempts: 0 }, { attempts: 0 }],
     });
     expect(show.stdout).not.toContain('A2');
@@ -32,18 +33,18 @@ describe('lanekeeper groups', () => {
     queue.poisonBodies.clear();
     const dryRun = await lanekeeper('groups', 'release', 'orders', 'A', '--dry-run');
     await queue.drain();
-    expect(dryRun.stdout).toBe('would send a request to release 3 messages of group A\n');
+    expect(dryRun.stdout).toContain('The handler of orders gets 3 messages again, in order.');
     expect(queue.processedBodies).toEqual(['B1']);
 
     const first = await lanekeeper('groups', 'release', queue.name, 'A', '--first');
     await queue.drain();
-    expect(first.stdout).toBe('sent a request to release the first of 3 messages of group A\n');
+    expect(first.stdout).toBe('Sent a request to release the first of 3 messages of group A.\n');
     expect(queue.processedBodies).toEqual(['B1', 'A1']);
 
     const all = await lanekeeper('groups', 'release', queue.name, 'A');
     await queue.send('A4');
     await queue.drain();
-    expect(all.stdout).toBe('sent a request to release 2 messages of group A\n');
+    expect(all.stdout).toBe('Sent a request to release 2 messages of group A.\n');
     expect(queue.processedBodies).toEqual(['B1', 'A1', 'A2', 'A3', 'A4']);
 
     const list = await lanekeeper('groups', 'list', '--queue', queue.name);
@@ -62,13 +63,13 @@ describe('lanekeeper groups', () => {
     const release = await lanekeeper('groups', 'release', queue.name, 'C');
 
     expect([drop.code, release.code]).toEqual([0, 1]);
-    expect(drop.stdout).toBe('sent a request to drop 2 messages of group C\n');
+    expect(drop.stdout).toBe('Sent a request to drop 2 messages of group C.\n');
     expect(queue.processedBodies).not.toContain('C2');
     expect(show.stdout).toMatch(
       /^the group is open, so its messages are processed as they arrive\n/,
     );
     expect(splitLines(show.stdout).filter((line) => line.endsWith('a mistake'))).toHaveLength(2);
-    expect(release.stderr).toContain('group-open: group C of');
+    expect(release.stdout).toMatch(/^The group C of .* is not parked/);
   });
 
   it('shows parked messages before dropped ones, so that the limit never hides them', async () => {
@@ -88,17 +89,22 @@ describe('lanekeeper groups', () => {
   });
 
   it('reports the key of a malformed group, and still lists the others', async () => {
+    queue.poisonBodies.add('E1');
+    await queue.send('E1');
+    await queue.drain();
     const key = { pk: `group#${queue.name}#E`, sk: 'state' };
-    const fields = { state: 'parked', epoch: 1, parkedCount: 1, parkedAt: 'yesterday' };
-    await queue.backend.store.commit([{ table: 'messages', key, when: [], kind: 'put', fields }]);
+    const set = { parkedAt: 'yesterday' };
+    await queue.backend.store.commit([{ table: 'messages', key, when: [], kind: 'update', set }]);
 
-    const list = await lanekeeper('groups', 'list', '--queue', queue.name);
-    const show = await lanekeeper('groups', 'show', queue.name, 'E');
+    const list = await lanekeeper('groups', 'list');
+    const release = await lanekeeper('groups', 'release', queue.name, 'E');
 
-    expect(splitLines(list.stdout).slice(1)).toEqual([expect.stringMatching(/D1 is bad$/)]);
-    expect(list.stderr).toContain(`the row with pk "${key.pk}"`);
-    expect(show.stderr).toMatch(/^group-malformed: .* parkedAt must be a time/);
-    expect([list.code, show.code]).toEqual([0, 1]);
+    expect(splitLines(list.stdout).slice(1)).toEqual([
+      expect.stringContaining(`group-malformed  the row with pk "${key.pk}"`),
+      expect.stringMatching(/D1 is bad$/),
+    ]);
+    expect(release.stderr).toMatch(/^group-malformed: .* parkedAt must be a time/);
+    expect([list.code, release.code]).toEqual([0, 1]);
   });
 
   it('formats a group and its messages as tables with their ages', () => {
@@ -106,13 +112,14 @@ describe('lanekeeper groups', () => {
     const parkedAt = 0 as Instant;
     const group = {
       queue: 'orders.fifo',
-      groupId: 'A',
-      parkedCount: 2,
+      group: 'A',
+      messages: 2,
+      version: '0-1',
       parkedAt,
       code: 'bad',
       reason: 'A1 is bad',
     };
-    const messages: readonly MessageView[] = [
+    const messages: readonly ParkedMessageView[] = [
       { state: 'parked', sequenceNumber: '7', messageId: 'm-1', attempts: 4, parkedAt },
       {
         state: 'dropped',

@@ -69,16 +69,6 @@ describe('the trace header', () => {
     expect(queue.records[1]?.attributes.AWSTraceHeader).toBe(trace);
   });
 
-  it("stays with a redriven message, without Lambda's count of invocations", async () => {
-    const queue = await createOrdersQueue('dead-letter');
-    await send(queue.deadLetterUrl, typed, `${trace};Lineage=43e12f0f:16`);
-
-    await queue.lanekeeper('dead-letters', 'redrive', 'orders');
-    await queue.drain();
-
-    expect(queue.records[0]?.attributes.AWSTraceHeader).toBe(trace);
-  });
-
   // MiniStack drops the system attributes of a batch, so this test looks at the request.
   it('is sent to SQS with a copy, and so is the tenant for a standard queue', async () => {
     await using endpoint = await startStubEndpoint(() => ({ body: '{}' }));

@@ -42,8 +42,8 @@ describe('lanekeeper outbox backlog', () => {
     const limited = await lanekeeper('outbox', 'backlog', '--limit', '1', '--json');
 
     expect(splitLines(await list())).toEqual([
-      expect.stringMatching(/^EVENT +TYPE +SINCE +NEXT TRY$/),
-      expect.stringMatching(`^${olderEvent} +count.failed `),
+      expect.stringMatching(/^EVENT +TYPE +SINCE +NEXT TRY +LAST ERROR$/),
+      expect.stringMatching(`^${olderEvent} +count.failed .* too large$`),
       expect.stringMatching(`^${newerEvent} +count.succeeded `),
     ]);
     expect(parseJsonLines(limited.stdout)).toHaveLength(1);

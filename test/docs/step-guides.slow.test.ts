@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readJobHistory } from '../../lib/cli/job-history.ts';
 import { formatHistory } from '../../lib/cli/jobs-show.ts';
-import { formatSchedules, readSchedules } from '../../lib/cli/schedules.ts';
+import { formatSchedules } from '../../lib/cli/schedules.ts';
 import { type Consumer, days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { describeCatalog } from '../../lib/operations/catalog.ts';
+import { listSchedules } from '../../lib/operations/queues/schedules.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
@@ -312,9 +314,13 @@ describe('"Run a job every night"', () => {
     expect(requests.map(({ id }) => id)).toEqual(
       [1, 2, 2].map((day) => `2026-01-0${day}T01:30:00.000Z`),
     );
-    const targets = { 'commands-settlement': 'https://sqs.us-east-1.amazonaws.com/1/a.fifo' };
-    const env = { LANEKEEPER_TARGETS: JSON.stringify(targets) };
-    const schedules = await readSchedules({ backend: local.backend, env });
+    const catalog = describeCatalog({ jobs: [settlement] });
+    const schedules = await listSchedules({
+      kind: 'dev',
+      name: '',
+      backend: local.backend,
+      catalog,
+    });
     const output = formatSchedules(schedules, local.clock.now()).join('\n');
     expect(readGuide('run-on-a-schedule')).toContain(output);
   });

@@ -2,6 +2,7 @@ import { jobIndexes } from '../../lib/core/resources.ts';
 import { minutes } from '../../lib/core/time.ts';
 import { MemoryQueue } from '../../lib/local/fifo-queue.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
 import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { createMemoryVisibility } from '../../lib/local/sender.ts';
@@ -10,6 +11,7 @@ import { bucketContract } from '../contract/bucket.contract.ts';
 import { limitsContract } from '../contract/limits.contract.ts';
 import { projectionContract } from '../contract/projection.contract.ts';
 import { queryContract } from '../contract/query.contract.ts';
+import { queueAdminContract } from '../contract/queue-admin.contract.ts';
 import { receiverContract } from '../contract/receiver.contract.ts';
 import { storeContract } from '../contract/store.contract.ts';
 import { visibilityContract } from '../contract/visibility.contract.ts';
@@ -37,6 +39,16 @@ visibilityContract('queues in memory', async () => {
       queue.delete(handle);
     },
   };
+});
+
+queueAdminContract('queues in memory', async (bodies) => {
+  const clock = new VirtualClock(testTime(0));
+  const settings = { clock, random: new SeededRandom(1, clock), visibilityTimeout: minutes(5) };
+  const queue = new MemoryQueue({ ...settings, name: 'orders.fifo' });
+  const deadLetters = new MemoryQueue({ ...settings, name: 'orders-dead.fifo' });
+  for (const body of bodies) queue.send({ body, group: body.charAt(0), dedupId: body });
+  const admin = createMemoryQueueAdmin(() => [{ queue, deadLetters }]);
+  return { admin, name: queue.name, async addMapping() {} };
 });
 
 receiverContract('queues in memory', async (bodies) => {

@@ -88,9 +88,14 @@ export async function readParkedGroup(
   if (stored === undefined) return undefined;
   const row = { ...stored, ...key };
   const failure = findGroupRowFailure(row);
-  const parked = parseParkedGroup(
-    failure ? { ...row, state: 'parked', code: failure.code, reason: failure.message } : row,
-  );
+  const defect = failure && {
+    state: 'parked',
+    parkedCount: Number(stored['parkedCount']) || 0,
+    parkedAt: Number(stored['parkedAt']) || 0,
+    code: failure.code,
+    reason: failure.message,
+  };
+  const parked = parseParkedGroup({ ...row, ...defect });
   if (parked === undefined) return undefined;
   const { parkedCount, parkedAt, code, reason } = parked;
   const version = `${parkedAt}-${stored['epoch']}`;

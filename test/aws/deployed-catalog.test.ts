@@ -1,0 +1,47 @@
+import { describe, expect, it } from 'vitest';
+import { readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
+import { onAws } from '../../lib/aws/index.ts';
+
+const url = (name: string) => `https://sqs.eu-west-1.amazonaws.com/123456789012/${name}`;
+const LANEKEEPER_TARGETS = JSON.stringify({
+  events: 'arn:aws:sns:eu-west-1:123456789012:events.fifo',
+  'wake-ups': url('wake-ups'),
+  'commands-welcome': url('a.fifo'),
+  'commands-mails': url('a.fifo'),
+  'commands-receipt': url('a.fifo'),
+  'consumer-audit': url('b.fifo'),
+  'queue-webhooks': url('c.fifo'),
+  Orders: url('d'),
+});
+
+describe('the catalog of a deployment', () => {
+  it('has the jobs that the stack publishes, and each queue once', async () => {
+    const jobs = ['welcome', 'receipt'].map((name) => ({ name, group: 'user', notifications: [] }));
+    const env = { LANEKEEPER_TARGETS, LANEKEEPER_CATALOG: JSON.stringify(jobs) };
+
+    expect(await readDeployedCatalog(onAws(), env)).toEqual({
+      jobs,
+      queues: [
+        { name: 'mails', kind: 'job', address: url('a.fifo'), jobs: ['welcome', 'receipt'] },
+        { name: 'audit', kind: 'consumer', address: url('b.fifo'), jobs: [] },
+        { name: 'webhooks', kind: 'queue', address: url('c.fifo'), jobs: [] },
+        { name: 'Orders', kind: 'queue', address: url('d'), jobs: [] },
+      ],
+    });
+  });
+
+  it('takes the names and limits of jobs from the variables of the timer if none is published', async () => {
+    const jobs = { welcome: 'limit=smtp concurrency=3', 'lanekeeper-canary': 'defaults' };
+    const env = { LANEKEEPER_TARGETS, LANEKEEPER_JOBS: JSON.stringify(jobs) };
+
+    expect((await readDeployedCatalog(onAws({ jobs }), env)).jobs).toMatchObject([
+      { name: 'welcome', limit: { name: 'smtp', concurrency: 3 } },
+    ]);
+  });
+
+  it('is refused with its value if it is no list of jobs', async () => {
+    await expect(readDeployedCatalog(onAws(), { LANEKEEPER_CATALOG: '[1]' })).rejects.toThrow(
+      /LANEKEEPER_CATALOG must be .* got \[1\]/,
+    );
+  });
+});

@@ -1,0 +1,139 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { readDeployedCatalog } from '../../../lib/aws/deployed-catalog.ts';
+import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
+import { createResources } from '../../../lib/aws/emulator/create-resources.ts';
+import { StreamSource } from '../../../lib/aws/emulator/stream-source.ts';
+import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
+import { SqsQueueAdmin } from '../../../lib/aws/queue-admin.ts';
+import { createReceiverClient, openReceiver } from '../../../lib/aws/receiver.ts';
+import { listDefinitions, listTables } from '../../../lib/config/check-config.ts';
+import type { Config } from '../../../lib/config/config.ts';
+import { type Duration, minutes, zero } from '../../../lib/core/time.ts';
+import { createHandler } from '../../../lib/definitions/create-handler.ts';
+import { type Backend, createJobs } from '../../../lib/index.ts';
+import { describeJobs } from '../../../lib/jobs/deployment.ts';
+import { describeCatalog } from '../../../lib/operations/catalog.ts';
+import { createJobChecks } from '../../../lib/operations/job-checks.ts';
+import type { CatalogQueue, Source } from '../../../lib/operations/source.ts';
+import { needsRelay, relayHandler } from '../../../lib/outbox/relay.ts';
+import type { Receiver } from '../../../lib/ports/receiver.ts';
+import { timerHandler } from '../../../lib/timer/timer-handler.ts';
+import { Worker } from '../../../lib/worker/worker.ts';
+import { deploymentEnv } from '../../support/cli.ts';
+import { context } from './fixtures.ts';
+import { uniqueName } from './queues.ts';
+
+const pollInterval = 100;
+
+/**
+ * Creates the resources of a config in the emulator at `AWS_ENDPOINT_URL`, and runs its handlers, the relay and the
+ * timer's wake-ups in this process. Nothing is bundled or deployed, so its queues have no mappings.
+ */
+export async function startRunningStack(
+  config: Config,
+  { leaseDuration }: { readonly leaseDuration?: Duration } = {},
+) {
+  const { jobs = [] } = config;
+  const catalog = describeCatalog(config);
+  const roles = { job: 'commands', consumer: 'consumer', queue: 'own' } as const;
+  const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
+  const { queues, ...resources } = await createResources({
+    endpoint,
+    prefix: uniqueName(),
+    tables: listTables(listDefinitions(config)),
+    queues: catalog.queues.map(({ address, kind, jobs: jobNames }) => ({
+      name: address,
+      role: roles[kind],
+      jobs: jobNames,
+      visibilityTimeout: minutes(1),
+      maxReceiveCount: 1_000,
+    })),
+  });
+  const settings = { ...resources, jobs: formatDeployedJobs(describeJobs(jobs)), observe() {} };
+  const backend = onAws(settings);
+
+  const sqs = createReceiverClient();
+  const open = async (name: string) =>
+    withShortPolls(await openReceiver(sqs, queues[name]?.url ?? ''));
+  const readers = catalog.queues.map(async (queue) => ({
+    receiver: await open(queue.address),
+    handler: createOwnHandler(config, queue, settings, queues[queue.address]?.deadLetters ?? ''),
+  }));
+  const wakeUps = { receiver: await open('wake-ups'), handler: timerHandler(backend) };
+  const worker = new Worker(backend, { leaseDuration, shutdownTimeout: zero });
+  const stop = new AbortController();
+  const running = Promise.all([
+    worker.run([...(await Promise.all(readers)), wakeUps]),
+    runRelay(backend, new StreamSource(endpoint, resources.tables['jobs'] ?? ''), stop.signal),
+  ]);
+
+  const env = {
+    ...deploymentEnv(resources),
+    AWS_ENDPOINT_URL: endpoint,
+    LANEKEEPER_JOBS: JSON.stringify(settings.jobs),
+    LANEKEEPER_CATALOG: JSON.stringify(catalog.jobs),
+  };
+  const source: Source = {
+    kind: 'deployment',
+    name: 'shop',
+    backend,
+    queues: new SqsQueueAdmin(),
+    catalog: await readDeployedCatalog(backend, env),
+    commandOptions: ['--stack', 'shop'],
+    checks: createJobChecks(jobs),
+  };
+  return {
+    source,
+    /** The variables with which a command reaches the stack. */
+    env,
+    jobs: createJobs(backend),
+    async [Symbol.asyncDispose]() {
+      stop.abort();
+      worker.stop();
+      await running;
+      sqs.destroy();
+    },
+  };
+}
+
+function createOwnHandler(
+  { jobs = [], queues = [], consumers = [] }: Config,
+  queue: CatalogQueue,
+  settings: AwsSettings,
+  deadLetters: string,
+) {
+  const targets = { ...settings.targets, 'dead-letters': deadLetters };
+  const definition = [...queues, ...consumers].find(({ name }) => name === queue.name);
+  const ownJobs = jobs.filter(({ name }) => queue.jobs.includes(name));
+  return createHandler(definition ?? ownJobs, onAws({ ...settings, targets }));
+}
+
+/** A worker that stops waits for its last receive, which would add 5 seconds to every test. */
+function withShortPolls(receiver: Receiver): Receiver {
+  return {
+    arn: receiver.arn,
+    maxReceiveCount: receiver.maxReceiveCount,
+    delete: (handles) => receiver.delete(handles),
+    changeVisibility: (changes) => receiver.changeVisibility(changes),
+    async receive(request) {
+      const records = await receiver.receive({ ...request, waitTime: zero });
+      if (records.length === 0) await sleep(pollInterval);
+      return records;
+    },
+  };
+}
+
+async function runRelay(backend: Backend, stream: StreamSource, signal: AbortSignal) {
+  const relay = relayHandler(backend);
+  const readShard = async ({ id }: { id: string }) => {
+    for (let iterator = await stream.getIterator(id); iterator && !signal.aborted; ) {
+      const page = await stream.read(iterator);
+      if (page === 'expired') throw new Error('the iterator of the stream has expired');
+      const Records = page.records.filter(needsRelay);
+      await (Records.length > 0 ? relay({ Records }, context) : sleep(pollInterval));
+      iterator = page.next;
+    }
+  };
+  await Promise.all((await stream.listShards()).map(readShard));
+  stream.close();
+}

@@ -1,0 +1,109 @@
+import { describe, expect, it } from 'vitest';
+import { applyQueueAction, previewQueueAction } from '../../lib/operations/queues/actions.ts';
+import { listDeadLetters } from '../../lib/operations/queues/dead-letters.ts';
+import { startShop } from './queue-shop.ts';
+
+type Shop = ReturnType<typeof startShop>;
+
+const listBodies = ({ local }: Shop) =>
+  local
+    .queue('mails.fifo')
+    .deadLetters()
+    .map(({ body }) => JSON.parse(body));
+
+const redriveAll = ({ local }: Shop) =>
+  ({ kind: 'redrive', queue: 'mails', until: local.clock.now() }) as const;
+
+describe('the list of dead letters', () => {
+  it('can be read again at once, and is cut off if SQS holds some back', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', ...Array.from({ length: 11 }, (_, i) => `A${i}`));
+
+    const first = await listDeadLetters(shop.source, 'mails');
+
+    expect([first.kind, first.value.length]).toEqual(['cut-off', 10]);
+    expect(first.value[0]).toMatchObject({ groupId: 'A', code: 'bad', body: '"A0"' });
+    expect(await listDeadLetters(shop.source, 'mails')).toEqual(first);
+  });
+});
+
+describe('a redrive', () => {
+  it('is previewed without receiving a message', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1');
+
+    expect(await previewQueueAction(shop.source, redriveAll(shop))).toMatchObject({
+      isPossible: true,
+      command: 'lanekeeper dead-letters redrive mails --limit 1000 --stack shop',
+    });
+    const { deadLetters } = shop.parts.queueWorkers.get('mails.fifo') ?? {};
+    expect(deadLetters?.messages()).toMatchObject([{ receiveCount: 0 }]);
+  });
+
+  it('does not send a message back a second time if it is repeated after the message has failed again', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1');
+    const action = redriveAll(shop);
+    await shop.work();
+
+    await applyQueueAction(shop.source, action);
+    await shop.work();
+
+    expect(await applyQueueAction(shop.source, action)).toMatchObject({ kind: 'unchanged' });
+    expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], ['A1']]);
+  });
+
+  it('causes no duplicate if it is repeated after its delete has failed', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1');
+    shop.bad.clear();
+    const action = redriveAll(shop);
+    const queues = { ...shop.source.queues, delete: () => Promise.reject(new Error('reset')) };
+
+    await expect(applyQueueAction({ ...shop.source, queues }, action)).rejects.toThrow('reset');
+    await applyQueueAction(shop.source, action);
+    await shop.work();
+
+    expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], []]);
+  });
+
+  it('keeps a dead letter that its queue does not accept', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1');
+    const sender = { ...shop.source.backend.sender, send: async () => [] };
+    const source = { ...shop.source, backend: { ...shop.source.backend, sender } };
+
+    await expect(applyQueueAction(source, redriveAll(shop))).rejects.toMatchObject({
+      code: 'redrive-unsent',
+    });
+    expect(listBodies(shop)).toEqual(['A1']);
+  });
+
+  it("keeps the trace header, without Lambda's count of invocations", async () => {
+    await using shop = startShop();
+    const { queue, deadLetters } = shop.parts.queueWorkers.get('mails.fifo') ?? {};
+    const trace = 'Root=1-5759e988-bd862e3fe1be46a994272793;Sampled=1';
+    const traceHeader = `${trace};Lineage=43e12f0f:16`;
+    deadLetters?.send({ body: '"A1"', group: 'A', dedupId: '1', traceHeader });
+
+    await applyQueueAction(shop.source, redriveAll(shop));
+
+    expect(queue?.messages()).toMatchObject([{ traceHeader: trace }]);
+  });
+});
+
+describe('a purge', () => {
+  it('deletes only the dead letter that it names, or those that the page has counted', async () => {
+    await using shop = startShop();
+    await shop.fail('mails', 'A1', 'A2', 'A3');
+    const action = { ...redriveAll(shop), kind: 'purge' } as const;
+    const id = (await listDeadLetters(shop.source, 'mails')).value[1]?.id;
+    await shop.work();
+    await shop.fail('mails', 'B1');
+
+    await applyQueueAction(shop.source, { ...action, id });
+    expect(listBodies(shop)).toEqual(['A1', 'A3', 'B1']);
+    await applyQueueAction(shop.source, action);
+    expect(listBodies(shop)).toEqual(['B1']);
+  });
+});

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import { hours, minutes, seconds } from '../../lib/core/time.ts';
+import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
+import { checkEvents, readEvents } from '../../lib/operations/queues/events.ts';
+import { checkSchedules, readSchedules } from '../../lib/operations/queues/schedules.ts';
+import { listTitles, report, startShop } from './queue-shop.ts';
+
+describe('an event that its target does not accept', () => {
+  it('is shown with the last error, and a repeated resend publishes it once', async () => {
+    await using shop = startShop();
+    const { local, source } = shop;
+    local.faults.outage('events', seconds(5));
+    await local.jobs.submit(report, { key: 'may', input: {} });
+    await shop.work();
+
+    expect(listTitles(await checkEvents(source))).toEqual(['The events of 1 job are late']);
+    expect(await readEvents(source)).toMatchObject({
+      value: [
+        {
+          target: 'events',
+          events: [{ jobKey: 'may', error: expect.stringContaining('unavailable') }],
+        },
+      ],
+    });
+    const resend = async () => (await applyQueueAction(source, { kind: 'resend' })).kind;
+    expect(await resend()).toBe('refused');
+    await local.clock.advance(seconds(5));
+
+    expect([await resend(), await resend()]).toEqual(['done', 'unchanged']);
+    expect(local.events(report)).toHaveLength(1);
+    expect(JSON.stringify(shop.parts.store.all('jobs'))).not.toContain('unavailable');
+    expect(await checkEvents(source)).toMatchObject({ alerts: [], checks: [{ name: 'Events' }] });
+  });
+});
+
+describe('a schedule', () => {
+  it('is shown before its first tick, and later with the job of its last one', async () => {
+    await using shop = startShop();
+    const firstTick = shop.local.clock.now() + minutes(30);
+
+    expect(await readSchedules(shop.source)).toMatchObject({
+      value: [{ id: 'report/nightly', timeZone: 'UTC', state: 'new', nextTick: firstTick }],
+    });
+    await shop.local.clock.advance(minutes(31));
+
+    expect(await readSchedules(shop.source)).toMatchObject({
+      value: [
+        { state: 'on-time', nextTick: firstTick + hours(24), lastJob: { status: 'succeeded' } },
+      ],
+    });
+  });
+
+  it('needs attention if it is overdue, unless it was removed from the config', async () => {
+    await using shop = startShop();
+    await shop.local.clock.advance(minutes(2));
+    shop.local.faults.outage('timer', hours(2));
+    await shop.local.clock.advance(hours(1));
+    const jobs = shop.source.catalog.jobs.map((job) => ({ ...job, schedules: [] }));
+
+    expect(listTitles(await checkSchedules(shop.source))).toEqual([
+      'The schedule report/nightly is overdue',
+    ]);
+    expect(await checkSchedules({ ...shop.source, catalog: { jobs, queues: [] } })).toEqual({
+      alerts: [],
+      checks: [],
+    });
+  });
+});

@@ -1,0 +1,62 @@
+import * as z from 'zod';
+import { seconds } from '../../lib/core/time.ts';
+import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
+import { assembleParts } from '../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
+import { startEnvironment } from '../../lib/local/start-local.ts';
+import { describeCatalog } from '../../lib/operations/catalog.ts';
+import type { Findings } from '../../lib/operations/findings.ts';
+import type { Source } from '../../lib/operations/source.ts';
+import { formatText } from '../../lib/operations/text.ts';
+
+export const report = defineJob({
+  name: 'report',
+  input: z.object({}),
+  schedules: { nightly: { cron: '30 0 * * *', input: {} } },
+  run: async (job) => job.complete({}),
+});
+
+/** Starts a job, and two queues that fail for the bodies in `bad`: `webhooks` parks, and `mails` dead-letters. */
+export function startShop() {
+  const bad = new Set<string>();
+  const runs: string[] = [];
+  const define = (name: string, poison: 'park' | 'dead-letter') =>
+    defineQueue({
+      name,
+      poison,
+      schema: z.string(),
+      async handle({ body }) {
+        runs.push(body);
+        if (bad.has(body)) throw permanent('bad', `secret ${body} is bad`);
+      },
+    });
+  const config = {
+    jobs: [report],
+    queues: [define('webhooks', 'park'), define('mails', 'dead-letter')],
+  };
+  const parts = assembleParts(config);
+  const local = startEnvironment<string>(parts);
+  const source: Source = {
+    kind: 'deployment',
+    name: 'shop',
+    backend: local.backend,
+    queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
+    catalog: describeCatalog(config),
+    commandOptions: ['--stack', 'shop'],
+  };
+  const work = () => local.clock.advance(seconds(1));
+  /** The first letter of a body is its group. */
+  async function send(queue: string, ...bodies: readonly string[]) {
+    for (const body of bodies)
+      await local.queue(`${queue}.fifo`).send(body, { group: body.charAt(0) });
+    await work();
+  }
+  async function fail(queue: string, ...bodies: readonly string[]) {
+    for (const body of bodies) bad.add(body);
+    await send(queue, ...bodies);
+  }
+  const dispose = () => local[Symbol.asyncDispose]();
+  return { local, parts, source, bad, runs, work, send, fail, [Symbol.asyncDispose]: dispose };
+}
+
+export const listTitles = ({ alerts }: Findings) => alerts.map(({ title }) => formatText(title));
