@@ -1,5 +1,8 @@
 import { Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
+import { readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
+import { onAws } from '../../lib/aws/index.ts';
+import { mapValues } from '../../lib/core/json.ts';
 import { minutes } from '../../lib/index.ts';
 import { formatValue, listDataAccess } from './permissions.ts';
 import { copyJob, createLanekeeper, defineEmptyJob, memoize, toTemplate } from './stacks.ts';
@@ -34,6 +37,21 @@ describe('jobs with a shared queue', () => {
       'commands-copy': 'JobcopyMessagesQueue',
       'commands-move': 'JobcopyMessagesQueue',
     });
+  });
+
+  it('are shown together in the console, by the catalog that the stack publishes', async () => {
+    const [output] = Object.values(sharedStack().template.findOutputs('*'));
+    const { targets, catalog } = JSON.parse(formatValue(output?.['Value']));
+    const urls = mapValues<string, string>(targets, (id) => `https://sqs.example/1/${id}`);
+    const env = {
+      LANEKEEPER_TARGETS: JSON.stringify(urls),
+      LANEKEEPER_CATALOG: JSON.stringify(catalog),
+    };
+
+    expect((await readDeployedCatalog(onAws(), env)).queues).toMatchObject([
+      { name: 'mail', jobs: ['welcome', 'remind'] },
+      { name: 'copy', jobs: ['copy', 'move'] },
+    ]);
   });
 
   it('may write each other’s results, but not those of other queues', () => {

@@ -37,9 +37,10 @@ export async function startRunningStack(
   const catalog = describeCatalog(config);
   const roles = { job: 'commands', consumer: 'consumer', queue: 'own' } as const;
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
+  const prefix = uniqueName();
   const { queues, ...resources } = await createResources({
     endpoint,
-    prefix: uniqueName(),
+    prefix,
     tables: listTables(listDefinitions(config)),
     queues: catalog.queues.map(({ address, kind, jobs: jobNames }) => ({
       name: address,
@@ -67,6 +68,13 @@ export async function startRunningStack(
     runRelay(backend, new StreamSource(endpoint, resources.tables['jobs'] ?? ''), stop.signal),
   ]);
 
+  async function stopWorkers(): Promise<void> {
+    stop.abort();
+    worker.stop();
+    await running;
+    sqs.destroy();
+  }
+
   const env = {
     ...deploymentEnv(resources),
     AWS_ENDPOINT_URL: endpoint,
@@ -87,12 +95,10 @@ export async function startRunningStack(
     /** The variables with which a command reaches the stack. */
     env,
     jobs: createJobs(backend),
-    async [Symbol.asyncDispose]() {
-      stop.abort();
-      worker.stop();
-      await running;
-      sqs.destroy();
-    },
+    /** The names of all its resources start with it. */
+    prefix,
+    stopWorkers,
+    [Symbol.asyncDispose]: stopWorkers,
   };
 }
 

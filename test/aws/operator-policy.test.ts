@@ -1,0 +1,138 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { readFileSync } from 'node:fs';
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import * as z from 'zod';
+import { createApi } from '../../lib/console/routes.ts';
+import { parseGroupId } from '../../lib/core/ids.ts';
+import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
+import { followUpJob } from '../cli/deployment.ts';
+import { type AccessRequest, compilePolicy, type Statement } from '../stacks/policy.ts';
+import { toAccessRequests } from '../stacks/sdk-calls.ts';
+import { createMapping } from './support/mappings.ts';
+import { startRunningStack } from './support/running-stack.ts';
+
+const fail = () => Promise.reject(permanent('bad', 'it is bad'));
+const payout = defineJob({
+  name: 'payout',
+  input: z.string(),
+  group: { key: () => 'ada', onFailure: 'hold' },
+  limit: { concurrency: 1 },
+  schedules: { nightly: { cron: '0 0 * * *', input: '' } },
+  run: fail,
+});
+const webhooks = defineQueue({
+  name: 'webhooks',
+  schema: z.number(),
+  poison: 'park',
+  handle: fail,
+});
+const mails = defineQueue({ name: 'mails', schema: z.number(), handle: fail });
+
+/** No call of this test needs these, but a stack's outputs, a missing object, a broken upload and a race do. */
+const unusedActions = [
+  'cloudformation:DescribeStacks',
+  's3:ListBucket',
+  's3:AbortMultipartUpload',
+  'dynamodb:ConditionCheckItem',
+];
+
+it("allows the calls of the console's pages and actions in the operator's policies, and no others", async () => {
+  await using stack = await startRunningStack({ jobs: [payout], queues: [webhooks, mails] });
+  const { source } = stack;
+  const api = createApi({ getSource: () => source, canWrite: true });
+  const calls = recordCalls();
+  const [looks, acts]: [AccessRequest[], AccessRequest[]] = [[], []];
+  async function call(path: string, body?: object) {
+    const post = { method: 'POST', headers: { 'content-type': 'application/json' } };
+    const response = await calls.run(path.startsWith('/actions') ? acts : looks, () =>
+      api.request(path, body && { ...post, body: JSON.stringify(body) }),
+    );
+    const text = await response.text();
+    expect(text).not.toMatch(
+      /"error":\{"code"|"kind":"(failed|refused|stale|unchanged)","(reason|message)"/,
+    );
+    return JSON.parse(text);
+  }
+  async function act(path: 'job' | 'queue', action: object) {
+    await call(`/previews/${path}`, action);
+    return call(`/actions/${path}`, action);
+  }
+
+  for (const target of ['queue-webhooks', 'queue-mails'])
+    await source.backend.sender.send(target, [{ id: '1', groupId: parseGroupId('A'), body: '1' }]);
+  const { id } = await act('job', {
+    kind: 'submit',
+    name: 'payout',
+    key: 'a',
+    input: 'x'.repeat(20_000),
+  });
+  const next = await act('job', { kind: 'submit', name: 'payout', key: 'b', input: '' });
+  const countAlerts = async () => (await call('/overview')).data.alerts.length;
+  await expect.poll(countAlerts, { timeout: 100_000 }).toBe(4);
+  await stack.stopWorkers();
+
+  const pages = ['jobs', 'counts', 'groups', 'limits', 'queues', 'schedules', 'events'];
+  const details = [
+    `job?id=${id}`,
+    `job/data?id=${id}`,
+    'group?name=payout&key=ada',
+    'search?text=a',
+  ];
+  for (const page of [...pages, ...details]) await call(`/${page}`);
+  const { parked } = (await call('/queue/group-data?queue=webhooks&group=A')).data;
+  await call('/dead-letters', { queue: 'mails' });
+
+  await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
+  await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });
+  await followUpJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
+  await act('queue', { kind: 'resend' });
+  await act('queue', { ...parked, kind: 'release', messages: 'all' });
+  await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
+  await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
+  await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
+
+  const [toLook = [], toAct = []] = readPolicies(stack.prefix);
+  expect(findDenied(looks, toLook)).toEqual([]);
+  expect(findDenied(acts, [...toLook, ...toAct])).toEqual([]);
+  expect([...findUnused(looks, toLook), ...findUnused(acts, toAct)]).toEqual([]);
+});
+
+/** Returns a storage. The calls of the AWS SDK within its `run` are added to the list that `run` got. */
+function recordCalls() {
+  const storage = new AsyncLocalStorage<AccessRequest[]>();
+  const baseClient = Object.getPrototypeOf(DynamoDBClient.prototype);
+  const { send } = baseClient;
+  const spy = vi.spyOn(baseClient, 'send').mockImplementation(function (
+    this: DynamoDBClient,
+    ...args
+  ) {
+    const { input, constructor: type } = Object(args[0]);
+    const call = { service: this.config.serviceId, operation: type.name.replace(/Command$/, '') };
+    storage.getStore()?.push(...toAccessRequests({ ...call, input, functionName: '' }));
+    return send.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return storage;
+}
+
+/** Gives the policies of the docs the names of the emulator. A request here doesn't say which function a mapping has. */
+function readPolicies(prefix: string): Statement[][] {
+  const page = readFileSync('docs/reference/operator-policy.md', 'utf8')
+    .replaceAll('shop-', `${prefix}-`)
+    .replaceAll('*Dead*', '*dead*')
+    .replaceAll(/:sns:[\w-]+:\d+/g, ':sns:*:*');
+  return [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) =>
+    JSON.parse(json).Statement.map(({ Condition: _, ...statement }: Statement) => statement),
+  );
+}
+
+function findDenied(requests: readonly AccessRequest[], statements: readonly Statement[]) {
+  const allows = compilePolicy(statements);
+  return requests.filter((request) => !allows(request));
+}
+
+function findUnused(requests: readonly AccessRequest[], statements: readonly Statement[]) {
+  const used = [...unusedActions, ...requests.map(({ action }) => action)];
+  return statements.flatMap(({ Action }) => Action).filter((action) => !used.includes(action));
+}
