@@ -26,6 +26,16 @@ export async function readDeployedCatalog(
   return { jobs, queues: listQueues(addresses, jobs) };
 }
 
+/**
+ * Returns the value of `LANEKEEPER_CATALOG`. Any text can name a notification, so it escapes what Terraform would take
+ * for a placeholder, and a shell for the end of a string.
+ */
+export function formatCatalogJobs(jobs: readonly CatalogJob[]): string {
+  return JSON.stringify(jobs)
+    .replaceAll(/(?<=[$%])\{/g, '\\u007b')
+    .replaceAll("'", '\\u0027');
+}
+
 function parseCatalogJobs(json: string): readonly CatalogJob[] {
   const jobs: unknown = tryParseJson(json);
   const isJob = (job: CatalogJob | null) =>

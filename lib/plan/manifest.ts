@@ -1,5 +1,6 @@
 // A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
 
+import { formatCatalogJobs } from '../aws/deployed-catalog.ts';
 import { durations, jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
@@ -203,8 +204,7 @@ function describeCommandLine(plan: Plan) {
       ...referToStorage(doctor.tables),
       targets: { ...formatAddresses(doctor.targets), ...queues },
       jobs: plan.deployedJobs,
-      // The name of a notification may contain `${` or `%{`, which Terraform would take for a placeholder.
-      catalog: JSON.stringify(plan.catalog).replaceAll(/(?<=[$%])\{/g, '\\u007b'),
+      catalog: formatCatalogJobs(plan.catalog),
       mappings: referToMappings(plan),
     }),
   };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
+import { formatCatalogJobs, readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
 import { onAws } from '../../lib/aws/index.ts';
 
 const url = (name: string) => `https://sqs.eu-west-1.amazonaws.com/123456789012/${name}`;
@@ -37,6 +37,14 @@ describe('the catalog of a deployment', () => {
     expect((await readDeployedCatalog(onAws({ jobs }), env)).jobs).toMatchObject([
       { name: 'welcome', limit: { name: 'smtp', concurrency: 3 } },
     ]);
+  });
+
+  it('keeps names that Terraform or a shell would interpret', async () => {
+    const jobs = [{ name: 'welcome', notifications: ["it's %{x}"] }];
+    const LANEKEEPER_CATALOG = formatCatalogJobs(jobs);
+
+    expect(LANEKEEPER_CATALOG).not.toMatch(/'|%\{/);
+    expect((await readDeployedCatalog(onAws(), { LANEKEEPER_CATALOG })).jobs).toEqual(jobs);
   });
 
   it('is refused with its value if it is no list of jobs', async () => {

@@ -1,3 +1,4 @@
+import { formatCatalogJobs } from '../../aws/deployed-catalog.ts';
 import { formatDeployedJobs } from '../../aws/deployed-jobs.ts';
 import { StreamSource } from '../../aws/emulator/stream-source.ts';
 import { onAws } from '../../aws/on-aws.ts';
@@ -39,7 +40,7 @@ async function deploy(
       [environmentVariables.bucket]: names.bucket,
       [environmentVariables.targets]: JSON.stringify(names.targets),
       [environmentVariables.jobs]: JSON.stringify(jobs),
-      [environmentVariables.catalog]: JSON.stringify(plan.catalog.jobs),
+      [environmentVariables.catalog]: formatCatalogJobs(plan.catalog.jobs),
     },
     backend: onAws({ ...names, jobs, endpoint }),
     queues: admin,
