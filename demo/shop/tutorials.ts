@@ -1,4 +1,4 @@
-import { permanent, type TelemetryEvent } from 'lanekeeper';
+import { permanent, seconds, type TelemetryEvent } from 'lanekeeper';
 import type { PlaygroundEnvironment } from '../../lib/console/playground/environment.ts';
 import type { Tutorial } from '../../lib/console/playground/playground.ts';
 import { poisonAmount, type Shop, validAmount } from './shop.ts';
@@ -47,7 +47,7 @@ function explainZombie({ invoice }: Shop): Tutorial {
         button: 'Fast-forward one minute',
         speed: 12,
         start: () => address,
-        isDone: ({ local }) => local.events(invoice).length > 0,
+        isDone: hasSeen('job-succeeded', seconds(10)),
       },
       {
         title: 'The first worker resumes',
@@ -58,7 +58,7 @@ function explainZombie({ invoice }: Shop): Tutorial {
           environment.inject({ kind: 'thaw', worker });
           return address;
         },
-        isDone: hasSeen('write-refused'),
+        isDone: hasSeen('write-refused', seconds(1)),
       },
     ],
     conclusion:
@@ -195,8 +195,10 @@ function explainWait({ order }: Shop): Tutorial {
   };
 }
 
-function hasSeen(kind: TelemetryEvent['kind']) {
-  return ({ local }: PlaygroundEnvironment) => local.telemetry(kind).length > 0;
+/** `delay` leaves time for the writes that follow the event, so that the page shows them when the clock stops. */
+function hasSeen(kind: TelemetryEvent['kind'], delay = seconds(0)) {
+  return ({ local }: PlaygroundEnvironment) =>
+    local.telemetry(kind).some(({ at }) => at + delay <= local.clock.now());
 }
 
 function toJobAddress(id: string): string {

@@ -1,22 +1,7 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { startConsoleServer } from '../../lib/console/server.ts';
-import { ConsoleSession } from '../../lib/console/session.ts';
-import { createShopPlayground } from '../../lib/console/shop-playground.ts';
-
-interface ConsoleFixture {
-  readonly page: Page;
-  readonly session: ConsoleSession;
-  /** Uncaught errors of the page, and the errors and warnings that the browser logged. */
-  readonly errors: readonly string[];
-  /** Clicks the tutorial's button, and waits until the step is done. */
-  runStep(): Promise<void>;
-  /** Runs the rest of the tutorial on the server, without waiting for real time. */
-  finishTutorial(): Promise<void>;
-  openTab(label: string): Promise<void>;
-}
-
-export const tabLabels = ['Jobs', 'Events', 'Failed messages', 'Projections', 'Queues'] as const;
+import type { ConsoleSource } from '../../lib/console/source.ts';
 
 /** These flags cut the browser off from the internet, because the page must work without it. */
 const offlineFlags = [
@@ -26,58 +11,47 @@ const offlineFlags = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
-/** Launches one browser for the test file. Returns a function that opens a new console until the current test ends. */
-export function useBrowser(): (options?: BrowserContextOptions) => Promise<ConsoleFixture> {
+/**
+ * Launches one browser for the test file. Returns a function that opens a tab until the current test ends.
+ *
+ * The test fails if the page throws an error, or the browser logs an error or a warning. A failed test prints what the page showed.
+ */
+export function useBrowser(): (options?: BrowserContextOptions) => Promise<Page> {
   let browser: Browser;
   beforeAll(async () => {
     const executablePath = process.env['CHROMIUM'] ?? '';
     browser = await chromium.launch({ executablePath, args: offlineFlags });
   });
   afterAll(() => browser.close());
-  return async (options) =>
-    openConsole(await browser.newPage({ viewport: { width: 1360, height: 860 }, ...options }));
+
+  return async (options) => {
+    const page = await browser.newPage({ viewport: { width: 1360, height: 860 }, ...options });
+    page.setDefaultTimeout(20_000);
+    const errors: string[] = [];
+    page.on('pageerror', ({ message }) => errors.push(message));
+    page.on('console', (message) => {
+      if (['error', 'warning'].includes(message.type())) errors.push(message.text());
+    });
+    onTestFinished(async ({ task }) => {
+      const seen = [...errors];
+      if (task.result?.state === 'fail')
+        process.stdout.write(`${await page.locator('body').ariaSnapshot()}\n`);
+      await page.close();
+      expect(seen).toEqual([]);
+    });
+    return page;
+  };
 }
 
-async function openConsole(page: Page): Promise<ConsoleFixture> {
-  const session = new ConsoleSession(createShopPlayground, 1);
-  const server = await startConsoleServer(session);
-  onTestFinished(async () => {
-    await page.close();
-    await server[Symbol.asyncDispose]();
-    await session.close();
-  });
+/** Serves a source until the current test ends, and returns its URL. Call it before you open the tab, which then closes first. */
+export async function serve(source: ConsoleSource): Promise<string> {
+  const server = await startConsoleServer(source);
+  onTestFinished(async () => server[Symbol.asyncDispose]());
+  return server.url;
+}
 
-  const errors: string[] = [];
-  page.on('pageerror', ({ message }) => errors.push(message));
-  page.on('console', (message) => {
-    if (['error', 'warning'].includes(message.type())) errors.push(message.text());
-  });
-  await page.goto(server.url);
-  const button = page.locator('.tutorial .primary');
-  await button.waitFor();
-
-  return {
-    page,
-    session,
-    errors,
-    async runStep() {
-      const completedSteps = page.locator('.steps .completed');
-      const count = await completedSteps.count();
-      await button.click();
-      await completedSteps.nth(count).waitFor();
-    },
-    async finishTutorial() {
-      for (let seconds = 0; seconds < 600; seconds++) {
-        const tutorial = session.view.get('tutorial', '');
-        if (tutorial?.stepIndex === tutorial?.steps.length) break;
-        await session.handle({ kind: 'next-step' });
-        await session.handle({ kind: 'advance', seconds: 1 });
-      }
-      await page.locator('.conclusion').waitFor();
-    },
-    async openTab(label) {
-      await page.getByRole('navigation').getByText(label).click();
-      await page.locator('nav [aria-current]', { hasText: label }).waitFor();
-    },
-  };
+/** Posts to the console's server as its page does. */
+export function post(url: string, path: string, body: object): Promise<Response> {
+  const headers = { 'content-type': 'application/json', origin: new URL(url).origin };
+  return fetch(`${url}api/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
 }

@@ -1,12 +1,13 @@
 import { Check, Play } from 'lucide-preact';
 import type { PlaygroundRequest } from '../../playground/requests.ts';
+import { Activity } from './activity.tsx';
 import { type PlaygroundState, usePlayground, useSend } from './use-playground.ts';
 
 type Tutorial = PlaygroundState['tutorials'][number];
 
-/** Shows the current step of a tutorial above every page. */
+/** Shows the current step of a tutorial above every page, and the last thing that has happened. */
 export function TutorialPanel() {
-  const { progress, tutorials = [] } = usePlayground().answer?.data ?? {};
+  const { progress, tutorials = [], activity = [] } = usePlayground().answer?.data ?? {};
   const send = useSend();
   const tutorial = progress && tutorials[progress.index];
   if (progress === undefined || tutorial === undefined) return null;
@@ -33,6 +34,7 @@ export function TutorialPanel() {
           {label}
         </button>
       </div>
+      {activity.length > 0 && <Activity activity={activity.slice(0, 1)} />}
     </section>
   );
 }

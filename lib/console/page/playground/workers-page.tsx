@@ -1,10 +1,9 @@
-import { Check, Dot, type LucideIcon, Play, Snowflake, TriangleAlert, X } from 'lucide-preact';
-import { toAddress } from '../address.ts';
+import { Play, Snowflake } from 'lucide-preact';
 import { Card } from '../components/card.tsx';
 import { type Column, Table } from '../components/table.tsx';
-import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
+import { Activity } from './activity.tsx';
 import { type PlaygroundState, usePlayground, useSend } from './use-playground.ts';
 
 type Worker = PlaygroundState['workers'][number];
@@ -84,33 +83,3 @@ function FaultButtons({ name: worker, state, willFreeze }: Worker) {
   );
 }
 
-const icons: Readonly<Record<PlaygroundState['activity'][number]['tone'], LucideIcon>> = {
-  grey: Dot,
-  green: Check,
-  amber: TriangleAlert,
-  red: X,
-};
-
-function Activity({ activity }: Pick<PlaygroundState, 'activity'>) {
-  if (activity.length === 0) return <p class="note">Nothing has happened yet.</p>;
-  return (
-    <ol class="activity">
-      {activity.map(({ number, time, tone, text, jobId: id }) => {
-        const Icon = icons[tone];
-        return (
-          <li key={number}>
-            <small>
-              <Time time={time} />
-            </small>
-            <Icon class={tone} />
-            {id === undefined ? (
-              <span>{text}</span>
-            ) : (
-              <a href={toAddress({ kind: 'job', id })}>{text}</a>
-            )}
-          </li>
-        );
-      })}
-    </ol>
-  );
-}

@@ -79,7 +79,9 @@ function useFocusAfterNavigation(pageKey: string) {
   useLayoutEffect(() => {
     if (lastKey.current === pageKey) return;
     lastKey.current = pageKey;
-    main.current?.focus({ preventScroll: true });
+    // The button of a tutorial opens pages too, and must keep the focus for the next step.
+    if (!main.current?.contains(document.activeElement))
+      main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [pageKey]);
   return main;

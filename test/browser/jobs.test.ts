@@ -1,0 +1,191 @@
+// What the pages show and do in the same way for every source. These tests use the playground for its manual clock.
+
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { JobSummary } from '../../lib/operations/jobs/views.ts';
+import { useBrowser } from './open-console.ts';
+import type { Input } from './payouts.config.ts';
+import { startPlayground } from './sources.ts';
+
+const openTab = useBrowser();
+
+async function start() {
+  const payouts = await startPlayground();
+  onTestFinished(() => payouts[Symbol.asyncDispose]());
+  return { payouts, page: await openTab() };
+}
+
+interface Wait {
+  readonly state: Pick<JobSummary, 'reason'> & { readonly name?: string };
+  readonly plan?: Input['plan'];
+  /** A job of another group, which has taken what the holder needs. */
+  readonly rival?: { readonly plan: Input['plan']; readonly status: JobSummary['status'] };
+  readonly causes: readonly string[];
+  readonly button: string;
+}
+
+const waits: readonly Wait[] = [
+  {
+    state: { reason: 'time' },
+    plan: 'sleep',
+    causes: ['payout holder waits for the end of the sleep cool-off'],
+    button: 'Skip the wait',
+  },
+  {
+    state: { reason: 'notification' },
+    plan: 'confirm',
+    causes: ['payout holder waits for the notification confirmation'],
+    button: 'Send notification…',
+  },
+  {
+    state: { reason: 'retry' },
+    plan: 'retry',
+    causes: ['payout holder waits for a retry, after bank-busy in the step pay'],
+    button: 'Cancel holder',
+  },
+  {
+    state: { reason: 'children' },
+    plan: 'delegate',
+    causes: [
+      'payout holder waits for its child',
+      'review review waits for the end of the sleep think',
+    ],
+    button: 'Skip the wait',
+  },
+  {
+    state: { reason: 'slot', name: 'transfer' },
+    rival: { plan: 'work', status: 'running' },
+    causes: [
+      'transfer holder waits for a slot of the limit bank',
+      'transfer rival has been running',
+    ],
+    button: 'Cancel rival',
+  },
+  {
+    state: { reason: 'rate', name: 'letter' },
+    rival: { plan: 'succeed', status: 'succeeded' },
+    causes: ['letter holder waits for the rate of the limit post'],
+    button: 'Cancel holder',
+  },
+];
+
+describe('the page of a group', () => {
+  it.each(waits)(
+    'names the holder, the line and the wait for $state.reason, and its button starts the next job',
+    async ({ state, plan = 'succeed', rival, causes, button }) => {
+      const { payouts, page } = await start();
+      const { name = 'payout' } = state;
+      if (rival)
+        await payouts.submit('rival', { plan: rival.plan }, { name, status: rival.status });
+      await payouts.submit('holder', { seller: 'ada', plan }, state);
+      await payouts.submit('next', { seller: 'ada' }, { reason: 'turn' });
+      await payouts.advance(120);
+      await page.goto(`${payouts.url}group?name=seller&key=ada`);
+
+      await page.getByText(`1 job waits for its turn behind ${name} holder`).waitFor();
+      expect((await page.locator('.chain b').allTextContents()).slice(1)).toEqual(
+        causes.map((cause) => expect.stringContaining(cause)),
+      );
+      await page.getByRole('row', { name: /^1 .*next payout For its turn/ }).waitFor();
+
+      await page.getByRole('button', { name: button }).click();
+      if (button.endsWith('…')) await page.getByRole('dialog').locator('[type=submit]').click();
+      await page.getByRole('region', { name: 'Result' }).getByRole('status').waitFor();
+      await payouts.advance(120);
+
+      expect(await payouts.readJob('next')).toMatchObject({ status: 'succeeded' });
+      await page.getByText('This group has no open job').waitFor();
+    },
+  );
+});
+
+describe('the page of a job', () => {
+  it('shows two failures, a takeover and the values of steps, without being loaded again', async () => {
+    const { payouts, page } = await start();
+    const first = await payouts.submit('a', { plan: 'retry', note: '42 EUR' }, { reason: 'retry' });
+    await page.goto(payouts.url + payouts.toJobPage('a'));
+    await page.getByText('Waiting for a retry').first().waitFor();
+
+    await payouts.act({ kind: 'retry', job: first });
+    const second = await payouts.waitForJob('a', { reason: 'retry', generation: 2 });
+    payouts.session.environment.local.faults.crash({ at: 'claim', when: 'after' });
+    await payouts.act({ kind: 'retry', job: second });
+    await payouts.advance(600);
+    await page.getByText(/^It succeeded/).waitFor();
+
+    const panel = page.getByRole('region', { name: 'Details' });
+    for (const attempt of [1, 2]) {
+      await page.getByRole('button', { name: `Attempt ${attempt} bank-busy` }).click();
+      await panel.getByText(`busy ${attempt} 42 EUR`).waitFor();
+      await panel
+        .getByText(/at .*callBank/)
+        .first()
+        .waitFor();
+    }
+    await page.getByRole('button', { name: 'Attempt 3 worker stopped' }).waitFor();
+    await page.getByRole('row', { name: /^Taken over from attempt 3/ }).waitFor();
+    await page.getByRole('button', { name: /^reserve/ }).click();
+    await panel.getByText('"reserved 42 EUR"').waitFor();
+  });
+
+  it('changes nothing if it shows a state that is over', async () => {
+    const { payouts, page } = await start();
+    const job = await payouts.submit('a', { plan: 'retry' }, { reason: 'retry' });
+    await page.goto(payouts.url + payouts.toJobPage('a'));
+    await page.getByText('Waiting for a retry').first().waitFor();
+    // From here on, the page gets no answer when it reads the job.
+    await new Promise((onRequest) => void page.route(/\/api\/job\?/, onRequest));
+    await payouts.act({ kind: 'retry', job });
+    await payouts.waitForJob('a', { reason: 'retry', generation: 2 });
+
+    await page.getByRole('button', { name: 'Cancel', exact: true }).click();
+
+    await page.getByText('The job has changed since you saw it').waitFor();
+    expect(await payouts.readJob('a')).toMatchObject({ status: 'waiting', generation: 2 });
+  });
+});
+
+describe('the list of jobs', () => {
+  it('shows the error of a schema, and submits the corrected input', async () => {
+    const { payouts, page } = await start();
+    await page.goto(`${payouts.url}jobs`);
+    await page.getByRole('button', { name: 'Submit a job' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('textbox', { name: 'Key' }).fill('typed');
+
+    await dialog.getByLabel('Input').fill('{"seller": 7}');
+    await dialog.getByRole('alert').filter({ hasText: 'seller: Invalid type' }).waitFor();
+    await dialog.getByLabel('Input').fill('{"seller": "ada", "plan": "succeed", "note": ""}');
+    await dialog.locator('[type=submit]').click();
+
+    await page.getByRole('row', { name: /typed.*Queued|Queued.*typed/ }).waitFor();
+  });
+});
+
+describe('HTML in a key, a group, a value or a stack trace', () => {
+  it('appears as text', async () => {
+    const { payouts, page } = await start();
+    const [key, seller, note] = ['key', 'group', 'note'].map(
+      (name) => `<img/src=x/id=${name}>`,
+    ) as [string, string, string];
+    await payouts.submit(key, { seller, note, plan: 'fail' }, { status: 'failed' });
+    await payouts.submit('next', { seller }, { reason: 'turn' });
+    await payouts.sendPoison('webhooks', seller, note);
+    const expected = {
+      overview: [key, seller],
+      jobs: [key, seller],
+      [payouts.toJobPage(key)]: [key, `rejected ${note}`, `BankError ${note}`, `"note": "${note}"`],
+      [`group?${new URLSearchParams({ name: 'seller', key: seller })}`]: [key, seller, note],
+      'queue?name=webhooks': [seller, note],
+      workers: [key, seller, note],
+    };
+
+    for (const [address, texts] of Object.entries(expected)) {
+      await page.goto(payouts.url + address);
+      for (const text of texts)
+        await expect
+          .poll(() => page.getByRole('main').textContent(), { timeout: 15_000 })
+          .toContain(text);
+      expect(await page.getByRole('main').locator('img').count(), address).toBe(0);
+    }
+  });
+});

@@ -1,0 +1,144 @@
+// Runs payouts.config.ts behind each of the three sources of the console.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { expect, vi } from 'vitest';
+import type { Answer } from '../../lib/console/answer.ts';
+import { createProjectPlayground } from '../../lib/console/playground/playground.ts';
+import { PlaygroundSession } from '../../lib/console/playground/session.ts';
+import { startConsoleServer } from '../../lib/console/server.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import type { JobDetails, JobSummary } from '../../lib/operations/jobs/views.ts';
+import type { QueueView } from '../../lib/operations/queues/views.ts';
+import { startRunningStack } from '../aws/support/running-stack.ts';
+import { runCli, spawnCli } from '../support/cli.ts';
+import { post } from './open-console.ts';
+import config, { definePayouts, type Input } from './payouts.config.ts';
+
+type Send = (queue: string, group: string, body: string) => Promise<void>;
+
+export type Payouts = ReturnType<typeof connect> & AsyncDisposable;
+
+export async function startPlayground() {
+  const payouts = definePayouts((duration, signal) =>
+    session.environment.local.clock.sleep(duration, signal),
+  );
+  const session: PlaygroundSession = new PlaygroundSession(() =>
+    createProjectPlayground(payouts, 'payouts'),
+  );
+  const server = await startConsoleServer(session);
+  const advance = async (seconds: number) =>
+    void (await session.handle({ kind: 'advance', seconds }));
+  const send: Send = async (queue, group, body) => {
+    await session.handle({ kind: 'send', queue: `${queue}.fifo`, group, body });
+  };
+  return {
+    ...connect(server.url, send, () => advance(1)),
+    session,
+    advance,
+    async [Symbol.asyncDispose]() {
+      await server[Symbol.asyncDispose]();
+      await session[Symbol.asyncDispose]();
+    },
+  };
+}
+
+export async function startDev(): Promise<Payouts> {
+  const cwd = mkdtempSync(join(tmpdir(), 'console-'));
+  const file = resolve('test/browser/payouts.config.ts');
+  const cli = spawnCli(['dev', '--config', file, '--workers', '1', '--no-watch'], { cwd });
+  const [, url = ''] = await cli.waitForOutput(/^console +(\S+)\n/m);
+  const send: Send = async (queue, group, body) => {
+    const result = await runCli(['queues', 'send', queue, body, '--group', group], { cwd });
+    expect(result).toMatchObject({ code: 0 });
+  };
+  return {
+    ...connect(url, send),
+    async [Symbol.asyncDispose]() {
+      await cli.interrupt();
+      rmSync(cwd, { recursive: true });
+    },
+  };
+}
+
+/** Starts a stack on the emulator with two consoles, of which one may write. */
+export async function startDeployment() {
+  const stack = await startRunningStack(config);
+  const getSource = () => stack.source;
+  const writable = await startConsoleServer({ getSource, canWrite: true });
+  const readOnly = await startConsoleServer({ getSource, canWrite: false });
+  const send: Send = async (queue, groupId, body) => {
+    const message = { id: crypto.randomUUID(), groupId, body };
+    await stack.source.backend.sender.send(`queue-${queue}`, [message]);
+  };
+  return {
+    ...connect(writable.url, send),
+    readOnlyUrl: readOnly.url,
+    async [Symbol.asyncDispose]() {
+      for (const part of [writable, readOnly, stack]) await part[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/**
+ * Prepares a test through the console's own server. Each method returns when the workers have done their part.
+ *
+ * @param letTimePass - advances a manual clock a little
+ */
+function connect(url: string, send: Send, letTimePass?: () => Promise<void>) {
+  async function read<Data>(path: string): Promise<Data> {
+    const answer = (await (await fetch(`${url}api/${path}`)).json()) as Answer<Data>;
+    expect(answer).toHaveProperty('data');
+    return answer.data;
+  }
+  function waitFor<Result>(check: () => Promise<Result>): Promise<Result> {
+    const passAndCheck = async () => {
+      await letTimePass?.();
+      return check();
+    };
+    return vi.waitFor(passAndCheck, { timeout: 90_000, interval: 20 });
+  }
+  const toJobPage = (key: string, name = 'payout') => `job?id=${createJobId(name, key)}`;
+  const readJob = async (key: string, name?: string) =>
+    (await read<JobDetails>(toJobPage(key, name))).job;
+  const waitForJob = (key: string, state: Partial<JobSummary>) =>
+    waitFor(async () => {
+      const job = await readJob(key, state.name);
+      expect(job).toMatchObject(state);
+      return job;
+    });
+  async function act(action: object): Promise<void> {
+    expect(await (await post(url, 'actions/job', action)).json()).toMatchObject({ kind: 'done' });
+  }
+
+  return {
+    url,
+    toJobPage,
+    read,
+    readJob,
+    waitForJob,
+    act,
+    /** Submits a payout, or a job of `state.name`, and waits until it has this state. */
+    async submit(key: string, input: Partial<Input>, state: Partial<JobSummary>) {
+      const { name = 'payout' } = state;
+      await act({
+        kind: 'submit',
+        name,
+        key,
+        input: { seller: key, plan: 'succeed', note: '', ...input },
+      });
+      return waitForJob(key, state);
+    },
+    /** Sends a message that fails, and waits until it is a dead letter or parked. */
+    async sendPoison(queue: 'mails' | 'webhooks', group: string, note: string) {
+      const count = async () => {
+        const { deadLetters, parked } = await read<QueueView>(`queue?name=${queue}`);
+        return queue === 'mails' ? Object(deadLetters).value : Object(parked).value.length;
+      };
+      const before = await count();
+      await send(queue, group, JSON.stringify({ note }));
+      await waitFor(async () => expect(await count()).toBe(before + 1));
+    },
+  };
+}
