@@ -53,6 +53,8 @@ export class AttemptState implements InvocationScope {
   readonly unfinishedSteps = new Set<string>();
   /** The last step with a final error. Once the code has caught that and goes on, the step is saved. */
   failedStep: string | undefined;
+  /** The last final error of a step as it was thrown. The job's code gets a copy, which has no stack trace. */
+  stepError: Failure | undefined;
   /** Called when the job's row shows a notification that is new to this attempt. */
   onNotification = (): void => {};
   #job: RunningJob;

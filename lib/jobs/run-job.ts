@@ -9,6 +9,7 @@ import type { Outcome } from '../batch/run-batch.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { assertNever } from '../core/assert-never.ts';
 import { transient, unavailable } from '../core/failure.ts';
+import { createFailureText } from '../core/failure-text.ts';
 import { formatIssues } from '../core/schema.ts';
 import type { Backend } from '../ports/backend.ts';
 import { handleInfrastructureError, shortestDelay } from '../queue/backoff.ts';
@@ -62,7 +63,7 @@ export async function runJob(policy: JobHandlerPolicy, run: JobRun): Promise<Out
         emitEnding(backend, end.job, end.ending);
         await Promise.all([
           handOver(engine, end.job, run.context),
-          recordFailure(backend, run, end.ending),
+          recordFailure(attempt, run, end.ending),
         ]);
         return { kind: 'done' };
       case 'superseded':
@@ -120,14 +121,16 @@ async function handleSuperseded(attempt: AttemptState, superseded: Superseded): 
 
 /** Keeps an attempt's error for `lanekeeper jobs show`. Nothing depends on that, so it is tried only once. */
 async function recordFailure(
-  { store, clock }: Backend,
+  { backend: { store, clock }, stepError }: AttemptState,
   { job, definition, context }: JobRun,
   ending: Ending,
 ): Promise<void> {
   const hasFailed = ending.kind === 'retry' && ['failure', 'outage'].includes(ending.cause);
   if (!hasFailed && ending.kind !== 'failed') return;
   const facts = { time: clock.now(), retention: definition.retention };
-  const write = buildFailureWrite(job, ending.failure, facts);
+  const { code, message } = ending.failure;
+  const isStepError = stepError?.code === code && createFailureText(stepError).message === message;
+  const write = buildFailureWrite(job, isStepError ? stepError : ending.failure, facts);
   const saving = store.commit([write], context.invocationScope).catch(() => {});
   await Promise.race([saving, context.timedOut]);
 }

@@ -324,6 +324,7 @@ export class StepRunner {
       // The code gets an error only if no retry is left. Any other error ends the attempt.
       const final = findFinalFailure(error, this.#attempt, this.#policy);
       if (final === undefined) throw error;
+      this.#attempt.stepError = final;
       emitFailedStep(this.#attempt.backend, job, name, final);
       return this.#failStep(step, createFailureText(final));
     }
