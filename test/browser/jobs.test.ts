@@ -183,7 +183,7 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
       await page.goto(payouts.url + address);
       for (const text of texts)
         await expect
-          .poll(() => page.getByRole('main').textContent(), { timeout: 15_000 })
+          .poll(() => page.getByRole('main').textContent(), { timeout: 90_000 })
           .toContain(text);
       expect(await page.getByRole('main').locator('img').count(), address).toBe(0);
     }

@@ -33,15 +33,17 @@ export async function startPlayground() {
   const send: Send = async (queue, group, body) => {
     await session.handle({ kind: 'send', queue: `${queue}.fifo`, group, body });
   };
-  return {
-    ...connect(server.url, send, () => advance(1)),
-    session,
-    advance,
-    async [Symbol.asyncDispose]() {
-      await server[Symbol.asyncDispose]();
-      await session[Symbol.asyncDispose]();
+  return Object.assign(
+    connect(server.url, send, () => advance(1)),
+    {
+      session,
+      advance,
+      async [Symbol.asyncDispose]() {
+        await server[Symbol.asyncDispose]();
+        await session[Symbol.asyncDispose]();
+      },
     },
-  };
+  );
 }
 
 export async function startDev(): Promise<Payouts> {
@@ -53,13 +55,12 @@ export async function startDev(): Promise<Payouts> {
     const result = await runCli(['queues', 'send', queue, body, '--group', group], { cwd });
     expect(result).toMatchObject({ code: 0 });
   };
-  return {
-    ...connect(url, send),
+  return Object.assign(connect(url, send), {
     async [Symbol.asyncDispose]() {
       await cli.interrupt();
       rmSync(cwd, { recursive: true });
     },
-  };
+  });
 }
 
 /** Starts a stack on the emulator with two consoles, of which one may write. */
@@ -72,13 +73,12 @@ export async function startDeployment() {
     const message = { id: crypto.randomUUID(), groupId, body };
     await stack.source.backend.sender.send(`queue-${queue}`, [message]);
   };
-  return {
-    ...connect(writable.url, send),
+  return Object.assign(connect(writable.url, send), {
     readOnlyUrl: readOnly.url,
     async [Symbol.asyncDispose]() {
       for (const part of [writable, readOnly, stack]) await part[Symbol.asyncDispose]();
     },
-  };
+  });
 }
 
 /**

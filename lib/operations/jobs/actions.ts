@@ -126,6 +126,6 @@ export function requireChecks({ checks }: JobSource): JobChecks {
   if (checks !== undefined) return checks;
   throw permanent(
     'config-missing',
-    "this needs the job's schemas. Start the console in the folder of lanekeeper.config.ts, or run the command there",
+    "this needs the job's schemas. Start the console with --config lanekeeper.config.ts, or use the terminal",
   );
 }

@@ -64,7 +64,7 @@ async function forecast(
   const needsChecks =
     action.kind === 'submit' || action.kind === 'notify' || action.kind === 'correct';
   if (needsChecks && source.checks === undefined) {
-    const message = say`This needs the job's schemas. Start the console in the folder of lanekeeper.config.ts, or run the command there.`;
+    const message = say`This needs the job's schemas. Start the console with --config lanekeeper.config.ts, or use the terminal.`;
     return { outcome: { kind: 'refused', message }, effects: [] };
   }
   if (action.kind === 'submit') return forecastSubmission(source, action, job);
