@@ -21,7 +21,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'console',
-    summary: 'Open a web page that shows the queues and jobs of a playground or a deployment',
+    summary: 'Open a web page that shows and changes the jobs and queues of a deployment or a playground',
     load: async () => (await import('./console.ts')).consoleCommand,
   },
   {
