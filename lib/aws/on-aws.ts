@@ -30,11 +30,10 @@ import { loadNames } from './stored-names.ts';
 import { createAwsSender } from './targets/targets.ts';
 
 export function createSystemRandom(): Random {
-  const createUlid = monotonicFactory();
-  return {
-    fraction: () => randomBytes(4).readUInt32BE() / 2 ** 32,
-    ulid: () => createUlid(systemClock.now()),
-  };
+  const fraction = () => randomBytes(4).readUInt32BE() / 2 ** 32;
+  // By default it would use Web Crypto, which Node.js has to load first.
+  const createUlid = monotonicFactory(fraction);
+  return { fraction, ulid: () => createUlid(systemClock.now()) };
 }
 
 /**
