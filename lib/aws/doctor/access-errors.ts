@@ -4,7 +4,8 @@ import { type Failure, isFailure, permanent, transient } from '../../core/failur
 import { environmentVariables } from '../../core/resources.ts';
 import { createClientConfig } from '../clients.ts';
 import { getErrorName, parseSdkError } from '../errors.ts';
-import { HttpHandler } from '../http-handler.ts';
+import { HttpHandler, type SdkResult } from '../http-handler.ts';
+import type { SdkRequest } from '../http-request.ts';
 import { type Resource, resourceFailure } from './finding.ts';
 
 /** These failures are about the setup of the SDK, so they are the same for every resource. */
@@ -124,12 +125,10 @@ export interface ClockReading {
 export class DiagnosticHttpHandler extends HttpHandler {
   readonly clockReadings: ClockReading[] = [];
 
-  override async handle(
-    ...[request, options]: Parameters<HttpHandler['handle']>
-  ): ReturnType<HttpHandler['handle']> {
+  override async handle(request: SdkRequest): Promise<SdkResult> {
     const sentAt = systemClock.now();
     try {
-      const result = await super.handle(request, options);
+      const result = await super.handle(request);
       const serverTime = Date.parse(result.response.headers['date'] ?? '');
       if (!Number.isNaN(serverTime))
         this.clockReadings.push({ sentAt, receivedAt: systemClock.now(), serverTime });
