@@ -5,7 +5,7 @@ import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { createJobs, type Job } from '../../lib/index.ts';
 import { runCli } from '../support/cli.ts';
-import { grouped, limited, parent, plain, writer } from './support/cold-start/jobs.ts';
+import { failing, grouped, limited, parent, plain, writer } from './support/cold-start/jobs.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { uniqueName } from './support/queues.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
@@ -22,7 +22,10 @@ beforeAll(async () => {
   const topic = { Name: `${uniqueName()}.fifo`, Attributes: { FifoTopic: 'true' } };
   const { TopicArn } = await new SNSClient({}).send(new CreateTopicCommand(topic));
   const queue = targets['dead-letters'];
-  const commands = [plain, limited, grouped].map(({ name }) => [`commands-${name}`, queue]);
+  const commands = [plain, failing, limited, grouped].map(({ name }) => [
+    `commands-${name}`,
+    queue,
+  ]);
   const addresses = { ...Object.fromEntries(commands), 'dead-letters': queue, events: TopicArn };
   env = {
     ...process.env,
@@ -42,17 +45,27 @@ describe('the generated entry of a job', () => {
     expect(await runFirstJob(job)).toEqual({ atStart, later: [] });
   });
 
+  it.each([
+    ['is retried', false, 'waiting'],
+    ['fails for good', true, 'failed'],
+  ])('that %s loads no SDK client after its initialization either', async (_, input, status) => {
+    const loaded = await runFirstJob(failing, input, status);
+
+    expect(loaded).toEqual({ atStart: ['dynamodb'], later: [] });
+  });
+
   it('that writes a file loads the client for S3 only then', async () => {
     expect(await runFirstJob(writer)).toEqual({ atStart: ['dynamodb'], later: ['s3'] });
   });
 });
 
 /** Runs a job in a new process, and returns which clients were loaded when. A second job waits for its turn or its slot. */
-async function runFirstJob(job: Job<string, null>): Promise<unknown> {
+async function runFirstJob(job: Job, input: unknown = null, status = 'succeeded') {
   const { backend } = resources;
   const jobs = createJobs(backend);
-  for (const key of ['first', 'second']) await jobs.submit(job, { key, input: null });
-  const first = await jobs.get(job, 'first');
+  const firstKey = uniqueName();
+  for (const key of [firstKey, uniqueName()]) await jobs.submit(job, { key, input });
+  const first = await jobs.get(job, firstKey);
   const event = { Records: first ? [await readCommandRecord(backend, first)] : [] };
   const bundle = join(project, `.lanekeeper/build/commands-${job.name}/index.mjs`);
   const program = `
@@ -67,6 +80,6 @@ async function runFirstJob(job: Job<string, null>): Promise<unknown> {
   const flags = ['--input-type=module', '--eval', program];
   const { stdout } = await promisify(execFile)(process.execPath, flags, { env });
 
-  expect(await jobs.get(job, 'first')).toMatchObject({ status: 'succeeded' });
+  expect(await jobs.get(job, firstKey)).toMatchObject({ status });
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
 }

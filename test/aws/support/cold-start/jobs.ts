@@ -1,10 +1,18 @@
-import { defineJob } from 'lanekeeper';
+import { defineJob, permanent } from 'lanekeeper';
 import * as v from 'valibot';
 
 export const plain = defineJob({
   name: 'plain',
   input: v.null(),
   run: (job) => job.step('count', () => 1),
+});
+
+export const failing = defineJob({
+  name: 'failing',
+  input: v.boolean(),
+  async run({ input: isPermanent }) {
+    throw isPermanent ? permanent('declined', 'the bank said no') : new Error('the bank is down');
+  },
 });
 
 export const parent = defineJob({

@@ -1,4 +1,4 @@
 import { defineConfig } from 'lanekeeper';
-import { grouped, limited, parent, plain, writer } from './jobs.ts';
+import { failing, grouped, limited, parent, plain, writer } from './jobs.ts';
 
-export default defineConfig({ jobs: [plain, parent, limited, grouped, writer] });
+export default defineConfig({ jobs: [plain, failing, parent, limited, grouped, writer] });
