@@ -1,4 +1,6 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { type Failure, permanent } from '../core/failure.ts';
+import { environmentVariables } from '../core/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
 import { createHandler as createOnBackend } from '../definitions/create-handler.ts';
 import type { Definition } from '../definitions/definition.ts';
@@ -12,7 +14,8 @@ import { onAws } from './on-aws.ts';
  *
  * @param backend - by default `onAws()`
  * @throws Failure `definition-invalid`, `setting-missing` if the backend lacks a resource that the definition needs,
- * or `settings-conflict` if its settings don't fit those of the function and its queue
+ * or `settings-conflict` if its settings don't fit those of the function and its queue. In a function that was deployed
+ * for another definition, each invocation fails with `entry-wrong`
  * @example
  * export const handler = createHandler(exportJob);
  */
@@ -23,5 +26,19 @@ export function createHandler(
   ...rest: unknown[]
 ): SqsHandler {
   checkNoMoreArguments('createHandler', rest);
-  return createOnBackend(definition, backend);
+  const handler = createOnBackend(definition, backend);
+  const mistake = findWrongEntry(definition);
+  // The invocation fails, and not this call, because the file of a used job may export a handler for its own function.
+  return mistake ? () => Promise.reject(mistake) : handler;
+}
+
+function findWrongEntry(definition: Definition): Failure | undefined {
+  const deployed = process.env[environmentVariables.worker];
+  const definitions: readonly { name: string; sharedQueue?: string }[] = [definition].flat();
+  const wrong = definitions.find(({ name, sharedQueue = name }) => sharedQueue !== deployed);
+  if (!deployed || wrong === undefined) return undefined;
+  return permanent(
+    'entry-wrong',
+    `this function was deployed for "${deployed}", but its entry passes "${wrong.name}" to createHandler. Correct the file that the config names in entries.${deployed}`,
+  );
 }

@@ -104,6 +104,8 @@ export const environmentVariables = {
   queue: 'LANEKEEPER_QUEUE',
   /** The URL of a running `lanekeeper dev`, with its token. Only `dev` sets it, and `onAws` then never uses AWS. */
   dev: 'LANEKEEPER_DEV',
+  /** The name of the definition, or the `sharedQueue`, that a hand-written entry must run. */
+  worker: 'LANEKEEPER_WORKER',
 } as const;
 
 /** In the variables for targets, mappings and jobs, this entry holds the key of an object with further entries. */

@@ -1,5 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { environmentVariables } from '../core/resources.ts';
 import {
   countSharingFunctions,
   formatWorker,
@@ -38,6 +39,8 @@ export function createWorker(
           ...toFunctionProps(planned),
           functionCount: countSharingFunctions(plan),
         });
+  if (planned.hasHandWrittenEntry && construct instanceof LambdaQueue)
+    construct.function.addEnvironment(environmentVariables.worker, name);
   if (kind === 'queue') checkQueueSenders(construct, construct);
   return { planned, construct };
 }

@@ -18,7 +18,7 @@ import type { Project, WorkerDescription } from './project.ts';
 export function writeEntries(
   source: ConfigSource,
   inspection: Inspection,
-): Pick<Project, 'entries' | 'schedulesEntry'> {
+): Pick<Project, 'entries' | 'handWritten' | 'schedulesEntry'> {
   const { workers, jobs } = inspection.description;
   const names = workers.map(({ name }) => name);
   const unknown = Object.keys(inspection.entries).find((name) => !names.includes(name));
@@ -31,6 +31,7 @@ export function writeEntries(
   const scheduled = jobs.filter(({ hasSchedules }) => hasSchedules).map(({ name }) => name);
   return {
     entries: Object.fromEntries(entries),
+    handWritten: Object.keys(inspection.entries),
     schedulesEntry:
       scheduled.length > 0 ? writeSchedulesEntry(source, inspection, scheduled) : undefined,
   };
@@ -161,7 +162,27 @@ function checkEntry(
         source,
         `${entry}, the entry of ${kind} "${name}", doesn't import ${location.exportName} from ${location.file}. Pass that to createHandler, or list the entry under the name of what it runs`,
       );
+    const passed = listPassedInstead(entry, inspection, location);
+    if (passed.length > 0)
+      throw sourceFailure(
+        source,
+        `${entry}, the entry of ${kind} "${name}", calls createHandler with ${passed.join(', ')}, but not with ${location.exportName}. Pass that, or list the entry under the name of what it runs`,
+      );
   }
+}
+
+/**
+ * Returns the definitions that an entry passes to `createHandler`, if the right one is not among them.
+ *
+ * If it passes anything else, such as a variable of its own, only `createHandler` can tell, when the function runs.
+ */
+function listPassedInstead(entry: string, { locations }: Inspection, { exportName }: Location) {
+  const calls = readFileSync(entry, 'utf8').matchAll(/\bcreateHandler\(\s*(\[[^\]]*|[^,)]*)/g);
+  const passed = [...calls].flatMap(([, argument = '']) => listWords(argument).filter(Boolean));
+  const others = Object.values(locations)
+    .map((location) => location?.exportName)
+    .filter((other) => other !== exportName);
+  return passed.every((word) => others.includes(word)) ? passed : [];
 }
 
 /**

@@ -81,6 +81,8 @@ export interface PlannedWorker extends PlannedFunction, Pick<WorkerDescription, 
   readonly limits: FunctionLimits;
   /** The topic to which its queue subscribes, with raw delivery. @default none */
   readonly topic?: string;
+  /** Whether its function gets `LANEKEEPER_WORKER`. @default false */
+  readonly hasHandWrittenEntry?: boolean;
 }
 
 export interface PlanSettings {
@@ -121,7 +123,7 @@ const formatId = { job: targets.commands, queue: targets.queue, consumer: target
 
 function planWorker(
   worker: WorkerDescription,
-  { jobs, entries }: Project,
+  { jobs, entries, handWritten }: Project,
   settings: PlanSettings,
 ): PlannedWorker {
   const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
@@ -141,6 +143,7 @@ function planWorker(
     memorySize,
     limits,
     entry: String(entries[name]),
+    hasHandWrittenEntry: handWritten.includes(name),
     timeout: runOn === 'container' ? worker.timeout : limits.timeout,
     allowsRecursion: kind === 'job',
     ...(kind === 'consumer' && { topic: targets.events }),

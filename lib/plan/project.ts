@@ -9,6 +9,8 @@ export interface Project extends ConfigDescription {
   readonly file: string;
   /** The absolute path of each worker's entry, by the worker's name. */
   readonly entries: Readonly<Record<string, string>>;
+  /** The names of the workers whose entry is not generated. */
+  readonly handWritten: readonly string[];
   /** Undefined unless a job has schedules. */
   readonly schedulesEntry: string | undefined;
 }

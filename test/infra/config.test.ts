@@ -12,7 +12,7 @@ import { buildSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Lanekeeper } from '../../lib/infra/index.ts';
 import { readProject } from '../../lib/plan/read-project.ts';
-import { createStack } from './stacks.ts';
+import { createStack, toTemplate } from './stacks.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -157,6 +157,21 @@ describe('the code of a config', () => {
     });
 
     expect(readProject(config).entries).toEqual({ pay: join(dirname(config), 'entry.ts') });
+  });
+
+  it('tells only the function with a hand-written entry what it must run', () => {
+    const config = writeProject({
+      'pay.ts': jobFile('pay'),
+      'bill.ts': jobFile('bill'),
+      'entry.ts': "import { pay } from './pay.ts'; export const handler = () => pay;",
+      ...configFile(['pay', 'bill'], "entries: { pay: 'entry.ts' }"),
+    });
+    const stack = createStack();
+
+    new Lanekeeper(stack, 'Jobs', { config });
+
+    const template = JSON.stringify(toTemplate(stack).toJSON());
+    expect(template.match(/"LANEKEEPER_WORKER":"\w*"/g)).toEqual(['"LANEKEEPER_WORKER":"pay"']);
   });
 });
 
@@ -319,6 +334,13 @@ describe('a config that cannot be deployed', () => {
       'has the entry of another job, even one that uses the right job',
       withEntry("import { bill } from './bill.ts'; export const handler = () => bill;"),
       /entry\.ts, the entry of job "pay", doesn't import pay from .*pay\.ts/,
+    ],
+    [
+      'has an entry that imports the right job, but passes another one',
+      withEntry(`import { createHandler } from 'lanekeeper/aws';
+        import { bill } from './bill.ts'; import { pay } from './pay.ts';
+        console.log(pay.name); export const handler = createHandler(bill);`),
+      /entry\.ts, the entry of job "pay", calls createHandler with bill, but not with pay/,
     ],
     [
       'has the entry of another job from the same file',

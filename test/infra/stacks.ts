@@ -150,6 +150,7 @@ export function toProject(config: Config, getEntry = (_: WorkerDescription) => e
     ...description,
     file: 'lanekeeper.config.ts',
     entries: Object.fromEntries(entries),
+    handWritten: [],
     schedulesEntry,
   };
 }

@@ -1,0 +1,35 @@
+import type { Context } from 'aws-lambda';
+import * as v from 'valibot';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createHandler } from '../../lib/aws/create-handler.ts';
+import { type Definition, defineJob, defineQueue } from '../../lib/index.ts';
+import { createTestBackend } from '../support/backend.ts';
+
+const settings = { input: v.null(), async run() {} };
+const pay = defineJob({ ...settings, name: 'pay' });
+const bill = defineJob({ ...settings, name: 'bill' });
+const refund = defineJob({ ...settings, name: 'refund', sharedQueue: 'pay' });
+const orders = defineQueue({ name: 'orders', parse: String, async handle() {} });
+
+/** Creates a handler in the function for `pay`. */
+function createInvoker(definition: Definition) {
+  vi.stubEnv('LANEKEEPER_WORKER', 'pay');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const handler = createHandler(definition, createTestBackend());
+  return () => handler({ Records: [] }, { getRemainingTimeInMillis: () => 60_000 } as Context);
+}
+
+describe('a function with a hand-written entry', () => {
+  it.each([bill, orders])('refuses to run $name in place of its own job', async (definition) => {
+    // Creating the handler is no mistake yet: a file that the entry imports may export one for another function.
+    const invoke = createInvoker(definition);
+
+    await expect(invoke()).rejects.toThrow(
+      `this function was deployed for "pay", but its entry passes "${definition.name}" to createHandler`,
+    );
+  });
+
+  it.each([[pay], [[refund, pay]]])('runs the jobs of its queue', async (definition) => {
+    expect(await createInvoker(definition)()).toEqual({ batchItemFailures: [] });
+  });
+});
