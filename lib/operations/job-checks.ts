@@ -12,7 +12,7 @@ export function createJobChecks(jobs: readonly Job[]): JobChecks {
     if (job !== undefined) return getDefinition(job);
     throw permanent(
       'job-unknown',
-      `the config has no job "${name}". Add it to "jobs" there, or pass another --config`,
+      `the config has no job "${name}", only ${JSON.stringify(jobs.map((each) => each.name))}. Add it to "jobs" there, or pass another --config`,
     );
   }
   return {

@@ -50,7 +50,7 @@ export function checkGroups(
     alerts.push({
       kind: 'group',
       severity: 'error',
-      title: say`Failed jobs hold ${alerts.length > 0 ? formatTotal(others, 'other group') : formatTotal(others, 'group')}`,
+      title: say`Failed jobs hold ${formatTotal(others, others.value.length < held.value.length ? 'other group' : 'group')}`,
       detail: say`The oldest is ${link(oldest.id, { kind: 'job', id: oldest.id })}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
     });

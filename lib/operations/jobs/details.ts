@@ -115,9 +115,11 @@ function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: J
   );
   if (child === undefined || waitsFor !== undefined) return [];
   const name = say`${child.name} ${link(formatKey({ jobKey: child.key }), { kind: 'job', id: child.id })}`;
-  return open === 1
-    ? say`, and ${name} has not ended`
-    : say`, and ${formatNumber(open)} have not ended, such as ${name}`;
+  if (children.some(({ count }) => count > 1) || open > 1)
+    return open === 1
+      ? say`, of which ${name} has not ended`
+      : say`, of which ${formatNumber(open)} have not ended, such as ${name}`;
+  return say` ${name}`;
 }
 
 /** A catalog without any job says nothing about this one. The command line can work without a catalog. */

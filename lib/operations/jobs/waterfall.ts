@@ -26,9 +26,10 @@ export function buildWaterfall(job: JobRow, now: Instant): readonly Span[] {
     ...listCurrentWait(job, now),
   ];
   // A crash or a wait for a slot doesn't know its step. It goes under the step that was failing when it began.
-  const findOwner = ({ start }: Span) =>
+  const findOwner = ({ start, kind }: Span) =>
     named.find(
-      (step) => step.parts.length > 0 && step.start < start && start <= (step.end ?? start),
+      ({ parts: [first], end = start }) =>
+        first && kind !== 'turn' && (first.end ?? start) <= start && start <= end,
     );
   const withParts = named.map((step) => {
     const parts = [...step.parts, ...loose.filter((span) => findOwner(span) === step)];
@@ -131,7 +132,7 @@ function describeChildren(job: JobRow, name: string, step: string) {
 function listAttempts(job: JobRow, step: string | undefined): readonly Span[] {
   const attempts = (job.attempts ?? []).filter((attempt) => attempt.step === step);
   return attempts.map(({ code: failure, endedAt, ...attempt }) => {
-    const cause = stopNotes.get(failure);
+    const cause = describeStop(failure);
     const { startedAt = endedAt, generation } = attempt;
     // The attempt may have run other steps first.
     const ends = listRecords(job, 'step').flatMap(([, saved]) =>
@@ -148,10 +149,10 @@ function listAttempts(job: JobRow, step: string | undefined): readonly Span[] {
   });
 }
 
-const stopNotes = new Map([
-  ['crashed', 'worker stopped'],
-  ['taken-over', 'stopped by an operator'],
-]);
+function describeStop(code: string): string | undefined {
+  if (code === 'crashed') return 'worker stopped';
+  return code === 'taken-over' ? 'stopped by an operator' : undefined;
+}
 
 /** The row doesn't say when an attempt ended that led to a wait, so only one that runs or has succeeded is listed. */
 function listLastAttempt(job: JobRow): readonly Span[] {

@@ -1,0 +1,153 @@
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { defineQueue, hours, permanent, seconds } from '../../lib/index.ts';
+import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import type { GroupView } from '../../lib/operations/jobs/views.ts';
+import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
+import { denyReads, requireValue, startProject, toWords, transfer } from './project.ts';
+
+const listTitles = ({ causes }: GroupView) => causes.map(({ title }) => toWords(title));
+
+const findButton = ({ causes }: GroupView, label: string) =>
+  causes.flatMap(({ offers }) => offers).find((offer) => offer.label === label);
+
+describe('the page of a group', () => {
+  it.each([
+    ['confirm', 'waits for the notification "confirmation"', 'Send notification'],
+    ['sleep', 'waits for the end of the sleep "cool-off"', 'Skip the wait'],
+    ['confirm', 'waits for the notification "confirmation"', 'Skip the wait'],
+    ['retry', 'waits for a retry, after "bank-busy" in the step "pay"', 'Cancel first'],
+    ['fail', 'has failed with "iban-rejected" in the step "pay"', 'Correct the input'],
+    ['fail', 'has failed with "iban-rejected" in the step "pay"', 'Let the group go on'],
+  ] as const)(
+    'for the plan %s, says that the holder %s, and "%s" starts the next job',
+    async (plan, cause, label) => {
+      const { source, submit, press, getStatus } = startProject();
+      const dev = { ...source, kind: 'dev' } as const;
+      await submit('first', plan);
+      for (const key of ['second', 'third']) await submit(key);
+
+      const group = await readGroup(dev, { name: 'seller', key: 'ada' });
+      const fields = {
+        name: 'confirmation',
+        id: '1',
+        data: 'ok',
+        input: { seller: 'ada', plan: 'succeed', iban: '' },
+      };
+      await press(findButton(group, label), fields, dev);
+
+      expect(listTitles(group)).toEqual([
+        '2 jobs wait for their turn behind payout first',
+        `payout first ${cause}`,
+      ]);
+      expect(requireValue(group.lane.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
+      expect(group.lane.isStuck).toBe(plan === 'fail');
+      expect(await getStatus('third')).toBe('succeeded');
+    },
+  );
+
+  it('offers to start a holder that waits for its start, and shows the job that ended before it', async () => {
+    const { local, submit, readSeller, press, getStatus } = startProject();
+    await submit('before');
+    await submit('first', 'succeed', { startAt: new Date(local.clock.now() + hours(5)) });
+    await submit('second');
+
+    const group = await readSeller();
+    await press(findButton(group, 'Start now'));
+
+    expect(group.lastEnded?.key).toBe('before');
+    expect(await getStatus('second')).toBe('succeeded');
+  });
+
+  it('follows the holder into its child, and that into a full limit, whose running job can be cancelled by force', async () => {
+    const { submit, readSeller, press, getStatus } = startProject();
+    await submit('slow', 'work', { job: transfer, seller: 'bob' });
+    await submit('first', 'delegate');
+    await submit('second');
+
+    const group = await readSeller();
+    await press(findButton(group, 'Cancel slow'));
+    await press(findButton(await readSeller(), 'Cancel slow by force'));
+
+    expect(listTitles(group)).toEqual([
+      '1 job waits for its turn behind payout first',
+      'payout first waits for its child',
+      'transfer of-first waits for a slot of the limit bank',
+      'transfer slow has been running for 5 s, in attempt 1',
+    ]);
+    for (const { detail } of group.causes) expect(toWords(detail)).toContain('If you do nothing');
+    expect(await getStatus('second')).toBe('succeeded');
+  });
+
+  it('follows a child into another group, and stops after three links', async () => {
+    const { submit, readSeller } = startProject();
+    await submit('slow', 'work', { job: transfer, seller: 'bob' });
+    await submit('earlier', 'succeed', { job: transfer });
+    await submit('first', 'delegate');
+
+    const group = await readSeller();
+
+    expect(listTitles(group).slice(2)).toEqual([
+      'transfer of-first waits for its turn in the group ada',
+      'transfer earlier waits for a slot of the limit bank',
+    ]);
+    expect(toWords(group.causes[3]?.detail)).toContain('The slot is taken by transfer slow.');
+  });
+
+  it('shows a parked message group of the same name as a hint, and says so if that can’t be read', async () => {
+    const webhooks = defineQueue({
+      name: 'webhooks',
+      schema: v.null(),
+      poison: 'park',
+      handle: () => Promise.reject(permanent('body-invalid', 'no')),
+    });
+    const { local, source, submit, readSeller } = startProject({ queues: [webhooks] });
+    await submit('first', 'confirm');
+    await local.queue(webhooks).send(null, { group: 'ada' });
+    await local.clock.advance(seconds(2));
+
+    const { parked, causes, lane } = await readSeller();
+    const denied = await readGroup(denyReads(source, /webhooks/), { name: 'seller', key: 'ada' });
+
+    expect(requireValue(parked)).toMatchObject([
+      { queue: 'webhooks', messages: 1, code: 'body-invalid' },
+    ]);
+    expect(toWords(requireValue(parked)[0]?.detail)).toContain(
+      'If it carries the notification, fix the cause',
+    );
+    expect([causes.length, lane.isStuck]).toEqual([2, true]);
+    expect(denied.parked).toEqual({ kind: 'failed', reason: 'access denied' });
+  });
+
+  it('has no cause for a group without open jobs', async () => {
+    const { submit, readSeller } = startProject();
+    await submit('only');
+
+    expect(await readSeller()).toMatchObject({
+      causes: [],
+      lane: { cause: 'No open job' },
+      lastEnded: { key: 'only' },
+    });
+  });
+
+  it('names a holder whose row is malformed or gone, and never shows a line that it could not read as empty', async () => {
+    const { source, store, submit, readSeller } = startProject();
+    const id = await submit('first', 'sleep');
+    await submit('second');
+    const row = { table: 'jobs', key: jobRowKey(id), when: [] } as const;
+
+    await store.commit([{ ...row, kind: 'update', set: { events: null } }]);
+    const malformed = await readSeller();
+    await store.commit([{ ...row, kind: 'delete' }]);
+    const gone = await readSeller();
+
+    expect(listTitles(malformed)).toEqual([`Could not read ${id}, which holds up the others`]);
+    expect(toWords(gone.causes[0]?.detail)).toContain('its row is missing');
+    expect(requireValue(await readGroups(source))).toMatchObject([{ key: 'ada', isStuck: true }]);
+    const denied = denyReads(source, /^group#/);
+    await expect(readGroup(denied, { name: 'seller', key: 'ada' })).rejects.toThrow(
+      'access denied',
+    );
+    expect(await readGroups(denied)).toEqual({ kind: 'failed', reason: 'access denied' });
+  });
+});

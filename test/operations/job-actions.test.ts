@@ -1,0 +1,289 @@
+import { describe, expect, it } from 'vitest';
+import { hours } from '../../lib/index.ts';
+import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
+import { applyBulkAction, previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
+import { readJobData } from '../../lib/operations/jobs/data.ts';
+import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
+import type { JobAction } from '../../lib/operations/jobs/requests.ts';
+import { payout, requireValue, startProject, toWords, transfer, wrapStore } from './project.ts';
+
+const input = { seller: 'ada', plan: 'succeed', iban: 'new' };
+
+/** Each action, with the plan of a job that it applies to. */
+const actions = [
+  ['retry', 'fail', { kind: 'retry' }],
+  ['retry now', 'retry', { kind: 'retry' }],
+  ['retry by force', 'work', { kind: 'retry', force: true }],
+  ['correct the input', 'fail', { kind: 'correct', input }],
+  ['cancel', 'sleep', { kind: 'cancel' }],
+  ['cancel by force', 'work', { kind: 'cancel', force: true }],
+  ['let the group go on', 'fail', { kind: 'cancel' }],
+  ['notify', 'confirm', { kind: 'notify', name: 'confirmation', id: '1', data: 'ok' }],
+  ['skip a wait', 'sleep', { kind: 'skip' }],
+] as const;
+
+describe.each(actions)('%s', (_, plan, fields) => {
+  async function setUp() {
+    const project = startProject();
+    const id = await project.submit('a', plan);
+    const action = { ...fields, job: await project.see('a') } as JobAction & { job: object };
+    const readRow = () => project.local.row('jobs', jobRowKey(id));
+    const raiseGeneration = () =>
+      project.store.commit([
+        {
+          table: 'jobs',
+          key: jobRowKey(id),
+          when: [],
+          kind: 'update',
+          add: { generation: 1, version: 1 },
+        },
+      ]);
+    return {
+      action,
+      readRow,
+      raiseGeneration,
+      source: { ...project.source, kind: 'dev' } as const,
+    };
+  }
+
+  it('changes nothing in a preview, and acts once after a double click', async () => {
+    const { source, action, readRow } = await setUp();
+    const before = readRow();
+
+    const preview = await previewJobAction(source, action);
+    expect([preview.isPossible, readRow()]).toEqual([true, before]);
+    const outcomes = await Promise.all([
+      applyJobAction(source, action),
+      applyJobAction(source, action),
+    ]);
+
+    expect(outcomes.filter(({ kind }) => kind === 'done')).toHaveLength(1);
+  });
+
+  it('is refused if the job has changed, even between the read of the action and its write', async () => {
+    const { source, action, readRow, raiseGeneration } = await setUp();
+    let changed: unknown;
+    const racing = wrapStore(source, {
+      async commit() {
+        changed ??= await raiseGeneration().then(readRow);
+      },
+    });
+
+    expect(await applyJobAction(racing, action)).toMatchObject({ kind: 'stale' });
+    expect(await applyJobAction(source, action)).toMatchObject({ kind: 'stale' });
+    expect(await previewJobAction(source, action)).toMatchObject({
+      isPossible: false,
+      would: 'stale',
+    });
+    expect(readRow()).toEqual(changed);
+  });
+});
+
+describe('an action on a job', () => {
+  it('is refused if only the status has changed', async () => {
+    const { local, source, submit, see } = startProject();
+    await submit('a', 'sleep');
+    const job = await see('a');
+    await local.jobs.cancel(payout, 'a');
+
+    const { kind, message } = await applyJobAction(source, { kind: 'cancel', job });
+
+    expect([kind, toWords(message)]).toEqual([
+      'stale',
+      'The job has changed since you saw it: it is cancelled, in generation 1. Look at it again.',
+    ]);
+  });
+
+  it('says before a cancel which steps stay, what happens to children, and which job is next', async () => {
+    const { source, submit, see, press, getStatus } = startProject();
+    await submit('slow', 'work', { job: transfer, seller: 'bob' });
+    const id = await submit('a', 'delegate');
+    await submit('b');
+    const action = {
+      kind: 'cancel',
+      job: await see('a'),
+      force: false,
+      reason: "it's a copy",
+    } as const;
+
+    const { title, effects, command, confirmation } = await previewJobAction(source, action);
+    await press({ ...action, label: '' });
+
+    expect([title, confirmation]).toEqual(['Cancel payout a?', undefined]);
+    expect(effects.map(toWords)).toEqual([
+      "The job ends as cancelled, and can't run again.",
+      'Its step "reserve" is saved. Nothing is undone.',
+      'Its child is cancelled too, unless that has ended.',
+      'Next in the group ada is payout b.',
+    ]);
+    expect(command).toBe(`lanekeeper jobs cancel ${id} --reason 'it'\\''s a copy' --stack shop`);
+    expect([await getStatus('of-a', transfer), await getStatus('b')]).toEqual([
+      'cancelled',
+      'succeeded',
+    ]);
+    expect((await readJobData(source, id)).reasons.cancel).toBe("it's a copy");
+  });
+
+  it('says before a retry whether the job keeps its turn', async () => {
+    const { local, source, submit, see } = startProject();
+    await submit('a', 'fail');
+    const foresee = async () =>
+      (await previewJobAction(source, { kind: 'retry', job: await see('a') })).effects.map(toWords);
+
+    expect(await foresee()).toEqual([
+      'It runs again with the same input, and its failures count from zero.',
+      'It keeps its turn in the group ada.',
+      'Its step "reserve" is saved, and won\'t run again.',
+    ]);
+    await local.jobs.cancel(payout, 'a');
+    expect(await foresee()).toContain('It goes to the end of the group ada.');
+  });
+
+  it('asks for the name of a deployment before force, and skips no wait there', async () => {
+    const { source, submit, see, read } = startProject();
+    await submit('a', 'work');
+    await submit('b', 'sleep', { seller: 'bob' });
+
+    const forced = await previewJobAction(source, {
+      kind: 'cancel',
+      job: await see('a'),
+      force: true,
+    });
+    const skipped = await applyJobAction(source, { kind: 'skip', job: await see('b') });
+
+    expect(forced.confirmation).toBe('shop');
+    expect(forced.effects.map(toWords).join()).toContain("This can't be undone.");
+    expect(skipped.kind).toBe('refused');
+    expect(await read('b')).toMatchObject({
+      job: { reason: 'time' },
+      offers: expect.not.arrayContaining([expect.objectContaining({ kind: 'skip' })]),
+    });
+  });
+
+  it('submits a copy once, and refuses its key for another input', async () => {
+    const { source, submit, settle, getStatus } = startProject();
+    const { input: original } = await readJobData(source, await submit('a'));
+    const action = {
+      kind: 'submit',
+      name: 'payout',
+      key: 'copy',
+      input: requireValue(original),
+    } as const;
+
+    const outcomes = await Promise.all([
+      applyJobAction(source, action),
+      applyJobAction(source, action),
+    ]);
+    await settle();
+
+    expect(outcomes.map(({ kind }) => kind).sort()).toEqual(['done', 'unchanged']);
+    expect(await getStatus('copy')).toBe('succeeded');
+    for (const run of [previewJobAction, applyJobAction])
+      await expect(run(source, { ...action, input })).rejects.toMatchObject({
+        code: 'job-key-conflict',
+      });
+  });
+
+  it.each([
+    [{ kind: 'submit', name: 'payout', key: 'b', input: {} }, 'input-invalid'],
+    [{ kind: 'submit', name: 'pay', key: 'b', input }, 'job-unknown'],
+    [{ kind: 'notify', name: 'confirmation', id: '1', data: 7 }, 'notification-invalid'],
+    [{ kind: 'correct', input: { ...input, seller: 'bob' } }, 'job-key-conflict'],
+  ])(
+    'refuses %j with %s, in the preview too, and offers only its command without the config',
+    async (fields, code) => {
+      const { source, submit, see } = startProject();
+      await submit('a', 'fail');
+      const action = { ...fields, job: await see('a') } as JobAction;
+      const withoutConfig = { ...source, checks: undefined };
+
+      for (const run of [previewJobAction, applyJobAction])
+        await expect(run(source, action)).rejects.toMatchObject({ code });
+      expect(await previewJobAction(withoutConfig, action)).toMatchObject({
+        isPossible: false,
+        command: expect.stringMatching(/^lanekeeper jobs /),
+      });
+      await expect(applyJobAction(withoutConfig, action)).rejects.toMatchObject({
+        code: 'config-missing',
+      });
+    },
+  );
+});
+
+describe('an action on many jobs', () => {
+  it('retries the jobs of its preview once and in order, but none that has failed or changed since', async () => {
+    const { local, source, submit, see, read } = startProject();
+    for (const key of ['a', 'b', 'c', 'd']) await submit(key, 'fail', { job: transfer });
+    const { jobs, ...preview } = await previewBulkAction(source, {
+      kind: 'retry',
+      of: { kind: 'tab', tab: 'failed' },
+    });
+    await submit('later', 'fail', { job: transfer });
+    await local.jobs.retry(transfer, 'b');
+    await submit('holder', 'confirm', { job: transfer });
+
+    const first = await applyBulkAction(source, { kind: 'retry', jobs });
+    const second = await applyBulkAction(source, { kind: 'retry', jobs });
+
+    expect(preview).toMatchObject({
+      title: 'Retry 4 jobs?',
+      confirmation: '4',
+      examples: { length: 4 },
+    });
+    expect(preview.command).toMatch(
+      /^for id in (transfer-\w+ ?){4}; do lanekeeper jobs retry "\$id" --stack shop; done$/,
+    );
+    expect([first.kind, first.counts]).toEqual([
+      'done',
+      { done: 3, unchanged: 0, stale: 1, refused: 0 },
+    ]);
+    expect([second.kind, second.counts.stale]).toEqual(['stale', 4]);
+    expect((await see('later', transfer)).status).toBe('failed');
+    await local.jobs.cancel(transfer, 'holder');
+    await local.runUntilIdle();
+    expect(await read('a', transfer)).toMatchObject({ job: { status: 'failed', generation: 3 } });
+    const order = local
+      .events(transfer)
+      .slice(-3)
+      .map(({ job }) => job.key);
+    expect(order).toEqual(['a', 'c', 'd']);
+  });
+
+  it('cancels the jobs in a line before its holder, whose end would start them', async () => {
+    const { source, submit, see, settle } = startProject();
+    const keys = ['holder', 'a', 'b'];
+    for (const key of keys) await submit(key, 'sleep');
+    const jobs = await Promise.all(keys.map((key) => see(key)));
+    const ids = jobs.map(({ id }) => `job#${id}`);
+    const written: unknown[] = [];
+    const recording = wrapStore(source, {
+      commit: async ([write]) => written.push(write?.key['pk']),
+    });
+
+    const { counts } = await applyBulkAction(recording, { kind: 'cancel', jobs });
+    await settle();
+
+    expect([counts.done, written]).toEqual([3, [ids[1], ids[2], ids[0]]]);
+    expect(await see('a')).toMatchObject({ status: 'cancelled', generation: 0 });
+  });
+
+  it('leaves out the jobs that it can’t change, and refuses more than 1,000', async () => {
+    const { local, source, submit, see } = startProject();
+    await submit('done');
+    await submit('failed', 'fail');
+    await submit('later', 'succeed', {
+      seller: 'bob',
+      startAt: new Date(local.clock.now() + hours(1)),
+    });
+    const jobs = await Promise.all(['done', 'failed', 'later'].map((key) => see(key)));
+
+    const preview = await previewBulkAction(source, { kind: 'retry', of: { kind: 'jobs', jobs } });
+
+    expect(preview.examples.map(({ key }) => key)).toEqual(['failed']);
+    expect(preview.effects.map(toWords)).toContain("This leaves out 2 jobs that it can't retry.");
+    await expect(
+      applyBulkAction(source, { kind: 'cancel', jobs: Array(1_001).fill(jobs[0]) }),
+    ).rejects.toMatchObject({ code: 'too-many-jobs' });
+  });
+});

@@ -1,0 +1,296 @@
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
+import { eraseJob } from '../../lib/jobs/erase.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { readJobData } from '../../lib/operations/jobs/data.ts';
+import { readJob } from '../../lib/operations/jobs/details.ts';
+import type { JobDetails } from '../../lib/operations/jobs/views.ts';
+import {
+  denyReads,
+  payout,
+  requireValue,
+  secret,
+  startProject,
+  toWords,
+  transfer,
+} from './project.ts';
+
+const outline = ({ waterfall }: JobDetails) =>
+  waterfall.flatMap((span) =>
+    [span, ...span.parts].map(
+      ({ name, note, state }, i) => `${i > 0 ? '  ' : ''}${name} (${note}): ${state}`,
+    ),
+  );
+
+describe('the sentence on a job', () => {
+  it.each([
+    [
+      'retry',
+      'It waits for a retry, after "bank-busy" in the step "pay". If you do nothing, it runs again in 9 min, at <time>.',
+    ],
+    [
+      'sleep',
+      'It waits for the end of the sleep "cool-off". If you do nothing, it goes on in 2 h, at <time>.',
+    ],
+    [
+      'confirm',
+      'It waits for the notification "confirmation". If you do nothing, the wait times out in 47 h, at <time>.',
+    ],
+    [
+      'work',
+      'It has been running for 4 s, in attempt 1. If you do nothing, it runs until it ends or its time is up.',
+    ],
+    [
+      'fail',
+      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group waits for ever.',
+    ],
+  ] as const)(
+    'says what a job with the plan %s does, and the job behind it says so too',
+    async (plan, sentence) => {
+      const { submit, read } = startProject();
+      await submit('first', plan);
+      await submit('second');
+
+      expect(toWords((await read('first')).sentence)).toBe(
+        `${sentence} Meanwhile it holds the group ada, with 1 job behind it.`,
+      );
+      expect(toWords((await read('second')).sentence)).toContain(
+        `It waits for its turn in the group ada, behind payout first, which ${sentence.slice(3, sentence.indexOf('. If'))}.`,
+      );
+    },
+  );
+
+  it('names the child that a parent waits for, and the job that has the slot which the child needs', async () => {
+    const { submit, read } = startProject();
+    await submit('slow', 'work', { job: transfer, seller: 'bob' });
+    const id = await submit('a', 'delegate');
+
+    expect(toWords((await read('a')).sentence)).toMatch(/^It waits for its child transfer of-a\. /);
+    const child = await read('of-a', transfer);
+    expect(toWords(child.sentence)).toMatch(
+      /^It waits for a slot of the limit bank, whose slot is taken by transfer slow\. /,
+    );
+    expect(child.parent).toBe(id);
+  });
+
+  it('says when a job starts that waits for its rate, or for its start', async () => {
+    const limit = { key: () => 'ada', rate: { count: 1, per: hours(1) } };
+    const call = defineJob({ name: 'call', input: v.null(), limit, run: async () => {} });
+    const { local, read, settle } = startProject({ jobs: [call] });
+    for (const key of ['a', 'b']) {
+      await local.jobs.submit(call, { key, input: null });
+      await settle();
+    }
+    await local.jobs.submit(call, {
+      key: 'c',
+      input: null,
+      startAt: new Date(local.clock.now() + hours(5)),
+    });
+
+    expect(toWords((await read('b', call)).sentence)).toBe(
+      'It waits for the rate of the limit call for ada. If you do nothing, it starts in 59 min, at <time>.',
+    );
+    expect(toWords((await read('c', call)).sentence)).toBe(
+      'It waits for its start. If you do nothing, it starts in 5 h, at <time>.',
+    );
+  });
+
+  it('points to the queue if no worker takes a job, and to the timer if a wait is overdue', async () => {
+    const { local, submit, read } = startProject();
+    await submit('retrying', 'retry');
+    local.faults.outage('lambda', hours(1));
+    local.faults.outage('timer', hours(1));
+    await submit('queued', 'succeed', { seller: 'bob' });
+    await local.clock.advance(minutes(20));
+
+    expect(toWords((await read('queued')).sentence)).toContain(
+      'None has taken it for 20 min, so look for a paused queue',
+    );
+    expect(toWords((await read('retrying')).sentence)).toContain(
+      'It was due 10 min ago, so check that the timer runs.',
+    );
+  });
+
+  it('says that nothing runs a job whose name was removed from the config', async () => {
+    const { source, submit } = startProject();
+    const id = await submit('a', 'sleep');
+    const catalog = {
+      ...source.catalog,
+      jobs: source.catalog.jobs.filter(({ name }) => name !== 'payout'),
+    };
+
+    const { sentence, offers } = await readJob({ ...source, catalog }, id);
+
+    expect(toWords(sentence)).toContain(
+      'The config no longer has the job payout, so nothing will run it.',
+    );
+    expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
+  });
+
+  it('says that a line could not be read, and not that it is empty', async () => {
+    const { source, submit } = startProject();
+    const ids = [await submit('first', 'sleep'), await submit('second')];
+
+    for (const id of ids) {
+      const { sentence, refusedWrites } = await readJob(denyReads(source, /^(group|history)#/), id);
+      expect(toWords(sentence)).toContain('whose line could not be read (access denied)');
+      expect(refusedWrites).toEqual({ kind: 'failed', reason: 'access denied' });
+    }
+  });
+});
+
+describe('the waterfall of a job', () => {
+  it('has each attempt under its step, with its stack trace, after two failures and a takeover', async () => {
+    const job = defineJob({
+      name: 'upload',
+      input: v.null(),
+      timeout: seconds(10),
+      async run({ step, generation }) {
+        await step('list', () => [1, 2]);
+        await step('send', async function sendFile() {
+          if (generation < 3) throw new Error(`try ${generation}`);
+          return 'sent';
+        });
+      },
+    });
+    const { local, source, read } = startProject({ jobs: [job] });
+    const frozen = local.faults.freeze({ at: 'save', when: 'before', nth: 2 });
+    const { id } = await local.jobs.submit(job, { key: 'a', input: null });
+    await local.clock.advance(minutes(8));
+    frozen.thaw();
+    await local.runUntilIdle();
+
+    const details = await read('a', job);
+    const spans = requireValue((await readJobData(source, id)).spans);
+
+    expect(outline(details)).toEqual([
+      'list (step): done',
+      'send (step): done',
+      '  Attempt 1 (handler-threw): failed',
+      '  Attempt 2 (handler-threw): failed',
+      '  Attempt 3 (worker stopped): stopped',
+      '  Attempt 4 (succeeded): done',
+    ]);
+    expect(details.changes.map(({ title }) => title)).toEqual(['Submitted', 'Taken over', 'Event']);
+    expect(requireValue(details.refusedWrites).map(({ detail }) => detail)).toEqual([
+      '"step" of attempt 3: taken-over in generation 4',
+    ]);
+    expect(spans).toMatchObject({
+      'step#list': { value: [1, 2] },
+      'step#send': { value: 'sent' },
+      'attempt#1': {
+        failure: { message: expect.stringContaining('try 1') },
+        stack: expect.stringContaining('sendFile'),
+      },
+      'attempt#2': { failure: { message: expect.stringContaining('try 2') } },
+    });
+  });
+
+  it('shows the wait for its turn, and the next attempt under the step that keeps failing', async () => {
+    const { local, submit, read, settle } = startProject();
+    await submit('first', 'confirm');
+    await submit('second', 'retry');
+    await local.jobs.cancel(payout, 'first');
+    await settle();
+
+    expect(outline(await read('first'))).toEqual([
+      'reserve (step): done',
+      'confirmation (notification, still open when the job ended): stopped',
+    ]);
+    expect(outline(await read('second'))).toEqual([
+      'Its turn (): done',
+      'reserve (step): done',
+      'pay (step): open',
+      '  Attempt 1 (bank-busy): failed',
+      '  Next attempt (in 9 min): open',
+    ]);
+  });
+
+  it('does not blame a later failure on a step whose error the job has caught', async () => {
+    const job = defineJob({
+      name: 'refund',
+      input: v.null(),
+      async run({ step }) {
+        await step('charge', () => Promise.reject(permanent('declined', 'no'))).catch(() => {});
+        await step('undo', () => {});
+        throw permanent('gave-up', 'no');
+      },
+    });
+    const { local, read, settle } = startProject({ jobs: [job] });
+    await local.jobs.submit(job, { key: 'a', input: null });
+    await settle();
+
+    const details = await read('a', job);
+
+    expect(toWords(details.job.activity)).toBe('"gave-up"');
+    expect(outline(details)).toContain('charge (step): failed');
+  });
+
+  it('has one row for the children of a step, which are counted with the failed ones first', async () => {
+    const month = defineJob({
+      name: 'month',
+      input: v.null(),
+      uses: [transfer],
+      async run(job) {
+        const plans = ['succeed', 'confirm', 'fail'] as const;
+        await job.all(
+          'statements',
+          transfer,
+          plans.map((plan) => ({ input: { seller: plan, plan, iban: '' } })),
+        );
+      },
+    });
+    const { local, read, settle } = startProject({ jobs: [month, transfer] });
+    await local.jobs.submit(month, { key: 'may', input: null });
+    await settle();
+
+    const details = await read('may', month);
+
+    expect(toWords(details.sentence)).toMatch(
+      /^It waits for its 3 children, of which transfer #2 has not ended\./,
+    );
+    expect(outline(details)).toEqual(['statements (3 children): open']);
+    expect(details.children).toMatchObject([
+      { name: 'statements', span: details.waterfall[0]?.id, count: 3 },
+    ]);
+    expect(requireValue(details.children[0]?.progress)).toMatchObject({
+      succeeded: 1,
+      failed: 1,
+      open: 1,
+      examples: [{ code: 'bank-refused' }, { reason: 'notification' }],
+    });
+  });
+});
+
+describe('a job without its data', () => {
+  it('is shown after it was erased, without the names of its steps and without buttons', async () => {
+    const { local, source, submit, read } = startProject();
+    const id = await submit('a', 'fail');
+    await eraseJob(local.backend, id, { reason: 'request 7' });
+
+    const [details, data] = [await read('a'), await readJobData(source, id)];
+
+    expect(toWords(details.sentence)).toBe('It has failed, and its data was erased 0 s ago.');
+    expect([outline(details), details.offers]).toEqual([['Attempt 1 (iban-rejected): failed'], []]);
+    expect(data).toMatchObject({ input: undefined, reasons: { erase: 'request 7' } });
+    expect(JSON.stringify(data)).not.toContain(secret);
+  });
+
+  it('is explained if it is missing or malformed, also to the job behind it', async () => {
+    const { source, store, submit, read } = startProject();
+    const id = await submit('first', 'sleep');
+    await submit('second');
+    await store.commit([
+      { table: 'jobs', key: jobRowKey(id), when: [], kind: 'update', set: { events: null } },
+    ]);
+
+    await expect(readJob(source, createJobId('payout', 'none'))).rejects.toMatchObject({
+      code: 'job-missing',
+    });
+    await expect(read('first')).rejects.toMatchObject({ code: 'row-malformed' });
+    expect(toWords((await read('second')).sentence)).toContain(
+      `behind ${id}, which could not be read (row-malformed: `,
+    );
+  });
+});

@@ -1,0 +1,179 @@
+// Writes the rows of very many jobs directly, as the engine leaves them once it has followed them up. Running them
+// would take minutes. No worker runs a planted job until an operator changes it.
+
+import type { GroupId, JobId } from '../../lib/core/ids.ts';
+import { tables } from '../../lib/core/resources.ts';
+import { ticketKey } from '../../lib/core/table-keys.ts';
+import { type Instant, maxTime } from '../../lib/core/time.ts';
+import {
+  batchCountField,
+  batchKey,
+  batchSize,
+  outcomeField,
+  toStepKey,
+} from '../../lib/jobs/children/batches.ts';
+import { dueIn } from '../../lib/jobs/due.ts';
+import { createJobId, getShard, type JobRow } from '../../lib/jobs/job-row.ts';
+import { buildPut, formatListKey } from '../../lib/jobs/job-writes.ts';
+import { buildCounterRaise } from '../../lib/jobs/lines/counter.ts';
+import { buildSlotWrite } from '../../lib/jobs/lines/line.ts';
+import { formatLine } from '../../lib/jobs/lines/settings.ts';
+import { recordField } from '../../lib/jobs/steps/records.ts';
+import type { Backend } from '../../lib/ports/backend.ts';
+import type { Write } from '../../lib/ports/store.ts';
+
+type Ground = Pick<Backend, 'store' | 'clock'>;
+
+interface Planting {
+  /** The name of the jobs. */
+  readonly name: string;
+  readonly count: number;
+}
+
+const failure = { code: 'planted', message: 'it was planted as failed', facts: {} };
+
+/** Plants jobs that have ended, with the keys `failed-0` or `succeeded-0` and up. The last one is the newest. */
+export async function plantEndedJobs(
+  ground: Ground,
+  { name, count, status }: Planting & { readonly status: 'succeeded' | 'failed' },
+): Promise<void> {
+  const fields = status === 'failed' ? { status, failure } : { status };
+  await commitAll(ground, count, (i) => [
+    put(createJob(ground, name, `${status}-${i}`, count - i, fields)),
+  ]);
+}
+
+/** Plants a failed job with the key `KEY-holder` that holds a group, and behind it `KEY-0` and up. Returns the holder's id. */
+export async function plantLine(
+  ground: Ground,
+  {
+    name,
+    count,
+    group,
+  }: Planting & { readonly group: { readonly name: string; readonly key: string } },
+): Promise<JobId> {
+  const line = formatLine('group', group.name, group.key);
+  const member = { group: line, groupId: group.key as GroupId, onFailure: 'hold' } as const;
+  const turn = { line, number: 0, version: 0 };
+  const holder = createJob(ground, name, `${group.key}-holder`, count + 1, {
+    ...member,
+    status: 'failed',
+    failure,
+    turn,
+  });
+  const now = ground.clock.now();
+  await ground.store.commit([
+    put({ ...holder, ...dueIn('held', holder, holder.changedAt) }),
+    buildSlotWrite(holder, turn),
+    buildCounterRaise(line, now * 1_000, now),
+  ]);
+  await commitAll(ground, count, (i) => {
+    const entry = ticketKey(line, (now - count + i) * 1_000);
+    const job = createJob(ground, name, `${group.key}-${i}`, count - i, {
+      ...member,
+      status: 'waiting',
+      reason: 'turn',
+      entry,
+    });
+    const { events: _events, input: _input, listKey: _listKey, ...copy } = job;
+    return [
+      put({ ...job, ...dueIn(`blocked#${name}`, job, job.changedAt) }),
+      { table: tables.jobs, key: entry, when: [], kind: 'put', fields: { job: copy } },
+    ];
+  });
+  return holder.id;
+}
+
+/**
+ * Plants a job that waits for its children, and returns its id. Of these, the first has failed, the last is open, and all
+ * others have succeeded. Only the first and the last have rows.
+ */
+export async function plantParent(ground: Ground, { name, count }: Planting): Promise<JobId> {
+  const step = toStepKey('all');
+  const time = ground.clock.now();
+  const batches = Math.ceil(count / batchSize);
+  const key = `parent-of-${count}`;
+  const parent = createJob(ground, name, key, 0, {
+    status: 'waiting',
+    reason: 'children',
+    waitsForChildren: [step],
+    [batchCountField(step)]: batches,
+    [recordField('children', step)]: { time, count, hash: '', isAwaited: true },
+    [recordField('wait', 'all')]: { time, until: maxTime, children: step },
+  });
+  const wakeAt = (time + 86_400_000) as Instant;
+  const open = createJob(ground, name, `${key}/${count - 1}`, 0, {
+    status: 'waiting',
+    reason: 'time',
+    wakeAt,
+    generation: 0,
+  });
+  await ground.store.commit([
+    put({ ...parent, ...dueIn(`blocked#${name}`, parent, time) }),
+    put(createJob(ground, name, `${key}/0`, 0, { status: 'failed', failure })),
+    put({ ...open, ...dueIn(`wake#${name}`, open, wakeAt) }),
+  ]);
+  await commitAll(ground, batches, (number) => {
+    const indexes = Array.from(
+      { length: Math.min(batchSize, count - number * batchSize) },
+      (_, i) => number * batchSize + i,
+    );
+    const outcomes = indexes
+      .filter((i) => i < count - 1)
+      .map((i) => [outcomeField(i % batchSize), i > 0]);
+    const hashes = indexes.map((i) => createJobId(name, `${key}/${i}`).slice(-32));
+    const fields = { kind: name, hashes, ...Object.fromEntries(outcomes) };
+    return [
+      { table: tables.jobs, key: batchKey(parent, step, number), when: [], kind: 'put', fields },
+    ];
+  });
+  return parent.id;
+}
+
+/** @param age - in milliseconds */
+function createJob(
+  { clock }: Ground,
+  kind: string,
+  jobKey: string,
+  age: number,
+  fields: Partial<JobRow>,
+): JobRow {
+  const id = createJobId(kind, jobKey);
+  const time = clock.now() - age;
+  return {
+    schema: 1,
+    id,
+    kind,
+    jobKey,
+    groupId: id,
+    // It sorts by time as a ULID does, and before all real ones.
+    incarnation: `00${time}${id.slice(-11).toUpperCase()}`,
+    input: 'null',
+    generation: fields.reason === 'turn' ? 0 : 1,
+    version: 1,
+    submittedAt: time,
+    changedAt: time,
+    failures: 0,
+    crashes: 0,
+    interruptions: 0,
+    events: [],
+    lastEvent: 0,
+    published: 0,
+    listKey: formatListKey(kind, fields.status === 'failed', getShard(id)),
+    ...fields,
+  } as JobRow;
+}
+
+const put = (job: JobRow): Write => buildPut(job, []);
+
+/** @param build - returns one or two writes */
+async function commitAll(
+  { store }: Ground,
+  count: number,
+  build: (i: number) => readonly Write[],
+): Promise<void> {
+  for (let first = 0; first < count; first += 50) {
+    const writes = Array.from({ length: Math.min(50, count - first) }, (_, i) => build(first + i));
+    await store.commit(writes.flat());
+  }
+}

@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
+import { countJobs } from '../../lib/operations/jobs/counts.ts';
+import { readJob } from '../../lib/operations/jobs/details.ts';
+import { readJobs } from '../../lib/operations/jobs/list.ts';
+import { search } from '../../lib/operations/jobs/search.ts';
+import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
+import { readLimits } from '../../lib/operations/lines/limits.ts';
+import { readOverview } from '../../lib/operations/overview.ts';
+import { meterReads } from '../../lib/operations/read-units.ts';
+import type { Source } from '../../lib/operations/source.ts';
+import { plantEndedJobs, plantLine, plantParent } from './plant.ts';
+import { requireValue, startProject, transfer, wrapStore } from './project.ts';
+
+/** The project has two names of jobs. */
+const names = 2;
+
+async function measure(source: Source, read: (source: Source) => Promise<unknown>) {
+  let requests = 0;
+  const meter = meterReads(wrapStore(source, { read: () => requests++ }));
+  const page = await read(meter.source);
+  // A scan would throw, and its section would then have failed.
+  expect(JSON.stringify(page)).not.toContain('no page may scan');
+  return { requests, units: meter.getUnits() };
+}
+
+async function plantEverything() {
+  const { source, submit } = startProject();
+  const { backend } = source;
+  for (let i = 0; i < 20; i++)
+    await submit(`slot-${i}`, 'work', { job: transfer, seller: `t${i}` });
+  const ada = { name: 'seller', key: 'ada' };
+  const holder = await plantLine(backend, { name: 'payout', count: 2_000, group: ada });
+  for (let i = 0; i < 20; i++)
+    await plantLine(backend, {
+      name: 'payout',
+      count: 30,
+      group: { name: 'seller', key: `s${i}` },
+    });
+  for (const name of ['payout', 'transfer'])
+    for (const status of ['succeeded', 'failed'] as const)
+      await plantEndedJobs(backend, { name, count: 500, status });
+  const [small, large] = [
+    await plantParent(backend, { name: 'payout', count: 500 }),
+    await plantParent(backend, { name: 'payout', count: 20_000 }),
+  ];
+  return { source, ada, holder, small, large };
+}
+
+describe('with thousands of jobs, children and jobs in one line', () => {
+  it('each page keeps its budget of read units and requests, and none scans', async () => {
+    const { source, ada, holder, small, large } = await plantEverything();
+    const { next: after } = await readJobs(source);
+
+    const pages: Record<string, [budget: number, read: (source: Source) => Promise<unknown>]> = {
+      overview: [50 + 16 * names, readOverview],
+      jobs: [50 + 8 * names, readJobs],
+      'older jobs': [50 + 8 * names, (on) => readJobs(on, { after })],
+      'waiting jobs': [54 + 8 * names, (on) => readJobs(on, { tab: 'waiting' })],
+      'jobs of a group': [50 + 8 * names, (on) => readJobs(on, { group: 'ada' })],
+      counts: [16 * names, countJobs],
+      groups: [50 + 8 * names, readGroups],
+      limits: [50 + 8 * names, readLimits],
+      search: [30, (on) => search(on, 'ada')],
+      group: [30, (on) => readGroup(on, ada)],
+      holder: [30, (on) => readJob(on, holder)],
+      'parent of 500': [30, (on) => readJob(on, small)],
+      'parent of 20,000': [30, (on) => readJob(on, large)],
+    };
+    for (const [page, [budget, read]] of Object.entries(pages)) {
+      const { units, requests } = await measure(source, read);
+      expect.soft(units, `units of ${page}`).toBeLessThanOrEqual(budget);
+      // A request costs at least half a unit.
+      expect.soft(requests, `requests of ${page}`).toBeLessThanOrEqual(2 * budget);
+    }
+
+    expect((await readGroup(source, ada)).lane.waiting.kind).toBe('cut-off');
+    expect((await readJob(source, large)).children).toMatchObject([
+      { count: 20_000, progress: undefined },
+    ]);
+    const [counted] = (await readJob(source, large, { countsAllChildren: true })).children;
+    expect(requireValue(counted?.progress)).toMatchObject({
+      succeeded: 19_998,
+      failed: 1,
+      open: 1,
+    });
+    const bulk = await previewBulkAction(source, {
+      kind: 'cancel',
+      of: { kind: 'tab', tab: 'waiting' },
+    });
+    expect(bulk).toMatchObject({
+      title: 'Cancel 1,000 jobs?',
+      jobs: { length: 1_000 },
+      examples: { length: 10 },
+    });
+  }, 60_000);
+});
