@@ -83,7 +83,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   esbuild: ['plan', 'console'],
   croner: ['timer'],
   canonicalize: ['core'],
-  ulid: ['aws', 'local', 'cli'],
+  ulid: ['aws', 'local'],
   'pure-rand': ['local'],
   preact: ['console'],
   'preact-iso': ['console'],

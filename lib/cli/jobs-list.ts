@@ -1,10 +1,10 @@
-import { tables } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
-import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
+import type { JobRow } from '../jobs/job-row.ts';
 import { type JobFilter, listJobs } from '../jobs/list.ts';
-import { findJobRowDefect } from '../jobs/malformed-rows.ts';
 import { formatAge, formatCount } from '../operations/format.ts';
+import { describeState } from '../operations/jobs/state.ts';
+import { formatText } from '../operations/text.ts';
 import { MeteredStore } from '../outbox/read-usage.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
@@ -13,13 +13,11 @@ import {
   type OptionValues,
   parseAgeFilter,
   parseInteger,
-  type Shell,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { formatTable } from './format.ts';
-import { formatWait } from './jobs-show.ts';
-import { formatReadUsage, scanRows } from './scan.ts';
+import { formatReadUsage } from './scan.ts';
 
 const statuses = ['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled'] as const;
 
@@ -99,18 +97,6 @@ async function findGroupName(ports: Pick<Backend, 'store' | 'clock'>, name: stri
   return undefined;
 }
 
-/** Finds jobs of all kinds, in no particular order. */
-export function scanJobs(shell: Shell, limit: number): Promise<readonly JobRow[]> {
-  return scanRows(shell, { table: tables.jobs, prefix: 'job#' }, limit, (row) => {
-    const job = isJobRow(row) ? parseJobRow(row) : undefined;
-    if (job === undefined) return undefined;
-    const defect = findJobRowDefect(row);
-    if (defect === undefined) return job;
-    shell.log(`the row ${row['pk']} is malformed: ${defect}. It is not listed`);
-    return undefined;
-  });
-}
-
 /** Leaves out every field that may contain personal data. */
 function toJson(job: JobRow) {
   return {
@@ -136,7 +122,6 @@ function toJson(job: JobRow) {
 
 export function formatJobs(jobs: readonly JobRow[], now: Instant): readonly string[] {
   if (jobs.length === 0) return ['no jobs found'];
-  const hasWaitingJobs = jobs.some((job) => formatWait(job, now) !== undefined);
   return formatTable(
     jobs.map((job) => ({
       job: job.id,
@@ -145,8 +130,7 @@ export function formatJobs(jobs: readonly JobRow[], now: Instant): readonly stri
       gen: job.generation,
       group: job.group && job.groupId,
       key: job.jobKey,
-      ...(hasWaitingJobs && { waits: formatWait(job, now) }),
-      failure: job.failure?.code,
+      'what is happening': formatText(describeState(job, now).activity),
     })),
   );
 }

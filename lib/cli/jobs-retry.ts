@@ -1,12 +1,10 @@
 import { isFailure } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
-import { applyCorrection, prepareCorrection } from '../jobs/correct-input.ts';
-import { createEngine } from '../jobs/early-send.ts';
-import type { Engine } from '../jobs/engine.ts';
 import type { JobRow } from '../jobs/job-row.ts';
-import { changeJob, checkReason, previewChange } from '../jobs/operator-actions.ts';
+import { checkReason } from '../jobs/operator-actions.ts';
+import type { Outcome } from '../operations/action.ts';
 import { formatCount, formatError } from '../operations/format.ts';
+import { canChange } from '../operations/jobs/bulk.ts';
 import {
   type CommandResult,
   defineCommand,
@@ -16,16 +14,10 @@ import {
 } from './command.ts';
 import { connect, type Deployment } from './deployment.ts';
 import { usageError } from './errors.ts';
-import {
-  applyAction,
-  changeOptions,
-  describeChange,
-  previewAction,
-  printChange,
-} from './jobs-change.ts';
+import { changeOptions, printJobAction, runJobAction } from './jobs-change.ts';
 import { findJobs, jobFilterOptions, parseJobFilter } from './jobs-list.ts';
 import { parseJobArguments } from './jobs-show.ts';
-import { configOption, getJobName, loadJob, parseInput } from './jobs-submit.ts';
+import { addChecks, configOption, parseInput } from './jobs-submit.ts';
 
 const retryOptions = {
   input: { type: 'string', value: 'JSON', help: 'a corrected input for one failed job, or @FILE' },
@@ -67,9 +59,20 @@ With --input, the job keeps its group, its saved steps and its idempotency key.`
     const { input, reason, force, kind } = options;
     checkCombination(options, args);
     if (kind !== undefined) return retryMany(shell, kind, options);
+    const job = { id: parseJobArguments(args) };
+    const dryRun = options['dry-run'];
     if (input === undefined)
-      return applyAction(shell, options, args, { kind: 'retry', force, reason });
-    return retryWithInput(shell, options, parseJobArguments(args), parseInput(shell, input));
+      return runJobAction(
+        await connect(shell, options),
+        { kind: 'retry', job, force, reason },
+        dryRun,
+      );
+    const action = { kind: 'correct', job, input: parseInput(shell, input), reason } as const;
+    return runJobAction(
+      await addChecks(await connect(shell, options), options.config),
+      action,
+      dryRun,
+    );
   },
 });
 
@@ -101,59 +104,31 @@ async function retryMany(
   const filter = parseJobFilter({ ...options, status });
   const limit = parseInteger('--limit', options.limit);
   const deployment = await connect(shell, options);
-  const matches = (job: JobRow, now: Instant) => canRetry(job) && filter.matches(job, now);
+  // Jobs that a retry can't change are left out, because they would use up `--limit` in every run.
+  const matches = (job: JobRow, now: Instant) =>
+    canChange('retry', job) && filter.matches(job, now);
   const jobs = await findJobs(deployment, kind, { ...filter, matches }, limit);
 
-  const engine = createEngine(deployment.backend);
-  const counts = { retried: 0, unchanged: 0, refused: 0 };
-  const formatProgress = () => `${counts.retried} of ${formatCount(jobs.length, 'job')}`;
+  const counts = { done: 0, unchanged: 0, stale: 0, refused: 0 };
+  const formatProgress = () => `${counts.done} of ${formatCount(jobs.length, 'job')}`;
   deployment.progress.setDetail(formatProgress);
-  for (const { id } of jobs) counts[await retryOne(deployment, engine, id, options)] += 1;
+  for (const job of jobs) counts[await retryOne(deployment, job, options)] += 1;
   deployment.log(`${options['dry-run'] ? 'would retry' : 'retried'} ${formatProgress()}`);
   return counts.refused === 0 ? 'succeeded' : 'failed';
-}
-
-/** Leaves out jobs that a retry can't change, because they would use up `--limit` in every run. */
-function canRetry(job: JobRow): boolean {
-  return job.status === 'failed' ? job.erasedAt === undefined : job.reason === 'retry';
 }
 
 /** Prints the result at once, so that the output is complete even if an outage ends the command. */
 async function retryOne(
   deployment: Deployment,
-  engine: Engine,
-  id: JobId,
+  job: JobRow,
   { reason, 'dry-run': dryRun }: RetryOptions,
-): Promise<'retried' | 'unchanged' | 'refused'> {
-  const change = dryRun ? previewChange : changeJob;
+): Promise<Outcome['kind']> {
   try {
-    const { kind } = await change(engine, id, { kind: 'retry', force: false, reason });
-    const isRetried = kind === 'changed' || kind === 'woken';
-    const effect = dryRun && isRetried ? 'would be retried' : describeChange('retry', kind);
-    deployment.printResult(dryRun ? { id, would: kind } : { id, kind }, [`${id}: ${effect}`]);
-    return isRetried ? 'retried' : 'unchanged';
+    return await printJobAction(deployment, { kind: 'retry', job, reason }, dryRun);
   } catch (error) {
     // This error concerns only one job, so the others go on.
     if (!isFailure(error) || error.code !== 'events-full') throw error;
     deployment.log(formatError(error));
     return 'refused';
   }
-}
-
-async function retryWithInput(
-  shell: Shell,
-  options: RetryOptions,
-  id: JobId,
-  input: unknown,
-): Promise<CommandResult> {
-  const deployment = await connect(shell, options);
-  const job = await loadJob(shell, getJobName(id), options.config);
-  const correction = await prepareCorrection(deployment.backend, job, id, {
-    input,
-    reason: options.reason,
-  });
-  if (options['dry-run']) return previewAction(deployment, id, correction.action);
-  const { backend } = deployment;
-  const result = await applyCorrection({ backend, engine: createEngine(backend) }, correction);
-  return printChange(deployment, id, 'retry', result);
 }

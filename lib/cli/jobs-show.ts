@@ -1,22 +1,22 @@
-import { describeRecords } from '../console/record-model.ts';
-import { assertNever } from '../core/assert-never.ts';
 import type { JobId } from '../core/ids.ts';
-import { countBytes } from '../core/json.ts';
-import { elapsed, formatIsoTime, type Instant } from '../core/time.ts';
-import { createJobId, type JobRow, type WaitingJob } from '../jobs/job-row.ts';
-import { listNeededKeys } from '../jobs/result-objects.ts';
-import { isUserRecordField } from '../jobs/steps/records.ts';
-import { formatAge, formatCount } from '../operations/format.ts';
+import { elapsed, formatIsoTime } from '../core/time.ts';
+import { createJobId, type JobRow } from '../jobs/job-row.ts';
+import { listNeededKeys, parseCandidateKey } from '../jobs/result-objects.ts';
+import { getIncarnationPrefix } from '../jobs/row-format.ts';
+import { formatAge } from '../operations/format.ts';
+import { readJobData } from '../operations/jobs/data.ts';
+import { describeJob } from '../operations/jobs/details.ts';
+import { type AttemptFailure, readAttemptFailures } from '../operations/jobs/history.ts';
+import { isJobId, requireJob } from '../operations/jobs/rows.ts';
+import type { ChildrenView, JobData, JobDetails, Span } from '../operations/jobs/views.ts';
+import { formatTotal } from '../operations/jobs/words.ts';
+import { listItems, type Section } from '../operations/section.ts';
+import { formatText } from '../operations/text.ts';
+import type { Bucket } from '../ports/bucket.ts';
 import { type Arguments, defineCommand } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { alignColumns, formatTable, formatTime, splitAndIndent } from './format.ts';
-import {
-  buildTimeline,
-  type JobHistory,
-  readJobHistory,
-  type TimelineEntry,
-} from './job-history.ts';
+import { alignColumns, formatTable, splitAndIndent } from './format.ts';
 
 export const jobArguments: Arguments = {
   usage: 'ID | NAME KEY',
@@ -31,7 +31,7 @@ export const jobsShow = defineCommand({
     data: {
       type: 'boolean',
       default: false,
-      help: 'also show input, progress, and the data of steps, notifications and events, which may be personal',
+      help: 'also show input, output, progress, reasons, and the data of steps and notifications, which may be personal',
     },
     ...deploymentOptions,
   },
@@ -44,224 +44,184 @@ All three count from zero again after each saved step or wait.
 A candidate is an object that an attempt uploaded. It is promoted if it became the job's result.`,
   async run(shell, options, args) {
     const id = parseJobArguments(args);
-    const { backend, printResult } = await connect(shell, options);
-    const history = await readJobHistory(backend, id);
-    printResult(
-      toJson(history, options.data),
-      formatHistory(history, backend.clock.now(), options.data),
-    );
+    const deployment = await connect(shell, options);
+    const report = await readReport(deployment, id, options.data);
+    const sentence = formatText(report.sentence);
+    deployment.printResult({ ...report, sentence }, formatReport(report));
     return 'succeeded';
   },
 });
 
 export function parseJobArguments([idOrName = '', key]: readonly string[]): JobId {
   if (key !== undefined) return createJobId(idOrName, key);
-  if (/^[A-Za-z0-9-]{1,64}-[0-9a-f]{32}$/.test(idOrName)) return idOrName as JobId;
+  if (isJobId(idOrName)) return idOrName;
   throw usageError(
     `a job id is the job's name, a dash and 32 hex digits, got "${idOrName}". You can also pass the name and the job key`,
   );
 }
 
-function toJson(history: JobHistory, showData: boolean) {
-  // `JSON.stringify` omits the fields that are undefined. The events are part of the timeline.
-  const fields = Object.entries(history.job).filter(([field]) => !isUserRecordField(field));
-  const job = { ...Object.fromEntries(fields), events: undefined };
-  const records = describeRecords(history.job, showData);
-  const timeline = buildTimeline(history);
-  const { candidates, failures, holders, children } = history;
-  const related = { candidates, failures, holders, children };
-  if (showData) return { job, records, timeline, ...related };
-  return {
-    job: { ...job, input: undefined, progress: undefined },
-    records,
-    timeline: timeline.map((entry) =>
-      entry.kind === 'event' ? { ...entry, event: { ...entry.event, data: undefined } } : entry,
-    ),
-    ...related,
-  };
+/** The console's page of a job, and what only this command shows. */
+interface Report extends JobDetails {
+  readonly failure: JobRow['failure'];
+  readonly failures: readonly AttemptFailure[];
+  readonly candidates: readonly Candidate[];
+  readonly data: JobData | undefined;
 }
 
-/** Formats the job's row, its steps and waits, its children, its timeline, its failures, and the objects that its attempts uploaded. */
-export function formatHistory(
-  history: JobHistory,
-  now: Instant,
-  showData: boolean,
-): readonly string[] {
-  const timeline = buildTimeline(history).map((entry) => ({
-    time: formatIsoTime(entry.time),
-    type: entry.kind,
-    gen: entry.generation,
-    details: describeEntry(entry, showData),
-  }));
-  const neededKeys = listNeededKeys(history.job);
-  const describeUnpromoted = (key: string) =>
-    neededKeys.includes(key) ? 'saved by a step' : 'not promoted';
-  const candidates = history.candidates.map(({ key, size, isPromoted }) => ({
-    candidate: key,
-    bytes: size,
-    state: isPromoted ? 'promoted' : describeUnpromoted(key),
-  }));
+/** An object that an attempt uploaded. */
+type Candidate = { readonly candidate: string; readonly bytes: number; readonly state: string };
+
+export async function readReport(
+  { source, progress }: Pick<Deployment, 'source' | 'progress'>,
+  id: JobId,
+  hasData: boolean,
+): Promise<Report> {
+  const { store, bucket } = source.backend;
+  const job = await requireJob(store, id);
+  const onProgress = (count: number) =>
+    progress.setDetail(() => `counted ${formatTotal(count, 'child', 'children')}`);
+  const [details, failures, candidates, data] = await Promise.all([
+    describeJob(source, job, { countsAllChildren: true, onProgress }),
+    readAttemptFailures(store, job),
+    listCandidates(bucket, job),
+    hasData ? readJobData(source, id) : undefined,
+  ]);
+  return { ...details, failure: job.failure, failures, candidates, data };
+}
+
+async function listCandidates(bucket: Bucket, job: JobRow): Promise<readonly Candidate[]> {
+  const neededKeys = listNeededKeys(job);
+  const needed = job.status === 'succeeded' ? 'promoted' : 'saved by a step';
+  const candidates: Candidate[] = [];
+  for await (const key of bucket.list(getIncarnationPrefix(job))) {
+    if (parseCandidateKey(key) === undefined) continue;
+    const bytes = (await bucket.head(key))?.size ?? 0;
+    candidates.push({
+      candidate: key,
+      bytes,
+      state: neededKeys.includes(key) ? needed : 'not promoted',
+    });
+  }
+  return candidates;
+}
+
+export function formatReport(report: Report): readonly string[] {
+  const { waterfall, changes, refusedWrites, data } = report;
+  const spans = waterfall.flatMap((span) => [
+    formatSpan(span, '', data),
+    ...span.parts.map((part) => formatSpan(part, '  ', data)),
+  ]);
+  const history = [...changes, ...listItems(refusedWrites)].sort((a, b) => a.time - b.time);
   const sections = [
-    formatRecords(history.job, showData),
-    formatChildren(history),
-    formatTable(timeline),
-    formatFailures(history),
-    formatTable(candidates),
-  ].filter((lines) => lines.length > 0);
-  const summary = formatJob(history.job, now, showData, history.holders);
-  return [...summary, ...sections.flatMap((lines) => ['', ...lines])];
+    formatFields(report),
+    formatTable(spans),
+    formatTable(report.children.map(formatChildren)),
+    formatTable(
+      history.map(({ time, title, detail }) => ({
+        time: formatIsoTime(time),
+        change: title,
+        detail,
+      })),
+    ),
+    formatFailures(report),
+    formatTable(report.candidates),
+    formatGaps({
+      'refused writes': refusedWrites,
+      'the input': data?.input,
+      'the values of steps': data?.spans,
+    }),
+  ];
+  return [
+    formatText(report.sentence),
+    ...sections.flatMap((lines) => (lines.length > 0 ? ['', ...lines] : [])),
+  ];
 }
 
-function formatRecords(job: JobRow, showData: boolean): readonly string[] {
-  return formatTable(
-    describeRecords(job, showData).map(({ time, kind, name, state, endTime, data }) => ({
-      time: formatIsoTime(time as Instant),
-      type: kind,
-      name,
-      state: endTime === undefined ? state : `${state} at ${formatIsoTime(endTime as Instant)}`,
-      ...(showData && { data }),
-    })),
-  );
-}
-
-function formatChildren({ children }: JobHistory): readonly string[] {
-  return formatTable(
-    children.map(({ succeeded, failed, open, firstFailed, firstOpen }) => ({
-      children: succeeded + failed + open,
-      succeeded,
-      failed,
-      open,
-      'first failed': firstFailed,
-      'first open': firstOpen,
-    })),
-  );
-}
-
-function formatFailures({ failures }: JobHistory): readonly string[] {
-  return failures.flatMap(({ generation, failure: { code, message }, stack }) => {
-    const text = `generation ${generation} failed with ${code}: ${message}`;
-    return splitAndIndent(stack ? `${text}\n${stack}` : text);
-  });
-}
-
-/** @param holders - the jobs that have the turn or the slots for which this job waits */
-export function formatJob(
-  job: JobRow,
-  now: Instant,
-  showData = false,
-  holders: readonly JobId[] = [],
-): readonly string[] {
-  const status = job.erasedAt === undefined ? job.status : `${job.status}, erased`;
-  const holdsGroup = job.status === 'failed' && job.turn !== undefined;
+function formatFields({ job, parent, facts, failure, data }: Report): readonly string[] {
   const fields = {
     job: job.id,
-    key: job.group === undefined ? job.jobKey : `${job.jobKey}, group ${job.groupId}`,
-    status: `${status}, generation ${job.generation}, version ${job.version}`,
-    waits: formatWait(job, now),
-    'held by': holders.join(', ') || undefined,
-    holds: holdsGroup ? 'its group, until it is retried or cancelled' : undefined,
-    parent: job.parent?.id,
-    'code version': job.codeVersion,
-    'last change': formatTime(job.changedAt, now),
-    'attempts used': `failures ${job.failures}, crashes ${job.crashes}, interruptions ${job.interruptions}`,
-    'last waited': formatPastWaits(job),
-    'retry reason': job.retryReason,
-    'lease ends': job.status === 'running' ? formatTime(job.leaseUntil, now) : undefined,
-    ...formatResultOrFailure(job),
-    input: formatInput(job, showData),
-    progress: job.status === 'running' && showData ? JSON.stringify(job.progress) : undefined,
-    ...formatCleanup(job, now),
+    key: job.group === undefined ? job.key : `${job.key}, group ${job.group.key}`,
+    status: job.isErased ? `${job.status}, erased` : job.status,
+    parent,
+    ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
+    failure: failure && `${failure.code}: ${failure.message}`,
+    ...(data && formatData(data)),
   };
   return alignColumns(Object.entries(fields).filter(([, text]) => text !== undefined));
 }
 
-export function formatWait(job: JobRow, now: Instant): string | undefined {
-  if (job.status !== 'waiting') return undefined;
-  const until = job.wakeAt === undefined ? '' : `, until ${formatTime(job.wakeAt, now)}`;
-  return `for ${describeReason(job)}${until}`;
-}
-
-function describeReason({ reason, waitsFor = [], limit }: WaitingJob): string {
-  const limitName = limit?.line.split('#')[1];
-  switch (reason) {
-    case 'time':
-      return 'a time';
-    case 'notification':
-      return `the notification ${waitsFor.join(' or ')}`;
-    case 'children':
-      return 'its children';
-    case 'retry':
-      return 'a retry';
-    case 'turn':
-      return 'its turn';
-    case 'slot':
-      return `a slot of the limit ${limitName}`;
-    case 'rate':
-      return `the rate of the limit ${limitName}`;
-    default:
-      return assertNever(reason);
-  }
-}
-
-function formatPastWaits(job: JobRow): string | undefined {
-  const spans = {
-    'its turn': job.waitedForTurn,
-    'a slot': job.waitedForSlot,
-    'the rate': job.waitedForRate,
+function formatData({ input, output, progress, reasons, notifications }: JobData) {
+  return {
+    input: input?.kind === 'read' ? JSON.stringify(input.value) : undefined,
+    output: JSON.stringify(output),
+    progress: JSON.stringify(progress),
+    ...Object.fromEntries(
+      Object.entries(reasons).map(([action, reason]) => [`${action} reason`, reason]),
+    ),
+    ...Object.fromEntries(
+      notifications.map(({ id, data }) => [`notification ${id}`, JSON.stringify(data)]),
+    ),
   };
-  const texts = Object.entries(spans).flatMap(([what, span]) =>
-    span === undefined ? [] : `${formatAge(elapsed(...span))} for ${what}`,
+}
+
+function formatSpan(
+  { id, name, note, state, start, end, facts }: Span,
+  indent: string,
+  data: JobData | undefined,
+) {
+  const details = facts
+    .filter((fact) => fact.name !== 'Started' && fact.name !== 'Idempotency key')
+    .map((fact) => `${fact.name.toLowerCase()} ${formatText(fact.value)}`);
+  const saved = data?.spans.kind === 'read' ? data.spans.value[id] : undefined;
+  return {
+    start: formatIsoTime(start),
+    took: end === undefined ? '' : formatAge(elapsed(start, end)),
+    name: indent + name,
+    state,
+    details: [note, ...details].filter(Boolean).join(', '),
+    ...(data && { data: saved?.objectKey ?? JSON.stringify(saved?.value) }),
+  };
+}
+
+function formatChildren({ name, count, progress }: ChildrenView) {
+  if (progress?.kind !== 'read')
+    return {
+      step: name,
+      children: count,
+      succeeded: progress?.kind === 'failed' ? `not read: ${progress.reason}` : '',
+      failed: '',
+      open: '',
+      'for example': '',
+    };
+  const { succeeded, failed, open, examples } = progress.value;
+  // The failed children come first, and the open ones last.
+  const ends = new Set(
+    [examples[0], examples.at(-1)].flatMap((child) =>
+      child ? `${child.id} (${child.status})` : [],
+    ),
   );
-  return texts.join(', ') || undefined;
+  return {
+    step: name,
+    children: count,
+    succeeded,
+    failed,
+    open,
+    'for example': [...ends].join(', '),
+  };
 }
 
-function formatCleanup({ dueKey, dueAt, ttl }: JobRow, now: Instant) {
-  if (ttl !== undefined) return { expires: formatTime((ttl * 1_000) as Instant, now) };
-  const isDue = dueAt !== undefined && dueKey?.startsWith('clean#');
-  return isDue ? { 'cleanup due': formatTime(dueAt, now) } : {};
+function formatFailures({ failures }: Report): readonly string[] {
+  return failures.flatMap(({ generation, failure: { code, message }, stack }) => {
+    const text = `attempt ${generation} failed with ${code}: ${message}`;
+    return splitAndIndent(stack ? `${text}\n${stack}` : text);
+  });
 }
 
-function formatResultOrFailure(job: JobRow) {
-  if (job.status !== 'succeeded' || job.result === undefined)
-    return { failure: job.failure && `${job.failure.code}: ${job.failure.message}` };
-  const { key, size, contentType } = job.result;
-  return { result: `${key}, ${formatCount(size, 'byte')}, ${contentType}` };
-}
-
-/** A large input is stored in S3, and only its key is shown. */
-function formatInput({ input, inputKey }: JobRow, showData: boolean): string | undefined {
-  if (input === undefined) return inputKey;
-  return showData ? input : `${formatCount(countBytes(input), 'byte')} in the row`;
-}
-
-export function describeEntry(entry: TimelineEntry, showData = false): string {
-  switch (entry.kind) {
-    case 'event':
-      return describeEvent(entry, showData);
-    case 'attempt': {
-      const { attemptId, isTakeover, worker } = entry;
-      const start = isTakeover ? 'took over' : 'started';
-      return [attemptId, start, worker && `in request ${worker}`].filter(Boolean).join(' ');
-    }
-    case 'attempt-ended':
-      return entry.code;
-    case 'refused': {
-      const { action, attemptId, reason, currentGeneration, supersededBy } = entry;
-      const text = `"${action}" of ${attemptId}: ${reason} by generation ${currentGeneration}`;
-      return supersededBy === undefined ? text : `${text} (${supersededBy})`;
-    }
-    case 'cancel-requested':
-    case 'erased':
-      return entry.reason === undefined ? '' : `reason: ${entry.reason}`;
-    default:
-      return assertNever(entry);
-  }
-}
-
-function describeEvent(
-  { event: { sequence, type, data }, isPublished }: TimelineEntry & { kind: 'event' },
-  showData: boolean,
-): string {
-  const text = `${sequence}: ${type}, ${isPublished ? 'published' : 'not published yet'}`;
-  return showData && data !== undefined ? `${text}  ${JSON.stringify(data)}` : text;
+function formatGaps(
+  sections: Readonly<Record<string, Section<unknown> | undefined>>,
+): readonly string[] {
+  return Object.entries(sections).flatMap(([name, section]) => {
+    if (section?.kind === 'failed') return `could not read ${name}: ${section.reason}`;
+    return section?.kind === 'cut-off' ? `there are more ${name}` : [];
+  });
 }

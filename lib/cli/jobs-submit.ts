@@ -1,14 +1,11 @@
 import { pathToFileURL } from 'node:url';
-import { permanent } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
 import { tryParseJson } from '../core/json.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
-import { createJobs } from '../jobs/client.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { previewSubmission } from '../jobs/submit.ts';
+import { createJobChecks } from '../operations/job-checks.ts';
 import { defineCommand, dryRunOption, readTextOrFile, type Shell } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
+import { runJobAction } from './jobs-change.ts';
 
 export const configOption = {
   type: 'string',
@@ -38,21 +35,8 @@ export const jobsSubmit = defineCommand({
     'Submitting a key again with the same input changes nothing, so the command is safe to repeat.',
   async run(shell, options, [name = '', key = '']) {
     const input = parseInput(shell, options.input);
-    const request = { key, input };
-    const { backend, printResult } = await connect(shell, options);
-    const definition = await loadJob(shell, name, options.config);
-    if (options['dry-run']) {
-      const { id, groupId, kind } = await previewSubmission(backend, definition, request);
-      const effect =
-        kind === 'created' ? `submit ${id} in group ${groupId}` : `change nothing: ${id} exists`;
-      printResult({ id, groupId, would: kind }, [`would ${effect}`]);
-      return 'succeeded';
-    }
-    const { id, groupId, status, created } = await createJobs(backend).submit(definition, request);
-    const kind = created ? 'created' : 'existing';
-    const effect = created ? 'submitted' : `already submitted, with the status ${status}`;
-    printResult({ id, groupId, kind, status }, [`${id}: ${effect}`]);
-    return 'succeeded';
+    const deployment = await addChecks(await connect(shell, options), options.config);
+    return runJobAction(deployment, { kind: 'submit', name, key, input }, options['dry-run']);
   },
 });
 
@@ -64,20 +48,12 @@ export function parseInput(shell: Shell, argument: string): unknown {
   );
 }
 
-/** Finds a job in the project's config. Connect first, because the project's files may call `onAws` as they load. */
-export async function loadJob(
-  shell: Shell,
-  name: string,
+/** Loads the schemas of the project's jobs. Connect first, because the project's files may call `onAws` as they load. */
+export async function addChecks(
+  deployment: Deployment,
   configPath: string | undefined,
-): Promise<Job> {
-  const file = findConfigFile(configPath, shell.cwd);
+): Promise<Deployment> {
+  const file = findConfigFile(configPath, deployment.cwd);
   const { jobs = [] } = await loadConfig(pathToFileURL(file));
-  const job = jobs.find((candidate) => candidate.name === name);
-  if (job !== undefined) return job;
-  throw permanent(
-    'job-unknown',
-    `${file} has no job "${name}". Add it to "jobs" there, or pass another --config`,
-  );
+  return { ...deployment, source: { ...deployment.source, checks: createJobChecks(jobs) } };
 }
-
-export const getJobName = (id: JobId): string => id.slice(0, id.lastIndexOf('-'));

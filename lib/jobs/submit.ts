@@ -1,16 +1,14 @@
 import type { TraceContext } from '../core/cloud-event.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { ownOutage } from '../core/own-errors.ts';
-import { schemaVersion, tables } from '../core/resources.ts';
+import { schemaVersion } from '../core/resources.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Row, Write } from '../ports/store.ts';
 import { commitWithRetry } from '../queue/commit.ts';
-import { commitWithSubmissions, requireSameJob } from '../queue/submissions.ts';
-import type { Job, JobRequest } from './define-job.ts';
+import { commitWithSubmissions } from '../queue/submissions.ts';
 import type { Engine } from './engine.ts';
-import { getDefinition } from './get-definition.ts';
-import { type CheckedRequest, checkRequest } from './job-request.ts';
-import { type JobRow, jobRowKey } from './job-row.ts';
+import type { CheckedRequest } from './job-request.ts';
+import type { JobRow } from './job-row.ts';
 import { buildSubmissions, takeFreeSlot } from './lines/advance-line.ts';
 import type { Counting } from './lines/counter.ts';
 import { parseJobRowOrThrow } from './malformed-rows.ts';
@@ -99,16 +97,4 @@ export async function buildSubmitWrites(
   drafts: readonly JobRow[],
 ): Promise<readonly Write[]> {
   return (await buildSubmissions(engine, drafts)).flatMap(({ writes }) => writes);
-}
-
-/** Returns what a submission would do, and throws what it would throw. It writes nothing. */
-export async function previewSubmission(
-  { store }: Backend,
-  job: Job,
-  request: JobRequest<unknown>,
-): Promise<Pick<SubmittedJob, 'kind'> & Pick<JobRow, 'id' | 'groupId'>> {
-  const { id, jobKey, groupId, json } = await checkRequest(getDefinition(job), request);
-  const row = await store.read(tables.jobs, jobRowKey(id));
-  if (row !== undefined) requireSameJob(row, { id, jobKey, input: json });
-  return { kind: row === undefined ? 'created' : 'existing', id, groupId };
 }

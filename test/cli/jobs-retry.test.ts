@@ -43,7 +43,7 @@ describe('lanekeeper jobs retry with filters', () => {
 
     const { code, stdout, stderr } = await retry('--kind count --json');
 
-    expect(parseJsonLines(stdout)).toEqual([old, recent].map((id) => ({ id, kind: 'changed' })));
+    expect(parseJsonLines(stdout)).toMatchObject([old, recent].map((id) => ({ id, kind: 'done' })));
     expect(stderr).toMatch(/\nretried 2 of 2 jobs\n$/);
     expect([code, await readStatuses()]).toEqual([0, ['queued', 'queued']]);
   });
@@ -51,12 +51,13 @@ describe('lanekeeper jobs retry with filters', () => {
   it('selects by code, age and kind, and changes nothing in a dry run', async () => {
     const { old, recent, update, retry, readStatuses } = await setUp();
     await update(recent, { failure: { code: 'worse', message: 'no' } });
+    const effect = 'It runs again with the same input, and its failures count from zero.';
 
     expect((await retry('--kind count --code worse --dry-run')).stdout).toBe(
-      `${recent}: would be retried\n`,
+      `${recent} (dry run): ${effect}\n`,
     );
     expect((await retry('--kind count --older-than 1h --dry-run')).stdout).toBe(
-      `${old}: would be retried\n`,
+      `${old} (dry run): ${effect}\n`,
     );
     expect(await retry('--kind sum')).toMatchObject({ code: 0, stdout: '' });
     expect(await readStatuses()).toEqual(['failed', 'failed']);
@@ -70,7 +71,7 @@ describe('lanekeeper jobs retry with filters', () => {
 
     const { stdout } = await retry('--kind count --status waiting --json');
 
-    expect(parseJsonLines(stdout)).toEqual([{ id, kind: 'woken' }]);
+    expect(parseJsonLines(stdout)).toEqual([{ id, kind: 'done', message: 'Its delay is over.' }]);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued' });
   });
 
@@ -102,8 +103,10 @@ describe('lanekeeper jobs retry --input', () => {
       retry(`${old} --config test/cli/count.config.ts --input ${rest}`);
 
     expect((await correct('{}')).stderr).toMatch(/^input-invalid: /);
-    expect((await correct('{"n":2} --dry-run')).stdout).toMatch(/^would retry this job/);
-    expect((await correct('{"n":3}')).stdout).toBe(`${old}: runs again\n`);
+    expect((await correct('{"n":2} --dry-run')).stdout).toContain(
+      '(dry run): It runs again with the new input',
+    );
+    expect((await correct('{"n":3}')).stdout).toBe(`${old}: The job runs again.\n`);
     expect(await readJobRow(backend, old)).toMatchObject({ status: 'queued', input: '{"n":3}' });
   });
 });

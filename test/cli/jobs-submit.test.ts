@@ -11,14 +11,16 @@ describe('lanekeeper jobs submit', () => {
   it('creates one job, however often it is run', async () => {
     const id = createJobId('count', 'may');
     const args = ['count', 'may', '--input', '{ "n": 5 }'];
+    const exists =
+      'A job with this key exists, with the status queued. Use a new key to run it again.';
 
-    expect(await submit(...args)).toEqual({ code: 0, stdout: `${id}: submitted\n`, stderr: '' });
-    expect((await submit(...args)).stdout).toBe(
-      `${id}: already submitted, with the status queued\n`,
-    );
-    expect((await submit(...args, '--dry-run')).stdout).toBe(
-      `would change nothing: ${id} exists\n`,
-    );
+    expect(await submit(...args)).toEqual({
+      code: 0,
+      stdout: `${id}: The job is submitted.\n`,
+      stderr: '',
+    });
+    expect((await submit(...args)).stdout).toBe(`${id}: ${exists}\n`);
+    expect((await submit(...args, '--dry-run')).stdout).toBe(`${id} (dry run): ${exists}\n`);
     expect(await readJobRow(backend, id)).toMatchObject({
       input: '{"n":5}',
       groupId: id,
@@ -32,7 +34,7 @@ describe('lanekeeper jobs submit', () => {
 
     const { stdout } = await submit('count', 'dry', '--input', input, '--dry-run', '--json');
 
-    expect(JSON.parse(stdout)).toEqual({ id, groupId: id, would: 'created' });
+    expect(JSON.parse(stdout)).toEqual({ id, would: 'done', effects: ['The job is created.'] });
     expect(await readJobRow(backend, id)).toBeUndefined();
     expect(await Readable.from(backend.bucket.list(`inputs/${id}/`)).toArray()).toEqual([]);
   });

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { describeChange, formatErasure } from '../../lib/cli/jobs-change.ts';
+import { formatErasure } from '../../lib/cli/jobs-change.ts';
 import { formatJobs, parseJobFilter } from '../../lib/cli/jobs-list.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs, defineJob, permanent } from '../../lib/index.ts';
@@ -43,7 +43,9 @@ describe('lanekeeper jobs list', () => {
     const byAge = await lanekeeper('jobs', 'list', 'count', '--older-than', '1h');
 
     expect([byStatus.code, byGroup.code, byAge.code]).toEqual([0, 0, 0]);
-    expect(byStatus.stdout).toMatch(/^JOB +STATUS +LAST CHANGE +GEN +GROUP +KEY +FAILURE\n/);
+    expect(byStatus.stdout).toMatch(
+      /^JOB +STATUS +LAST CHANGE +GEN +GROUP +KEY +WHAT IS HAPPENING\n/,
+    );
     expect(byStatus.stdout).toContain(`${queuedId}  queued  `);
     expect(byStatus.stdout).not.toContain(doneId);
     expect(byStatus.stderr).toMatch(
@@ -78,8 +80,8 @@ describe('lanekeeper jobs list', () => {
     const job = queuedJob({ group: 'group#export#a' });
 
     expect(formatJobs([job], testTime(120_000))).toEqual([
-      `${'JOB'.padEnd(job.id.length)}  STATUS  LAST CHANGE  GEN  GROUP  KEY  FAILURE`,
-      `${job.id}  queued  2 min ago    0    A      a`,
+      `${'JOB'.padEnd(job.id.length)}  STATUS  LAST CHANGE  GEN  GROUP  KEY  WHAT IS HAPPENING`,
+      `${job.id}  queued  2 min ago    0    A      a    No worker has taken it yet`,
     ]);
   });
 
@@ -103,20 +105,26 @@ describe('lanekeeper jobs show', () => {
 
     expect([code, stderr]).toEqual([0, '']);
     expect(splitLines(maskTimesAndIds(stdout))).toEqual([
+      'It succeeded <age> ago.',
+      '',
       `job            ${id}`,
       'key            zombie',
-      'status         succeeded, generation 2, version 4',
+      'status         succeeded',
+      'version        4, generation 2',
       'last change    <time> (<age> ago)',
       'attempts used  failures 0, crashes 1, interruptions 0',
-      `result         results/${id}/<1>/0000000002/<2>/n.txt, 1 byte, text/plain`,
-      'input          7 bytes in the row',
+      'stored input   7 bytes in the row',
+      `file           results/${id}/<1>/0000000002/<2>/n.txt, 1 byte, text/plain`,
       '',
-      'TIME  TYPE           GEN  DETAILS',
-      '<time>  attempt        1    <3> started in request request',
-      '<time>  attempt-ended  1    crashed',
-      '<time>  attempt        2    <2> took over in request request',
-      '<time>  event          2    1: count.succeeded, not published yet',
-      '<time>  refused        1    "complete" of <3>: taken-over by generation 2 (<2>)',
+      'START  TOOK  NAME  STATE  DETAILS',
+      '<time>  <took>  Attempt 1  stopped  worker stopped, request id "request"',
+      '<time>  <took>  Attempt 2  done     succeeded, request id "request"',
+      '',
+      'TIME  CHANGE  DETAIL',
+      '<time>  Submitted',
+      '<time>  Taken over     from attempt 1, whose worker stopped',
+      '<time>  Event          count.succeeded, not published yet',
+      '<time>  Write refused  "complete" of attempt 1: taken-over in generation 2',
       '',
       'CANDIDATE  BYTES  STATE',
       `results/${id}/<1>/0000000001/<3>/n.txt  5      not promoted`,
@@ -142,7 +150,7 @@ describe('lanekeeper jobs show', () => {
 
     const { stdout, code } = await runCli(['jobs', 'show', id, ...options]);
 
-    expect([code, splitLines(stdout)[0]]).toEqual([0, `job            ${id}`]);
+    expect([code, splitLines(stdout)[2]]).toEqual([0, `job            ${id}`]);
   });
 
   it('exits with 1 if the job does not exist', async () => {
@@ -155,20 +163,29 @@ describe('lanekeeper jobs show', () => {
 
 describe('lanekeeper jobs cancel, retry and erase', () => {
   it.each([
-    ['cancel', createQueuedJob, 'would cancel this job: cancelled'],
-    ['retry', createFailedJob, 'would retry this job: runs again'],
-    ['erase', createSucceededJob, 'would erase this job: erased'],
-  ])('%s --dry-run shows the job and changes nothing', async (action, createJob, preview) => {
-    const id = await followUpJob(backend, await createJob(backend, `dry-${action}`));
-    const before = await readJobRow(backend, id);
+    ['cancel', createQueuedJob, '(dry run): The job ends as cancelled'],
+    ['retry', createFailedJob, '(dry run): It runs again with the same input'],
+    ['erase', createSucceededJob, 'would be erased'],
+  ])(
+    '%s --dry-run says what would happen, and changes nothing',
+    async (action, createJob, preview) => {
+      const id = await followUpJob(backend, await createJob(backend, `dry-${action}`));
+      const before = await readJobRow(backend, id);
 
-    const { stdout, code } = await lanekeeper('jobs', action, id, '--reason', 'test', '--dry-run');
+      const { stdout, code } = await lanekeeper(
+        'jobs',
+        action,
+        id,
+        '--reason',
+        'test',
+        '--dry-run',
+      );
 
-    expect(stdout).toContain(preview);
-    expect(stdout).toContain(`${before?.['status']}, generation ${before?.['generation']}`);
-    expect(code).toBe(0);
-    expect(await readJobRow(backend, id)).toEqual(before);
-  });
+      expect(stdout).toContain(preview);
+      expect(code).toBe(0);
+      expect(await readJobRow(backend, id)).toEqual(before);
+    },
+  );
 
   it('cancels a queued job once, with the reason in its event', async () => {
     const id = await createQueuedJob(backend, 'cancel');
@@ -176,8 +193,11 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const first = await lanekeeper('jobs', 'cancel', id, '--reason', 'not needed');
     const second = await lanekeeper('jobs', 'cancel', 'count', 'cancel', '--json');
 
-    expect([first.code, first.stdout]).toEqual([0, `${id}: cancelled\n`]);
-    expect([second.code, parseJsonLines(second.stdout)]).toEqual([0, [{ id, kind: 'already' }]]);
+    expect([first.code, first.stdout]).toEqual([0, `${id}: The job is cancelled.\n`]);
+    expect([second.code, parseJsonLines(second.stdout)]).toEqual([
+      0,
+      [{ id, kind: 'unchanged', message: 'The job is already cancelled.' }],
+    ]);
     expect(await readJobRow(backend, id)).toMatchObject({
       status: 'cancelled',
       events: [{ name: 'cancelled', json: '{"reason":"not needed"}' }],
@@ -191,16 +211,20 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const force = await lanekeeper('jobs', 'cancel', id, '--force');
 
     expect(request.stdout).toBe(
-      `${id}: cancellation requested. Add --force to end the job without waiting for its worker\n`,
+      `${id}: Its worker is asked to stop. Only a cancel by force ends the job without its worker.\n`,
     );
-    expect([request.code, force.code, force.stdout]).toEqual([0, 0, `${id}: cancelled\n`]);
+    expect([request.code, force.code, force.stdout]).toEqual([
+      0,
+      0,
+      `${id}: The job is cancelled.\n`,
+    ]);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'cancelled', generation: 2 });
   });
 
   it('takes a running job from its worker only with --force', async () => {
     const id = await createRunningJob(backend, 'take');
 
-    expect((await lanekeeper('jobs', 'retry', id)).stdout).toContain('Add --force');
+    expect((await lanekeeper('jobs', 'retry', id)).stdout).toContain('Only a retry by force');
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'running', generation: 1 });
 
     expect((await lanekeeper('jobs', 'retry', id, '--force')).code).toBe(0);
@@ -223,11 +247,11 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       { Records: [await readCommandRecord(backend, { id })] },
       context,
     );
-    expect((await lanekeeper('jobs', 'show', id)).stdout).toMatch(/\nholds +its group/);
+    expect((await lanekeeper('jobs', 'show', id)).stdout).toContain('it holds the group ada');
 
     const { stdout } = await lanekeeper('jobs', 'cancel', id);
 
-    expect(stdout).toBe(`${id}: it stays failed, and its group goes on\n`);
+    expect(stdout).toBe(`${id}: The job stays failed, and its group goes on.\n`);
     expect(await readJobRow(backend, id)).not.toHaveProperty('turn');
   });
 
@@ -243,7 +267,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       generation: 2,
       failures: 0,
     });
-    expect(refusal.stdout).toContain('only a failed job that still has its input can be retried');
+    expect(refusal.stdout).toContain('Only a failed job that still has its input can be retried');
   });
 
   it('erases a job that has ended, and deletes leftovers when it runs again', async () => {
@@ -261,7 +285,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
       },
     );
     const second = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7', '--json');
-    const show = await lanekeeper('jobs', 'show', id);
+    const show = await lanekeeper('jobs', 'show', id, '--data');
 
     expect(first.stdout).toBe(`${id}: erased\ndeleted 2 objects and 1 related row\n`);
     expect(parseJsonLines(second.stdout)).toEqual([
@@ -280,8 +304,8 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     });
     expect(row).not.toHaveProperty('input');
     expect(await createJobs(backend).get(testJob, 'erase')).toMatchObject({ status: 'erased' });
-    expect(show.stdout).toContain('succeeded, erased, generation 2, version 5');
-    expect(show.stdout).toMatch(/erased +2 +reason: request 7/);
+    expect(show.stdout).toMatch(/succeeded, erased\nversion +5, generation 2\n/);
+    expect(show.stdout).toMatch(/erase reason +request 7/);
   });
 
   it('refuses to erase a job that has not ended', async () => {
@@ -308,21 +332,8 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   it('exits with 1 if the job does not exist', async () => {
     expect(await lanekeeper('jobs', 'cancel', missingId)).toMatchObject({
       code: 1,
-      stdout: `${missingId}: there is no such job. Find jobs with "lanekeeper jobs list NAME"\n`,
+      stdout: `${missingId}: There is no such job. Find jobs with "lanekeeper jobs list NAME".\n`,
     });
-  });
-
-  it.each([
-    ['cancel', 'already', 'already cancelled, or its cancellation is pending'],
-    ['cancel', 'finished', 'the job has already ended'],
-    [
-      'retry',
-      'already',
-      'already queued, running or waiting. Add --force to take a running job from its worker',
-    ],
-    ['erase', 'already', 'already erased'],
-  ] as const)('explains why %s changed nothing (%s)', (action, kind, text) => {
-    expect(describeChange(action, kind)).toBe(text);
   });
 });
 
@@ -334,5 +345,6 @@ function maskTimesAndIds(text: string): string {
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, '<time>')
     .replace(/\d+ (s|min|h)(?= ago|\))/g, '<age>')
     .replace(ulidPattern, (ulid) => `<${ulids.indexOf(ulid) + 1}>`)
-    .replace(/^(TIME|CANDIDATE) +/gm, '$1  ');
+    .replace(/(?<=<time> {2})\d+ (s|min) +/g, '<took>  ')
+    .replace(/^(START|TIME|CANDIDATE) .*/gm, (header) => header.replace(/ +/g, '  '));
 }

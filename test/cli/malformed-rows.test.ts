@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { createDeploymentSource } from '../../lib/cli/console-deployment.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { deploymentEnv, parseJsonLines } from '../support/cli.ts';
+import { parseJsonLines } from '../support/cli.ts';
 import { createCliDeployment, createQueuedJob } from './deployment.ts';
 
-const { backend, settings, lanekeeper } = await createCliDeployment();
+const { backend, lanekeeper } = await createCliDeployment();
 const healthyId = await createQueuedJob(backend, 'healthy');
 const brokenId = await createQueuedJob(backend, 'broken');
 await backend.store.commit([
@@ -26,19 +25,5 @@ describe('a malformed row of a job', () => {
 
     expect(stderr).toContain(`row-malformed: ${problem}`);
     expect(code).toBe(1);
-  });
-
-  it('is reported by the console, which shows the others', async () => {
-    const deployment = {
-      backend,
-      env: deploymentEnv(settings),
-      log() {},
-      progress: { setDetail() {} },
-    };
-
-    const { view } = await createDeploymentSource(deployment as never, 'test', 10);
-
-    expect(view.list('job').map(([id]) => id)).toEqual([healthyId]);
-    expect(view.get('environment', '')?.notes).toContainEqual(expect.stringContaining(problem));
   });
 });

@@ -29,9 +29,9 @@ describe('a waiting job', () => {
 
     const { stdout } = await lanekeeper('jobs', 'list', 'order', '--status', 'waiting');
 
-    expect(stdout).toMatch(/order-1 +for the notification approval, until \S+ \(in 2 days\)/);
+    expect(stdout).toMatch(/order-1 +For the notification "approval", 2 days left/);
     expect(await show()).toMatch(
-      /step +charge +saved by generation 1\n.*wait +approval +times out at/,
+      /charge +done +step, saved by attempt 1\n.*approval +open +notification, times out \d/,
     );
   });
 
@@ -41,7 +41,7 @@ describe('a waiting job', () => {
 
     for (const flags of [[], ['--json']]) {
       expect(await show(...flags)).not.toMatch(/payment-7|approved/);
-      expect(await show(...flags, '--data')).toMatch(/payment-7.*approved/s);
+      expect(await show(...flags, '--data')).toMatch(/payment-7.*approved|approved.*payment-7/s);
     }
   });
 
@@ -61,17 +61,20 @@ describe('lanekeeper jobs notify', () => {
 
     expect(await notify('order', 'order-1')).toMatchObject({
       code: 0,
-      stdout: `${id}: notification accepted\n`,
+      stdout: `${id}: The job has the notification.\n`,
     });
-    expect(JSON.parse((await notify(id, '--json')).stdout)).toEqual({ id, kind: 'duplicate' });
+    expect(JSON.parse((await notify(id, '--json')).stdout)).toMatchObject({
+      id,
+      kind: 'unchanged',
+    });
     expect(await show()).toMatch(/\nstatus +queued/);
   });
 
   it.each([
-    ['order order-1 --dry-run', 0, /would answer: notification accepted/],
+    ['order order-1 --dry-run', 0, /\(dry run\): The job waits for "approval"/],
     ['order order-1 --data={"approved":1}', 1, /^notification-invalid: .*approved/],
     ['order order-1 --name=aproval', 1, /^notification-unknown: .*"aproval"/],
-    ['order order-2', 1, /there is no such job/],
+    ['order order-2', 1, /There is no such job/],
     ['invoice order-1', 1, /^job-unknown: .* has no job "invoice"/],
   ])('changes nothing for "%s"', async (args, expectedCode, message) => {
     const { notify, readRow } = await setUp();
@@ -90,7 +93,7 @@ describe('lanekeeper jobs notify', () => {
 
     expect(await notify(id)).toMatchObject({
       code: 1,
-      stdout: `${id}: the job has already ended\n`,
+      stdout: `${id}: The job has already ended.\n`,
     });
     expect(await show()).toContain('still open when the job ended');
   });

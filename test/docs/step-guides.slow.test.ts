@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readJobHistory } from '../../lib/cli/job-history.ts';
-import { formatHistory } from '../../lib/cli/jobs-show.ts';
+import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules } from '../../lib/cli/schedules.ts';
 import { type Consumer, days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { listSchedules } from '../../lib/operations/queues/schedules.ts';
+import { startProject } from '../operations/project.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
@@ -232,12 +232,12 @@ describe('"Wait for a person"', () => {
 
   it('has the real output of jobs show', async () => {
     fakePartner(200);
-    await using local = await startLocal({ jobs: [refund] });
+    const { local, source } = startProject({ jobs: [refund] });
     await runJob(local, refund);
     await local.clock.advance(hours(5));
 
-    const history = await readJobHistory(local.backend, createJobId('refund', 'order-1'));
-    const lines = formatHistory(history, local.clock.now(), false);
+    const shell = { source, progress: { setDetail() {}, end() {} } };
+    const lines = formatReport(await readReport(shell, createJobId('refund', 'order-1'), false));
 
     const output = lines.slice(0, lines.lastIndexOf('')).join('\n');
     expect(readGuide('wait-for-a-person')).toContain(`shop\n${output}\n…`);

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { readJobHistory } from '../../lib/cli/job-history.ts';
 import {
   createJobs,
   type Duration,
@@ -19,6 +18,7 @@ import { createJobId, type JobRow, jobRowKey, type RunningJob } from '../../lib/
 import { buildExpiryWrite } from '../../lib/jobs/retention.ts';
 import { sweepHandler } from '../../lib/jobs/sweeper.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { readRefusedWrites } from '../../lib/operations/jobs/history.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
 import { getFile } from '../support/job-file.ts';
@@ -278,12 +278,13 @@ describe('an expired job', () => {
     const superseded = { kind: 'superseded', cause: 'taken-over', currentGeneration: 2 } as const;
     const details = { action: 'complete', time: backend.clock.now() } as const;
     await backend.store.commit([buildRefusalWrite(readRow() as RunningJob, superseded, details)]);
-    expect((await readJobHistory(backend, id)).refusedWrites).toHaveLength(1);
+    const readRefused = () => readRefusedWrites(backend.store, readRow() as RunningJob);
+    expect(await readRefused()).toMatchObject({ kind: 'read', value: { length: 1 } });
     await sweep();
 
     await jobs.submit(report, { key: 'a', input: 'works' });
 
-    expect((await readJobHistory(backend, id)).refusedWrites).toEqual([]);
+    expect(await readRefused()).toEqual({ kind: 'read', value: [] });
   });
 
   it('does not run again for a late command', async () => {

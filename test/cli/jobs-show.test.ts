@@ -1,0 +1,92 @@
+import { describe, expect, it } from 'vitest';
+import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
+import type { JobId } from '../../lib/core/ids.ts';
+import { minutes } from '../../lib/index.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import type { Source } from '../../lib/operations/source.ts';
+import { plantParent } from '../operations/plant.ts';
+import { denyReads, payout, secret, startProject } from '../operations/project.ts';
+import { countJob } from '../support/count-job.ts';
+
+async function show(source: Source, id: JobId, hasData = false) {
+  let getProgress = () => '';
+  const progress = {
+    setDetail(getDetail: () => string) {
+      getProgress = getDetail;
+    },
+    end() {},
+  };
+  const lines = formatReport(await readReport({ source, progress }, id, hasData));
+  return { output: lines.join('\n'), progress: getProgress() };
+}
+
+describe('the output of "jobs show"', () => {
+  it('begins with what a job waits for and who holds that, and later says how long it waited', async () => {
+    const { local, source, submit, settle } = startProject();
+    const [holder, id] = [await submit('first', 'confirm'), await submit('second')];
+
+    const { output } = await show(source, id);
+    await local.jobs.cancel(payout, 'first');
+    await settle();
+
+    expect(output).toMatch(
+      /^It waits for its turn in the group ada, behind payout first, which waits for the notification "confirmation"\./,
+    );
+    expect(output).toMatch(new RegExp(`\nheld by +${holder}\n`));
+    expect((await show(source, id)).output).toMatch(/Z +2 s +Its turn +done\n/);
+  });
+
+  it('has the failure and the stack trace of each attempt', async () => {
+    const job = countJob(async function countAgain({ input, generation }) {
+      if (generation < 3) throw new Error(`try ${generation}`);
+      return input;
+    });
+    const { local, source } = startProject({ jobs: [job] });
+    const { id } = await local.jobs.submit(job, { key: 'a', input: { n: 1 } });
+    await local.runUntilIdle();
+
+    expect((await show(source, id)).output).toMatch(
+      /\nattempt 1 failed .*try 1.*countAgain.*\nattempt 2 failed .*try 2.*countAgain/s,
+    );
+  });
+
+  it('says whether each event was published, and has reasons and values with --data', async () => {
+    const { local, source, submit, settle } = startProject();
+    const id = await submit('a', 'fail');
+    local.faults.outage('events', minutes(1));
+    await local.jobs.retry(payout, 'a', { reason: 'fixed' });
+    await settle();
+
+    const { output } = await show(source, id, true);
+
+    expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet\n/);
+    expect(output).toMatch(/\nretry reason +fixed\n/);
+    expect(output).toMatch(new RegExp(` reserve .*"${secret}"\n`));
+  });
+
+  it('shows the attempt from which an operator has taken the job', async () => {
+    const { local, source, submit } = startProject();
+    const id = await submit('a', 'work');
+    await local.jobs.cancel(payout, 'a', { force: true });
+
+    expect((await show(source, id)).output).toMatch(
+      /Attempt 1 +stopped +stopped by an operator.*from attempt 1, by an operator/s,
+    );
+  });
+
+  it('counts any number of children and shows its progress, or says that it could not', async () => {
+    const { source } = startProject();
+    const id = await plantParent(source.backend, { name: 'payout', count: 2_000 });
+    const [failed, open] = [0, 1_999].map((i) => createJobId('payout', `parent-of-2000/${i}`));
+
+    const { output, progress } = await show(source, id);
+
+    expect(output).toMatch(
+      new RegExp(`\nall +2000 +1998 +1 +1 +${failed} \\(failed\\), ${open} \\(waiting\\)\n`),
+    );
+    expect(progress).toBe('counted 2,000 children');
+    expect((await show(denyReads(source, /^children#/), id)).output).toContain(
+      'not read: access denied',
+    );
+  });
+});
