@@ -4,6 +4,7 @@ import { vValidator } from '@hono/valibot-validator';
 import * as v from 'valibot';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
+import type { SeenJob } from '../operations/jobs/requests.ts';
 
 /** Checks the query or the body of a request. @throws Failure `request-invalid` */
 export function validate<Target extends 'query' | 'json', Schema extends v.GenericSchema>(
@@ -46,7 +47,10 @@ const job = v.object({
   generation: v.number(),
   status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled']),
 });
-const jobs = v.pipe(v.array(job), v.maxLength(1000), v.readonly());
+const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.pipe(
+  v.array(job),
+  v.maxLength(1000),
+);
 const retryOrCancel = v.picklist(['retry', 'cancel']);
 
 export const jobAction = v.variant('kind', [

@@ -15,7 +15,7 @@ import {
 import { storeInput } from './stored-input.ts';
 
 /** A checked request to run a failed job again with another input. `action` is only good for a preview. */
-interface Correction {
+export interface Correction {
   readonly id: JobId;
   readonly json: string;
   readonly action: OperatorAction;

@@ -9,7 +9,7 @@ import type { MemoryStore } from '../../local/memory-store.ts';
 type Tone = 'grey' | 'green' | 'amber' | 'red';
 type Description = readonly [tone: Tone, text: string];
 
-interface ActivityLine {
+export interface ActivityLine {
   readonly number: number;
   readonly time: Instant;
   readonly tone: Tone;

@@ -26,7 +26,7 @@ const tickInterval = milliseconds(50);
 /** How often a tutorial's step is asked whether it is done, in simulated time. */
 const checkInterval = milliseconds(100);
 
-interface TutorialProgress {
+export interface TutorialProgress {
   readonly index: number;
   /** It equals the number of steps when the tutorial is finished. */
   readonly stepIndex: number;
