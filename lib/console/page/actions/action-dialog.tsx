@@ -10,7 +10,7 @@ import { SourceName } from '../shell/source-name.tsx';
 import { useRequest } from '../use-request.ts';
 import type { Action, Values } from './action.ts';
 import { Command } from './command.tsx';
-import { FieldInput, TextInput } from './inputs.tsx';
+import { Confirmation, FieldInput, TextInput } from './inputs.tsx';
 import { useShowOutcome } from './use-show-outcome.tsx';
 
 /** Says what an action will do, asks for what it needs, and applies it. Without `--write`, it offers only the command. */
@@ -25,8 +25,7 @@ export function ActionDialog({ action }: { action: Action }) {
   const { preview, error } = usePreview(action, values);
   const applying = useApply(() => action.apply(values, reason.trim() || undefined));
   const isOffered = canWrite && preview?.isPossible !== false;
-  const isReady =
-    isOffered && preview !== undefined && typed.trim() === (preview.confirmation ?? '');
+  const isReady = canWrite && isConfirmed(preview, typed);
 
   return (
     <Dialog title={preview?.title ?? action.label} onSubmit={() => isReady && applying.start()}>
@@ -41,23 +40,15 @@ export function ActionDialog({ action }: { action: Action }) {
           onInput={(value) => setValues({ ...values, [field.name]: value })}
         />
       ))}
-      {preview && <Effects effects={preview.effects} />}
+      <Effects preview={preview} />
       {isOffered && action.takesReason && kind === 'deployment' && (
         <TextInput label="Reason" value={reason} onInput={setReason} />
       )}
-      {isOffered && preview?.confirmation !== undefined && (
-        <TextInput
-          label={
-            <>
-              Type <b>{preview.confirmation}</b> to confirm
-            </>
-          }
-          value={typed}
-          onInput={setTyped}
-        />
+      {isOffered && (
+        <Confirmation expected={preview?.confirmation} value={typed} onInput={setTyped} />
       )}
       <ErrorBanner error={error ?? applying.error} />
-      <Command preview={error ? undefined : preview} />
+      {!error && <Command preview={preview} />}
       <Buttons
         label={isOffered ? (preview?.button ?? action.label) : undefined}
         isEnabled={isReady && !applying.isBusy}
@@ -89,6 +80,10 @@ function usePreview(action: Action, values: Values) {
   return state;
 }
 
+function isConfirmed(preview: Preview | undefined, typed: string): boolean {
+  return preview?.isPossible === true && typed.trim() === (preview.confirmation ?? '');
+}
+
 function useApply(apply: () => Promise<Outcome>) {
   const { showDialog } = useOverlays();
   const showOutcome = useShowOutcome();
@@ -100,10 +95,11 @@ function useApply(apply: () => Promise<Outcome>) {
   return { ...request, start: () => request.start(applyAndClose) };
 }
 
-function Effects({ effects }: Pick<Preview, 'effects'>) {
+function Effects({ preview }: { preview: Preview | undefined }) {
+  if (preview === undefined) return null;
   return (
     <div class="effects">
-      {effects.map((effect) => (
+      {preview.effects.map((effect) => (
         <p key={formatText(effect)}>
           <Sentence text={effect} />
         </p>

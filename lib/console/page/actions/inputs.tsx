@@ -45,3 +45,20 @@ export function TextInput({ label, value, onInput }: InputProps & { label: Compo
     </label>
   );
 }
+
+export function Confirmation({
+  expected,
+  ...input
+}: InputProps & { expected: string | undefined }) {
+  if (expected === undefined) return null;
+  return (
+    <TextInput
+      label={
+        <>
+          Type <b>{expected}</b> to confirm
+        </>
+      }
+      {...input}
+    />
+  );
+}

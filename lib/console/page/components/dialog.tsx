@@ -20,7 +20,15 @@ export function Dialog({ title, onSubmit, children }: DialogProps) {
     return () => dialog?.close();
   }, []);
   return (
-    <dialog ref={element} aria-labelledby={titleId} onCancel={() => showDialog(undefined)}>
+    <dialog
+      ref={element}
+      aria-labelledby={titleId}
+      onCancel={() => showDialog(undefined)}
+      // A browser may skip `cancel`. Our own `close` above also ends up here, but after the element is gone.
+      onClose={({ currentTarget }) => currentTarget.isConnected && showDialog(undefined)}
+      // Holding Enter on a button must not also confirm the dialog that it opens.
+      onKeyDown={(event) => event.repeat && event.key === 'Enter' && event.preventDefault()}
+    >
       <form
         onSubmit={(event) => {
           event.preventDefault();

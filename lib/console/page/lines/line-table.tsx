@@ -6,7 +6,7 @@ import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 
 const columns: readonly Column<JobSummary>[] = [
-  { title: 'Status', class: 'tight', render: (job) => <Status job={job} /> },
+  { title: 'Status', class: 'wide tight', render: (job) => <Status job={job} /> },
   { title: 'Key', render: (job) => <JobLink job={job} /> },
   { title: 'Job', class: 'wide tight', render: ({ name }) => name },
   { title: 'What is happening', render: ({ activity }) => <Sentence text={activity} /> },

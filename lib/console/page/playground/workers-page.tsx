@@ -82,4 +82,3 @@ function FaultButtons({ name: worker, state, willFreeze }: Worker) {
     </div>
   );
 }
-
