@@ -1,42 +1,171 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
-import { describe, expect, it } from 'vitest';
-import { tabLabels, useBrowser } from './open-console.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createShopPlayground } from '../../demo/shop/playground.ts';
+import { PlaygroundSession } from '../../lib/console/playground/session.ts';
+import type { ConsoleSource } from '../../lib/console/source.ts';
+import { serve, useBrowser } from './open-console.ts';
+import { type Scene, sceneAddresses, startScene } from './scene.ts';
 
-const openConsole = useBrowser();
+const openTab = useBrowser();
 
-/** Runs axe on the page. Returns each violation with the first element that has it. */
-async function findViolations(page: Page): Promise<readonly string[]> {
-  const { violations } = await page.evaluate<axe.AxeResults>('axe.run()');
-  return violations.map(({ id, help, nodes }) => `${id}: ${help}: ${nodes[0]?.html}`);
-}
+let scene: Scene;
+beforeAll(async () => {
+  scene = await startScene();
+});
+afterAll(() => scene[Symbol.asyncDispose]());
 
-describe.each(['light', 'dark'] as const)('accessibility in %s mode', (colorScheme) => {
-  it('passes axe in the tutorial, on every tab, in the menu and in the dialog', async () => {
-    const options = { colorScheme, reducedMotion: 'reduce' } as const;
-    const { page, session, errors, finishTutorial, openTab } = await openConsole(options);
-    await page.evaluate(axe.source);
-    expect.soft(await findViolations(page), 'start of the tutorial').toEqual([]);
-    await finishTutorial();
-    expect.soft(await findViolations(page), 'end of the tutorial').toEqual([]);
+describe('a page passes axe in light and dark, works by keyboard, and fits 390 pixels', () => {
+  const pages = [
+    'overview',
+    'jobs',
+    'search',
+    'groups',
+    'group',
+    'limits',
+    'queues',
+    'schedules',
+    'events',
+  ] as const;
 
-    const input = { id: 'bad', shop: 'Lisbon', amount: '1,00' };
-    for (const queue of ['payments.fifo', 'refunds.fifo'])
-      await session.handle({ kind: 'send', queue, group: 'Lisbon', key: queue, input });
-    await session.handle({ kind: 'generate', target: 'invoice', count: 30 });
-    await session.handle({ kind: 'generate', target: 'order', count: 1 });
-    await session.handle({ kind: 'advance', seconds: 20 });
-    for (const label of tabLabels) {
-      await openTab(label);
-      if (label === 'Jobs') await page.locator('.row').first().click();
-      expect.soft(await findViolations(page), label).toEqual([]);
+  it.each(pages)('%s', async (name) => {
+    const page = await open(scene.writable, sceneAddresses[name]);
+
+    expect(await findProblems(page)).toEqual([]);
+  });
+
+  it.each([
+    ['job, with its data', sceneAddresses.job, 'Show input and output', 'at buildTarget'],
+    [
+      'queue, with the bodies of a parked group',
+      sceneAddresses.queue,
+      'Show failure',
+      'T-po-20931',
+    ],
+    [
+      'queue, with its dead letters',
+      sceneAddresses['dead-letters'],
+      'Show failures',
+      'ada@example.com',
+    ],
+    ['the dialog to submit', 'jobs', 'Submit a job', 'is invalid'],
+    ['the dialog to retry many', 'jobs?tab=failed', 'Retry all', 'to confirm'],
+  ])('%s', async (_, address, button, text) => {
+    const page = await open(scene.writable, address);
+    await page.getByRole('button', { name: button }).click();
+    await page.getByText(text).first().waitFor();
+
+    expect(await findProblems(page)).toEqual([]);
+  });
+
+  it('the playground with its tutorial, and a job with a very long key', async () => {
+    await using session = new PlaygroundSession(createShopPlayground);
+    await session.handle({ kind: 'run-sample', index: 0 });
+    const page = await open(session, 'workers');
+    const problems = await findProblems(page);
+    const { local, playground } = session.environment;
+    const [invoice] = playground.settings.jobs ?? [];
+    const key = 'x'.repeat(120);
+    if (invoice) await local.jobs.submit(invoice, { key, input: { shop: key, amount: '1.00' } });
+
+    for (const name of ['Jobs', key]) {
+      await page.getByRole('link', { name, exact: true }).first().click();
+      await page.getByRole('heading', { level: 1, name }).waitFor();
+      await page.getByRole('main').getByText(key).first().waitFor();
+      problems.push(...(await findProblems(page)));
     }
 
-    await page.getByRole('button', { name: 'Inject a fault' }).click();
-    expect.soft(await findViolations(page), 'menu').toEqual([]);
-    await page.keyboard.press('Escape');
-    await page.getByRole('button', { name: 'Submit', exact: true }).click();
-    expect.soft(await findViolations(page), 'dialog').toEqual([]);
-    expect(errors).toEqual([]);
+    expect(problems).toEqual([]);
   });
 });
+
+describe('the keyboard alone', () => {
+  it('finds a group, opens and closes a dialog, and cancels the job that holds the group', async () => {
+    await using ownScene = await startScene();
+    const page = await open(ownScene.writable, 'overview');
+    const { keyboard } = page;
+    const button = page.getByRole('button', { name: 'Cancel po-20931' });
+
+    await keyboard.type('/seller-4821\n');
+    await page.getByRole('link', { name: 'Open group' }).waitFor();
+    await tabTo(page, 'Open group');
+    await keyboard.press('Enter');
+    await button.waitFor();
+    await tabTo(page, 'Cancel po-20931…');
+    await keyboard.press('Enter');
+    await page.getByRole('dialog').waitFor();
+    await keyboard.press('Escape');
+    await button.and(page.locator(':focus')).waitFor();
+    await keyboard.press('Enter');
+    await page.locator('dialog [type=submit][aria-disabled=false]').waitFor();
+    await keyboard.type('ordered twice\n');
+
+    await page.getByRole('region', { name: 'Result' }).getByText('cancelled').waitFor();
+    expect(await page.getByRole('dialog').count()).toBe(0);
+  });
+});
+
+async function open(source: ConsoleSource, address: string): Promise<Page> {
+  const url = await serve(source);
+  const page = await openTab();
+  await page.goto(url + address);
+  await page.locator('main :is(.card:not(.tutorial), .banner)').first().waitFor();
+  await page.evaluate(axe.source);
+  return page;
+}
+
+/** Only the colours differ in dark mode, so the other rules needn't run twice. */
+const axeOptions = {
+  light: { resultTypes: ['violations'] },
+  dark: { resultTypes: ['violations'], runOnly: ['color-contrast', 'link-in-text-block'] },
+} as const;
+
+async function findProblems(page: Page): Promise<string[]> {
+  const problems: string[] = [];
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme });
+    const options = JSON.stringify(axeOptions[colorScheme]);
+    const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${options})`);
+    problems.push(...violations.map(({ id, nodes }) => `${colorScheme}, ${id}: ${nodes[0]?.html}`));
+  }
+  problems.push(...(await findUnreachableControls(page)));
+  await page.setViewportSize({ width: 390, height: 844 });
+  problems.push(...(await findCutOffElements(page)));
+  await page.setViewportSize({ width: 1360, height: 860 });
+  return problems;
+}
+
+/** Presses Tab until it has gone round the page or the open dialog, and returns the controls that never showed the focus. */
+async function findUnreachableControls(page: Page): Promise<readonly string[]> {
+  const count = await page.evaluate<number>(`{
+    const root = document.querySelector('dialog') ?? document;
+    const controls = [...root.querySelectorAll('a, button, input, select, textarea, summary, [tabindex="0"]')];
+    window.unreached = new Set(controls.filter((control) => control.checkVisibility()));
+    addEventListener('focusin', ({ target }) => {
+      if (getComputedStyle(target.closest('.search') ?? target).outlineStyle !== 'none') unreached.delete(target);
+    });
+    unreached.size;
+  }`);
+  // One more press passes the browser's own controls.
+  for (let press = 0; press <= count + 1; press++) await page.keyboard.press('Tab');
+  return page.evaluate("[...unreached].map((control) => 'keyboard: ' + control.outerHTML)");
+}
+
+/** A card hides what doesn't fit into it, so the width of the page alone would miss that. Only a row of tabs may scroll. */
+function findCutOffElements(page: Page): Promise<readonly string[]> {
+  return page.evaluate(`[...document.querySelectorAll('#app *:not(.tabs *, .spoken)')]
+    .filter((element) => {
+      const { left, right, width } = element.getBoundingClientRect();
+      const frame = (element.parentElement.closest('.card, dialog') ?? document.body).getBoundingClientRect();
+      return width > 0 && (left < frame.left - 1 || right > frame.right + 1);
+    })
+    .map((element) => 'too wide: ' + element.outerHTML.slice(0, 200))`);
+}
+
+async function tabTo(page: Page, text: string): Promise<void> {
+  for (let press = 0; press < 50; press++) {
+    await page.keyboard.press('Tab');
+    if ((await page.evaluate('document.activeElement.textContent')) === text) return;
+  }
+  throw new Error(`the focus never reached "${text}"`);
+}

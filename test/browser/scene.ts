@@ -9,19 +9,14 @@ import { createJobChecks } from '../../lib/operations/job-checks.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import { defineMarketplace } from './scene-jobs.ts';
 
-/** An address for each page, and for each state of a page that looks different. */
+/** An address for each page. */
 export const sceneAddresses = {
   overview: 'overview',
   jobs: 'jobs',
-  'failed-jobs': 'jobs?tab=failed',
   job: `job?id=${createJobId('month-end', '2026-11')}`,
-  'failed-job': `job?id=${createJobId('payout', 'po-21340')}`,
-  'missing-job': 'job?id=payout-0',
-  search: 'search?text=nobody',
+  search: 'search?text=seller-4821',
   groups: 'groups',
   group: 'group?name=seller&key=seller-4821',
-  'held-group': 'group?name=seller&key=seller-0377',
-  'limited-group': 'group?name=seller&key=seller-9154',
   limits: 'limits',
   queues: 'queues',
   queue: 'queue?name=webhooks',
