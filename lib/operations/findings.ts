@@ -17,7 +17,7 @@ export interface Alert {
 }
 
 /** For example "Waits" and "none is overdue". */
-export interface Check {
+interface Check {
   readonly name: string;
   readonly detail: string;
 }

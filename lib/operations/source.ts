@@ -48,7 +48,7 @@ export interface CatalogJob {
   readonly schedules?: readonly CatalogSchedule[] | undefined;
 }
 
-export interface CatalogSchedule {
+interface CatalogSchedule {
   readonly name: string;
   readonly cron: string;
   readonly timeZone: string;

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { defineJob, defineQueue, hours, minutes, permanent } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
@@ -14,6 +14,7 @@ import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readLimits } from '../../lib/operations/lines/limits.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import type { Row } from '../../lib/ports/store.ts';
 import { plantEndedJobs, plantLine } from './plant.ts';
 import {
   denyReads,
@@ -190,7 +191,7 @@ describe('the list of jobs', () => {
     await expect(readJobs(source, { after: 'x' })).rejects.toMatchObject({ code: 'page-invalid' });
   });
 
-  it('has all jobs that are due in the same millisecond', async () => {
+  it('has all jobs that are due in the same millisecond, in whatever order the index has them', async () => {
     const { local, source } = startProject();
     const startAt = new Date(local.clock.now() + hours(1));
     const requests = Array.from(
@@ -200,6 +201,13 @@ describe('the list of jobs', () => {
     );
     await local.jobs.submitMany(payout, requests);
     await local.runUntilIdle();
+    const { store } = source.backend;
+    const query = store.query.bind(store);
+    vi.spyOn(store, 'query').mockImplementation(async function* (table, { limit, ...rest }) {
+      const rows: Row[] = [];
+      for await (const row of query(table, rest)) rows.unshift(row);
+      yield* rows.slice(0, limit);
+    });
 
     expect((await listKeys(source, { tab: 'waiting' })).toSorted()).toEqual(
       requests.map(({ key }) => key).sort(),

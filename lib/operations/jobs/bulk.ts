@@ -22,7 +22,7 @@ import { readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import { formatNumber, formatTotal } from './words.ts';
 
-export const maxBulkJobs = 1_000;
+const maxBulkJobs = 1_000;
 
 /** The search for the jobs of a tab ends after this many pages, since most of their jobs may be left out. */
 const maxPages = 100;

@@ -25,6 +25,12 @@ interface Partitions {
 /** A job's place in a list. The places sort as text, so the last one of a page is where the next page begins. */
 type Place = `${string}/${JobId}`;
 
+/** The first places of a partition. If it may have more, `last` is how far the list is complete. */
+interface Partition {
+  readonly places: readonly Place[];
+  readonly last: string | undefined;
+}
+
 const pageSize = 50;
 
 /** With 8 shards, this is enough for about 1,000 jobs that are due in the same millisecond. */
@@ -121,25 +127,25 @@ async function readPlaces(store: Store, { index, keys }: Partitions, after: stri
   const range: Partial<RowQuery> = isByDue
     ? { startAt: from && Number(from) }
     : { endAt: from, descending: true };
-  async function readPartition(
-    pk: string,
-    count = limit,
-  ): Promise<{ places: Place[]; last: Place | undefined }> {
+  const isAfter = (place: string) => after === undefined || compare(after, place) < 0;
+  async function readPartition(pk: string, count = limit): Promise<Partition> {
     const rows = await queryRows(store, { index: index.index, pk, ...range, limit: count });
     const places = rows
       .map((row): Place => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);
     const last = places[count - 1];
-    // A query can't begin in the middle of the jobs that are due in the same millisecond, so it reads them all again.
-    if (last?.startsWith(`${from}/`) && count < maxTies) return readPartition(pk, maxTies);
-    return { places, last };
+    if (last === undefined || !isByDue || count === maxTies) return { places, last };
+    // DynamoDB returns the jobs that are due in the same millisecond in any order, so we may have only some of the last
+    // millisecond's. The page ends before those. If that leaves nothing, we read more.
+    const before = last.slice(0, last.indexOf('/') + 1);
+    const hasEarlier = places.some((place) => isAfter(place) && place < before);
+    return hasEarlier ? { places, last: before } : readPartition(pk, maxTies);
   }
   const partitions = await Promise.all(keys.map((pk) => readPartition(pk)));
 
   const [end] = partitions.flatMap(({ last }) => last ?? []).sort(compare);
   const isOnPage = (place: Place) =>
-    (after === undefined || compare(after, place) < 0) &&
-    (end === undefined || compare(place, end) <= 0);
+    isAfter(place) && (end === undefined || compare(place, end) <= 0);
   const candidates = partitions
     .flatMap(({ places }) => places)
     .filter(isOnPage)

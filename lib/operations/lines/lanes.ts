@@ -71,7 +71,7 @@ export const holdsAfterFailure = ({ status, turn }: JobRow): boolean =>
   status === 'failed' && turn !== undefined;
 
 /** Whether the job's attempts have kept failing for an hour, without a saved step or an operator's retry in between. */
-export function hasRetriedLong(job: JobRow, now: Instant): boolean {
+function hasRetriedLong(job: JobRow, now: Instant): boolean {
   if (hasEnded(job) || job.failure === undefined) return false;
   const times = [
     ...listRecords(job, 'step').map(([, { time }]) => time),
