@@ -70,6 +70,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
     'timer',
     'outbox',
     'consumers',
+    'operations',
     'aws',
     'local',
     'dev',
