@@ -21,7 +21,8 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'console',
-    summary: 'Open a web page that shows and changes the jobs and queues of a deployment or a playground',
+    summary:
+      'Open a web page that shows and changes the jobs and queues of a deployment or a playground',
     load: async () => (await import('./console.ts')).consoleCommand,
   },
   {

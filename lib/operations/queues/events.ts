@@ -18,7 +18,7 @@ import { type Findings, reportUnread } from '../findings.ts';
 import { formatAge, formatCount } from '../format.ts';
 import { cutOff, type Found, found, mapSection, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { say } from '../text.ts';
+import { code, say } from '../text.ts';
 import type { TargetBacklog, UnpublishedEvent } from './views.ts';
 
 /** How many jobs are read. Each costs a read unit. */
@@ -47,11 +47,12 @@ export async function checkEvents(source: JobSource): Promise<Findings> {
     return { alerts: [], checks: [{ name: 'Events', detail }] };
   }
   const age = formatAge(elapsed(oldest.time, source.backend.clock.now()));
+  const lastError = oldest.error && say` The last error was ${code(oldest.error)}.`;
   const alert = {
     kind: 'events',
     severity: 'warning',
     title: say`The events of ${countJobs(backlog)} are late`,
-    detail: say`One has waited ${age} for the target ${oldest.target}, and the timer keeps trying. ${oldest.error}`,
+    detail: say`One has waited ${age} for the target ${oldest.target}, and the timer keeps trying.${lastError}`,
     link: { label: 'Open events', to: { kind: 'events' } },
   } as const;
   return { alerts: [alert], checks: [] };
@@ -118,7 +119,7 @@ export async function applyResend(source: JobSource): Promise<Outcome> {
   const { value: backlog } = await readBacklog(source, limits.resend);
   if (backlog.length === 0) return { kind: 'unchanged', message: say`${noBacklog}` };
   const { published, unsent } = await resendEvents(source, backlog);
-  const problem = unsent[0] && ` The target did not accept the others: ${unsent[0].reason}`;
+  const problem = unsent[0] && say` The first error was ${code(unsent[0].reason)}.`;
   return {
     kind: published > 0 ? 'done' : 'refused',
     message: say`Published the events of ${String(published)} of ${formatCount(backlog.length, 'job')}.${problem}`,
