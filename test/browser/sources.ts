@@ -8,6 +8,7 @@ import type { Answer } from '../../lib/console/answer.ts';
 import { createProjectPlayground } from '../../lib/console/playground/playground.ts';
 import { PlaygroundSession } from '../../lib/console/playground/session.ts';
 import { startConsoleServer } from '../../lib/console/server.ts';
+import { toMessageGroupId } from '../../lib/core/ids.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import type { JobDetails, JobSummary } from '../../lib/operations/jobs/views.ts';
 import type { QueueView } from '../../lib/operations/queues/views.ts';
@@ -69,8 +70,8 @@ export async function startDeployment() {
   const getSource = () => stack.source;
   const writable = await startConsoleServer({ getSource, canWrite: true });
   const readOnly = await startConsoleServer({ getSource, canWrite: false });
-  const send: Send = async (queue, groupId, body) => {
-    const message = { id: crypto.randomUUID(), groupId, body };
+  const send: Send = async (queue, group, body) => {
+    const message = { id: crypto.randomUUID(), groupId: toMessageGroupId(group), body };
     await stack.source.backend.sender.send(`queue-${queue}`, [message]);
   };
   return Object.assign(connect(writable.url, send), {

@@ -20,7 +20,9 @@ describe('the tutorials', () => {
       'DynamoDB refused a late write of generation 1: invoice-1 is already at generation 2',
     ]);
     const { bucket, topic } = session.environment.parts;
-    expect(await Array.fromAsync(bucket.list('results/'))).toHaveLength(2);
+    const uploads: string[] = [];
+    for await (const key of bucket.list('results/')) uploads.push(key);
+    expect(uploads).toHaveLength(2);
     expect(topic.published()).toHaveLength(1);
   });
 

@@ -38,7 +38,7 @@ function Rows({ name, count, columns, rows }: RowsProps) {
       {count > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a wide table scrolls, which the keyboard can do only with the focus
         <div class="rows" tabIndex={0}>
-          <Table
+          <Table<readonly string[]>
             rows={rows}
             getKey={(row) => row.slice(0, 2).join(' ')}
             columns={columns.map((title, index) => ({ title, render: (row) => row[index] }))}
