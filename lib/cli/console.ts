@@ -11,7 +11,6 @@ import type { ConsoleSource } from '../console/source.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
-import { createJobChecks } from '../operations/job-checks.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import { findRunningDev } from './dev-files.ts';
 import { usageError } from './errors.ts';
@@ -86,14 +85,11 @@ function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
 }
 
 async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
-  // This module loads the AWS SDK, which would slow down the start of a playground.
+  // These modules load the AWS SDK, which would slow down the start of a playground.
   const { connect, locateDeployment } = await import('./deployment.ts');
+  const { addChecks } = await import('./jobs-submit.ts');
   const deployment = await connect(shell, options);
-  const config =
-    options.config === undefined
-      ? undefined
-      : await loadConfig(pathToFileURL(findConfigFile(options.config, shell.cwd)));
-  const source = { ...deployment.source, checks: config && createJobChecks(config.jobs ?? []) };
+  const { source } = options.config ? await addChecks(deployment, options.config) : deployment;
   return {
     getSource: () => source,
     canWrite: options.write,

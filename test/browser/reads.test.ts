@@ -32,8 +32,9 @@ describe('with 100,000 jobs in one line, and 100,000 children', () => {
     const names = source.catalog.jobs.length;
     const budgets: [address: string, routes: readonly string[], units: number][] = [
       ['overview', ['overview'], 50 + 12 * names],
+      // The counts on its tabs take 16 units for each name, and the tab "Waiting" reads one more index.
       ['jobs', ['jobs', 'counts'], 50 + 24 * names],
-      ['jobs?tab=waiting', ['jobs', 'counts'], 50 + 24 * names],
+      ['jobs?tab=waiting', ['jobs', 'counts'], 54 + 24 * names],
       ['groups', ['groups'], 50 + 8 * names],
       ['limits', ['limits'], 50 + 8 * names],
       ['queues', ['queues'], 50 + 8 * names],
