@@ -35,7 +35,7 @@ export const queueQuery = v.object({ name: text });
 export const parkedGroupQuery = v.object({ queue: text, group: text });
 export const deadLettersRequest = v.object({ queue: text });
 export const jobsQuery = v.object({
-  tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'])),
+  tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'] as const)),
   name: optionalText,
   group: optionalText,
   after: optionalText,
@@ -45,13 +45,13 @@ export const jobsQuery = v.object({
 const job = v.object({
   id: jobId,
   generation: v.number(),
-  status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled']),
+  status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled'] as const),
 });
 const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.pipe(
   v.array(job),
   v.maxLength(1000),
 );
-const retryOrCancel = v.picklist(['retry', 'cancel']);
+const retryOrCancel = v.picklist(['retry', 'cancel'] as const);
 
 export const jobAction = v.variant('kind', [
   v.object({ kind: v.literal('submit'), name: text, key: text, input: v.unknown() }),
@@ -59,7 +59,7 @@ export const jobAction = v.variant('kind', [
   v.object({ kind: retryOrCancel, job, force: v.optional(v.boolean()), reason: optionalText }),
   v.object({ kind: v.literal('correct'), job, input: v.unknown(), reason: optionalText }),
   v.object({ kind: v.literal('skip'), job }),
-]);
+] as const);
 
 export const bulkSelection = v.object({
   kind: retryOrCancel,
@@ -71,7 +71,7 @@ export const bulkSelection = v.object({
       name: optionalText,
       group: optionalText,
     }),
-  ]),
+  ] as const),
 });
 
 export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });
@@ -93,4 +93,4 @@ export const queueAction = v.variant('kind', [
   }),
   v.object({ kind: v.picklist(['pause', 'resume']), queue: text }),
   v.object({ kind: v.literal('resend') }),
-]);
+] as const);

@@ -1,6 +1,6 @@
 import type { Store } from '../ports/store.ts';
 import { listLimits } from './catalog.ts';
-import type { Alert, Findings } from './findings.ts';
+import { type Alert, type Findings, reportUnread } from './findings.ts';
 import { checkFailedJobs, checkGroups, checkOverdue, type NameIndexes } from './jobs/alerts.ts';
 import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
 import type { JobTotals, Overview } from './jobs/views.ts';
@@ -28,12 +28,20 @@ export async function readOverview(source: Source): Promise<Overview> {
     checkSchedules(source),
   ]);
   const all = [...findings, ...others];
-  const alerts = all.flatMap((each) => each.alerts);
+  const alerts = [...all.flatMap((each) => each.alerts), ...checkCatalog(source)];
   return {
     alerts: severities.flatMap((severity) => alerts.filter((alert) => alert.severity === severity)),
     checks: all.flatMap(({ checks }) => checks),
     ...jobs,
   };
+}
+
+/** Without names nothing is read, which must not look as if all were well. */
+function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
+  if (kind !== 'deployment' || catalog.jobs.length + catalog.queues.length > 0) return [];
+  const reason =
+    'The deployment names none. Pass --stack, or set LANEKEEPER_TARGETS and LANEKEEPER_CATALOG.';
+  return [reportUnread('any job or queue', reason)];
 }
 
 async function readJobParts(

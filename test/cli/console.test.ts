@@ -52,17 +52,20 @@ describe('lanekeeper console for a deployment', () => {
     expect(await writable.act(submit)).toMatchObject({ kind: 'done' });
   });
 
-  it('says on the page that the endpoint is unreachable, and stops at Ctrl-C', async () => {
+  it.each([
+    ['the endpoint is unreachable', 'commands-count', /Could not read.*ECONNREFUSED/],
+    ['the variables name no job and no queue', 'events', /Could not read any job or queue/],
+  ])('says on the page that %s, and stops at Ctrl-C', async (_, target, alert) => {
     const env = deploymentEnv({
       tables: { jobs: 'jobs', messages: 'messages' },
       bucket: 'results',
-      targets: { events: `${unreachableEndpoint}/1/events.fifo` },
+      targets: { [target]: `${unreachableEndpoint}/1/${target}.fifo` },
     });
     await using page = await openConsole(['--endpoint', unreachableEndpoint], env);
 
     const overview = await (await fetch(`${page.url}api/overview`)).text();
 
-    expect(overview).toMatch(/Could not read.*ECONNREFUSED/);
+    expect(overview).toMatch(alert);
     expect(await page.interrupt()).toMatchObject({ code: 0 });
   });
 });

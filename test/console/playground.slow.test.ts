@@ -23,7 +23,8 @@ describe('the tutorials', () => {
     const uploads: string[] = [];
     for await (const key of bucket.list('results/')) uploads.push(key);
     expect(uploads).toHaveLength(2);
-    expect(topic.published()).toHaveLength(1);
+    // The worker and the relay both send the event, and the topic drops the copy.
+    expect(new Set(topic.published().map(({ body }) => body)).size).toBe(1);
   });
 
   it('show that a parked group continues in order after its release', async () => {

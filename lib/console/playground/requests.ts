@@ -14,7 +14,7 @@ const faultSchema = v.variant('kind', [
     service: v.picklist(['sqs', 'dynamodb', 's3', 'stream', 'lambda']),
     seconds,
   }),
-]);
+] as const);
 
 /** What the page can ask of a playground, besides the actions that every source has. */
 export type PlaygroundRequest = v.InferOutput<typeof playgroundRequestSchema>;
@@ -24,4 +24,4 @@ export const playgroundRequestSchema = v.variant('kind', [
   v.object({ kind: v.picklist(['start-tutorial', 'run-sample']), index }),
   v.object({ kind: v.literal('send'), queue: name, group: name, body: v.string() }),
   v.object({ kind: v.literal('inject'), fault: faultSchema }),
-]);
+] as const);
