@@ -48,7 +48,7 @@ export function ActionDialog({ action }: { action: Action }) {
         <Confirmation expected={preview?.confirmation} value={typed} onInput={setTyped} />
       )}
       <ErrorBanner error={error ?? applying.error} />
-      {!error && <Command preview={preview} />}
+      {!error && <Command action={action} preview={preview} />}
       <Buttons
         label={isOffered ? (preview?.button ?? action.label) : undefined}
         isEnabled={isReady && !applying.isBusy}

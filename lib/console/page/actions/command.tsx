@@ -1,12 +1,15 @@
 import type { Preview } from '../../../operations/action.ts';
 import { CopyButton } from '../components/copy-button.tsx';
 import { useSource } from '../shell/source.ts';
+import type { Action } from './action.ts';
 
 /** Shows how to do the same to a deployment in the terminal. */
-export function Command({ preview }: { preview: Preview | undefined }) {
-  const { kind, canWrite } = useSource();
+export function Command({ action, preview }: { action: Action; preview: Preview | undefined }) {
+  const { kind, canWrite, canSubmit } = useSource();
   if (kind !== 'deployment') return null;
-  const command = preview?.isPossible ? preview.command : undefined;
+  // A console without the config can't check JSON, but the command can.
+  const needsTerminal = !canSubmit && action.fields?.some((field) => field.kind === 'json');
+  const command = preview?.isPossible || needsTerminal ? preview?.command : undefined;
   return (
     <>
       {!canWrite && (

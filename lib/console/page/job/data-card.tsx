@@ -1,3 +1,4 @@
+import { formatCount } from '../../../operations/format.ts';
 import type { JobData, JobSummary } from '../../../operations/jobs/views.ts';
 import { Card, Heading } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
@@ -54,7 +55,16 @@ function Output({ job, data: { output, file, failure } }: { job: JobSummary; dat
         <Heading title="Output" note={isOpen ? 'none yet' : 'none'} />
       )}
       <Value title="Output" value={output} />
-      <Value title="File" value={file} />
+      {file && (
+        <>
+          <Heading
+            title="File"
+            note={`${file.contentType}, ${formatCount(file.size, 'byte')}`}
+            end={<CopyButton text={file.key} label="Copy its key" />}
+          />
+          <pre>{file.key.split('/').at(-1)}</pre>
+        </>
+      )}
     </>
   );
 }

@@ -2,7 +2,6 @@ import type { JobSummary, Lane } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { getJobLook, type Tone } from '../components/looks.ts';
 import { Time } from '../components/time.tsx';
-import { formatTotal } from '../format.ts';
 
 const toJob = ({ id }: JobSummary) => toAddress({ kind: 'job', id });
 
@@ -75,7 +74,7 @@ function Rest({ lane: { waiting }, shown }: { lane: Lane; shown: number }) {
   if (waiting.kind === 'failed') return <small title={waiting.reason}>line not read</small>;
   const count = Math.max(0, waiting.value.length - shown);
   if (count === 0) return waiting.kind === 'cut-off' ? <small>more</small> : null;
-  return <small>{formatTotal(count, waiting.kind)} more</small>;
+  return <small>{waiting.kind === 'read' ? `+${count}` : `${count}+ more`}</small>;
 }
 
 function listWaiting({ waiting }: Lane, count: number): readonly JobSummary[] {
