@@ -151,9 +151,9 @@ async function findUnreachableControls(page: Page): Promise<readonly string[]> {
   return page.evaluate("[...unreached].map((control) => 'keyboard: ' + control.outerHTML)");
 }
 
-/** A card hides what doesn't fit into it, so the width of the page alone would miss that. Only a row of tabs may scroll. */
+/** A card hides what doesn't fit into it, so the width of the page alone would miss that. Only the menu and tabs may scroll. */
 function findCutOffElements(page: Page): Promise<readonly string[]> {
-  return page.evaluate(`[...document.querySelectorAll('#app *:not(.tabs *, .spoken)')]
+  return page.evaluate(`[...document.querySelectorAll('#app *:not(.menu *, .tabs *, .spoken)')]
     .filter((element) => {
       const { left, right, width } = element.getBoundingClientRect();
       const frame = (element.parentElement.closest('.card, dialog') ?? document.body).getBoundingClientRect();

@@ -7,6 +7,12 @@ import { useSource } from './source.ts';
 
 export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }) {
   const { kind } = useSource();
+  const menuElement = useRef<HTMLDivElement>(null);
+  // On a phone, the menu is one row that scrolls.
+  useEffect(() => {
+    const item = menuElement.current?.querySelector<HTMLElement>('[aria-current]');
+    menuElement.current?.scrollTo({ left: (item?.offsetLeft ?? 0) - innerWidth / 2 });
+  }, [current]);
   return (
     <nav class="sidebar" aria-label="Pages">
       <div>
@@ -18,7 +24,7 @@ export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }
           lanekeeper
         </a>
         <SearchField />
-        <div class="menu">
+        <div class="menu" ref={menuElement}>
           {pages.map(
             ({ name, menu, sources }) =>
               menu &&
