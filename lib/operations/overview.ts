@@ -1,15 +1,15 @@
 import type { Store } from '../ports/store.ts';
 import { listLimits } from './catalog.ts';
-import { type Alert, type Findings, reportUnread } from './findings.ts';
+import { checkEvents } from './events.ts';
+import { type Alert, type Findings, reportUnreadable } from './findings.ts';
 import { checkFailedJobs, checkGroups, checkOverdue, type NameIndexes } from './jobs/alerts.ts';
 import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
 import type { JobTotals, Overview } from './jobs/views.ts';
-import { createLanes, findGroups } from './lines/groups.ts';
+import { describeGroupLines, findGroups } from './lines/groups.ts';
 import { readLimit } from './lines/limits.ts';
-import { checkEvents } from './queues/events.ts';
 import { checkQueues } from './queues/queues.ts';
-import { checkSchedules } from './queues/schedules.ts';
 import type { ParkedGroupView } from './queues/views.ts';
+import { checkSchedules } from './schedules.ts';
 import { countItems, found, joinSections, listItems, mapSection, type Section } from './section.ts';
 import type { Source } from './source.ts';
 
@@ -41,7 +41,7 @@ function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
   if (kind !== 'deployment' || catalog.jobs.length + catalog.queues.length > 0) return [];
   const reason =
     'The deployment names none. Pass --stack, or set LANEKEEPER_TARGETS and LANEKEEPER_CATALOG.';
-  return [reportUnread('any job or queue', reason)];
+  return [reportUnreadable('any job or queue', reason)];
 }
 
 async function readJobParts(
@@ -61,9 +61,9 @@ async function readJobParts(
     readingParked,
   ]);
   const blocked = joinSections(names.map((each) => each.blocked));
-  const leads = { held, blocked, parked };
+  const holdups = { held, blocked, parked };
   const [fronts, failed, limits] = await Promise.all([
-    findGroups(source, leads, 5),
+    findGroups(source, holdups, 5),
     checkFailedJobs(source, names),
     readLimits(source, blocked),
   ]);
@@ -73,8 +73,8 @@ async function readJobParts(
     now,
   );
   return {
-    findings: [checkGroups(fronts, leads, now), failed, overdue],
-    groups: mapSection(fronts, (value) => createLanes(source, value, leads)),
+    findings: [checkGroups(fronts, holdups, now), failed, overdue],
+    groups: mapSection(fronts, (value) => describeGroupLines(source, value, holdups)),
     jobs: names.map(countTotals),
     limits,
   };

@@ -8,12 +8,12 @@ export type TextPart =
   | string
   /** A name from the user's code, such as that of a step or a failure. */
   | { readonly kind: 'code'; readonly text: string }
-  | { readonly kind: 'link'; readonly text: string; readonly to: Place }
+  | { readonly kind: 'link'; readonly text: string; readonly to: LinkTarget }
   /** The page shows it in the browser's time zone. */
   | { readonly kind: 'time'; readonly time: Instant };
 
 /** A page of the console. */
-export type Place =
+export type LinkTarget =
   | { readonly kind: 'job'; readonly id: JobId }
   | {
       readonly kind: 'jobs';
@@ -44,7 +44,7 @@ export function say(
 
 export const code = (text: string): TextPart => ({ kind: 'code', text });
 
-export const link = (text: string, to: Place): TextPart => ({ kind: 'link', text, to });
+export const link = (text: string, to: LinkTarget): TextPart => ({ kind: 'link', text, to });
 
 export const time = (instant: Instant): TextPart => ({ kind: 'time', time: instant });
 

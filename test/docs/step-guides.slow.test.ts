@@ -6,7 +6,7 @@ import { type Consumer, days, hours, type Job } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
-import { listSchedules } from '../../lib/operations/queues/schedules.ts';
+import { listSchedules } from '../../lib/operations/schedules.ts';
 import { startProject } from '../operations/project.ts';
 import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
 

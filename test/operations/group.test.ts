@@ -40,8 +40,8 @@ describe('the page of a group', () => {
         '2 jobs wait for their turn behind payout first',
         `payout first ${cause}`,
       ]);
-      expect(requireValue(group.lane.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
-      expect(group.lane.isStuck).toBe(plan === 'fail');
+      expect(requireValue(group.line.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
+      expect(group.line.isStuck).toBe(plan === 'fail');
       expect(await getStatus('third')).toBe('succeeded');
     },
   );
@@ -106,7 +106,7 @@ describe('the page of a group', () => {
     await local.queue(webhooks).send(null, { group: 'ada' });
     await local.clock.advance(seconds(2));
 
-    const { parked, causes, lane } = await readSeller();
+    const { parked, causes, line } = await readSeller();
     const denied = await readGroup(denyReads(source, /webhooks/), { name: 'seller', key: 'ada' });
 
     expect(requireValue(parked)).toMatchObject([
@@ -115,7 +115,7 @@ describe('the page of a group', () => {
     expect(toWords(requireValue(parked)[0]?.detail)).toContain(
       'If it carries the notification, fix the cause',
     );
-    expect([causes.length, lane.isStuck]).toEqual([2, true]);
+    expect([causes.length, line.isStuck]).toEqual([2, true]);
     expect(denied.parked).toEqual({ kind: 'failed', reason: 'access denied' });
   });
 
@@ -125,7 +125,7 @@ describe('the page of a group', () => {
 
     expect(await readSeller()).toMatchObject({
       causes: [],
-      lane: { cause: 'No open job' },
+      line: { cause: 'No open job' },
       lastEnded: { key: 'only' },
     });
   });

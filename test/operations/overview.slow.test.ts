@@ -226,7 +226,7 @@ describe('the list of jobs', () => {
 
     expect(await readJobs(source)).toMatchObject({
       jobs: { value: [{ key: 'whole' }] },
-      unread: [{ id }],
+      unreadable: [{ id }],
     });
     expect((await readJobs(denied)).jobs).toEqual(failed);
     expect((await countJobs(denied)).failed).toEqual(failed);

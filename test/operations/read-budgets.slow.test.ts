@@ -74,7 +74,7 @@ describe('with thousands of jobs, children and jobs in one line', () => {
       expect.soft(requests, `requests of ${page}`).toBeLessThanOrEqual(2 * budget);
     }
 
-    expect((await readGroup(source, ada)).lane.waiting.kind).toBe('cut-off');
+    expect((await readGroup(source, ada)).line.waiting.kind).toBe('cut-off');
     expect((await readJob(source, large)).children).toMatchObject([
       { count: 20_000, progress: undefined },
     ]);

@@ -1,11 +1,11 @@
 import { hc } from 'hono/client';
 import type { ConsoleApi, Refusal } from '../routes.ts';
 
-/** The server's routes. Pass a call to {@link receive} to get its result. */
+/** The server's routes. Pass a call to {@link readBody} to get its result. */
 export const api = hc<ConsoleApi>(new URL('api', location.href).href);
 
 /** Returns the body of a response. If the server has refused the request, it throws an error with the server's message. */
-export async function receive<Body>(
+export async function readBody<Body>(
   request: Promise<{ readonly status: number; json(): Promise<Body> }>,
 ): Promise<Body> {
   const response = await request.catch(() => {

@@ -3,19 +3,19 @@ import type { ComponentType } from 'preact';
 import type { SourceDescription } from '../source.ts';
 import { looks } from './components/looks.ts';
 import { Title } from './components/title.tsx';
+import { EventsPage } from './events/events-page.tsx';
 import { JobPage } from './job/job-page.tsx';
 import { JobsPage } from './jobs/jobs-page.tsx';
 import { SearchPage } from './jobs/search-page.tsx';
 import { GroupPage } from './lines/group-page.tsx';
 import { GroupsPage } from './lines/groups-page.tsx';
 import { LimitsPage } from './lines/limits-page.tsx';
+import { TablesPage } from './memory/tables-page.tsx';
 import { OverviewPage } from './overview/overview-page.tsx';
-import { TablesPage } from './playground/tables-page.tsx';
 import { WorkersPage } from './playground/workers-page.tsx';
-import { EventsPage } from './queues/events-page.tsx';
 import { QueuePage } from './queues/queue-page.tsx';
 import { QueuesPage } from './queues/queues-page.tsx';
-import { SchedulesPage } from './queues/schedules-page.tsx';
+import { SchedulesPage } from './schedules/schedules-page.tsx';
 
 interface Page {
   /** The last segment of its address. */

@@ -16,7 +16,7 @@ import {
   describeSkip,
   describeSubmission,
 } from './outcomes.ts';
-import type { ActionOf, JobAction, JobOutcome, Target } from './requests.ts';
+import type { ActionOf, JobAction, JobOutcome, JobReference } from './requests.ts';
 import { getJobName } from './rows.ts';
 import { buildSkip } from './skip-wait.ts';
 
@@ -94,7 +94,7 @@ async function change(
 }
 
 /** Refuses an action if the job no longer has the generation and the status that the operator saw. */
-export function describeStale(seen: Target, job: JobRow | undefined): Outcome | undefined {
+export function describeStale(seen: JobReference, job: JobRow | undefined): Outcome | undefined {
   if (job === undefined || !('status' in seen)) return undefined;
   const { generation, status } = job;
   if (seen.generation === generation && seen.status === status) return undefined;

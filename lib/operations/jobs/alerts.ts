@@ -3,17 +3,17 @@
 import type { JobId } from '../../core/ids.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
-import { type Alert, type Findings, reportUnread } from '../findings.ts';
+import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatAge } from '../format.ts';
-import { isParked, type Leads } from '../lines/groups.ts';
-import { createLane, type GroupFront, holdsAfterFailure } from '../lines/lanes.ts';
+import { describeGroupLine, type GroupFront, holdsAfterFailure } from '../lines/group-lines.ts';
+import { type Holdups, isParked } from '../lines/groups.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, link, say, type Text } from '../text.ts';
 import type { DueEntry } from './indexes.ts';
+import { formatDistance, formatTotal, nameJob } from './phrases.ts';
 import { readRows } from './rows.ts';
 import { describeState, overdueAfter } from './state.ts';
-import { formatDistance, formatTotal, nameJob } from './words.ts';
 
 /** The first entries of the indexes for one name of a job. */
 export interface NameIndexes {
@@ -29,13 +29,13 @@ const sampleSize = 10;
 
 export function checkGroups(
   fronts: Section<readonly GroupFront[]>,
-  { held, parked }: Leads,
+  { held, parked }: Holdups,
   now: Instant,
 ): Findings {
   const alerts = listItems(fronts).flatMap(
     (front) => reportStuck(front, isParked(front, parked), now) ?? [],
   );
-  if (fronts.kind === 'failed') alerts.push(reportUnread('the groups of jobs', fronts.reason));
+  if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
   if (held.kind === 'failed') return { alerts, checks: [] };
   if (held.value.length === 0)
     return { alerts, checks: [{ name: 'Failed jobs', detail: 'none holds a group' }] };
@@ -59,7 +59,7 @@ export function checkGroups(
 
 function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): Alert | undefined {
   const { name, key, holders, waiting } = front;
-  const { isStuck, since = now } = createLane(front, now, hasParkedGroup);
+  const { isStuck, since = now } = describeGroupLine(front, now, hasParkedGroup);
   if (!isStuck) return undefined;
   const common = {
     kind: 'group',
@@ -71,7 +71,7 @@ function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): 
     return {
       ...common,
       title: say`Could not read the job that holds ${key}`,
-      detail: say`${holders.unread[0]?.reason}`,
+      detail: say`${holders.unreadable[0]?.reason}`,
     };
 
   const { length } = waiting.value;
@@ -100,7 +100,8 @@ export async function checkFailedJobs(
   );
   const alerts = await Promise.all(
     names.map(async ({ name, failed }) => {
-      if (failed.kind === 'failed') return [reportUnread(`the failed ${name} jobs`, failed.reason)];
+      if (failed.kind === 'failed')
+        return [reportUnreadable(`the failed ${name} jobs`, failed.reason)];
       return failed.value.length === 0 ? [] : [await reportFailed(source, name, failed, share)];
     }),
   );
@@ -113,7 +114,7 @@ async function reportFailed(
   failed: Found<readonly JobId[]>,
   share: number,
 ): Promise<Alert> {
-  const { jobs, unread } = await readRows(backend.store, failed.value.slice(0, share));
+  const { jobs, unreadable } = await readRows(backend.store, failed.value.slice(0, share));
   const isSample = failed.value.length > share;
   const sentences = describeCodes(
     jobs.filter(({ status }) => status === 'failed'),
@@ -126,7 +127,7 @@ async function reportFailed(
     detail: joinSentences(
       isSample && say`Of the newest ${String(share)}:`,
       ...sentences,
-      unread.length > 0 && say`${formatTotal(unread.length, 'row')} could not be read.`,
+      unreadable.length > 0 && say`${formatTotal(unreadable.length, 'row')} could not be read.`,
     ),
     link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed', name } },
   };
@@ -156,7 +157,7 @@ export function checkOverdue(
   const isOverdue = ({ dueAt }: DueEntry) => elapsed(dueAt, now) >= overdueAfter;
   const entries = joinSections(partitions);
   if (entries.kind === 'failed')
-    return { alerts: [reportUnread('whether jobs are overdue', entries.reason)], checks: [] };
+    return { alerts: [reportUnreadable('whether jobs are overdue', entries.reason)], checks: [] };
   // Each shard is read from its oldest entry on. So if one is cut off, those that are missing are not older.
   const overdue = entries.value.filter(isOverdue).sort((a, b) => a.dueAt - b.dueAt);
   const [oldest] = overdue;

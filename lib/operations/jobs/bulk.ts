@@ -10,6 +10,7 @@ import { joinSentences, say, type Text } from '../text.ts';
 import { applyJobAction, describeStale } from './actions.ts';
 import { readPage } from './list.ts';
 import { toSeenJob } from './offers.ts';
+import { formatNumber, formatTotal } from './phrases.ts';
 import type {
   BulkAction,
   BulkOutcome,
@@ -20,7 +21,6 @@ import type {
 } from './requests.ts';
 import { readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
-import { formatNumber, formatTotal } from './words.ts';
 
 const maxBulkJobs = 1_000;
 
@@ -57,7 +57,7 @@ export async function previewBulkAction(
   return {
     title: `${verb} ${total}?`,
     button: `${verb} ${total}`,
-    effects: [...foresee(kind, jobs), ...notes].filter((text) => text !== false),
+    effects: [...listEffects(kind, jobs), ...notes].filter((text) => text !== false),
     isPossible: jobs.length > 0,
     confirmation: source.kind === 'deployment' ? String(jobs.length) : undefined,
     command: formatLoop(source, kind, jobs),
@@ -89,7 +89,7 @@ async function readTab(
   for (let pages = 0; pages < maxPages; pages++) {
     const page = await readPage(source, { tab, name, group, after });
     for (const job of page.jobs) jobs.set(job.id, job);
-    lost += page.unread.length;
+    lost += page.unreadable.length;
     after = page.next;
     const count = [...jobs.values()].filter((job) => canChange(kind, job)).length;
     if (after === undefined || count >= maxBulkJobs) break;
@@ -104,7 +104,7 @@ export function canChange(kind: BulkAction['kind'], job: JobRow): boolean {
   return hasEnded(job) ? hasDependents(job) : job.cancelRequestedAt === undefined;
 }
 
-function foresee(kind: BulkAction['kind'], jobs: readonly JobRow[]): readonly (Text | false)[] {
+function listEffects(kind: BulkAction['kind'], jobs: readonly JobRow[]): readonly (Text | false)[] {
   const has = (test: (job: JobRow) => unknown) => jobs.some(test);
   if (jobs.length === 0) return [say`There is no job to ${kind}.`];
   if (kind === 'retry')

@@ -64,7 +64,10 @@ async function readProgress(
   const [failed, open] = [listIds(false), listIds(undefined)];
   const succeeded = children.length - failed.length - open.length;
   const someFailed = failed.slice(0, open.length > 0 ? maxExamples - 1 : maxExamples);
-  const { jobs, unread } = await readRows(store, [...someFailed, ...open].slice(0, maxExamples));
+  const { jobs, unreadable } = await readRows(
+    store,
+    [...someFailed, ...open].slice(0, maxExamples),
+  );
   const examples = jobs.map((child) => summarizeJob(child, clock.now()));
   // A child that its parent has yet to create is in no batch, and counts as open.
   return {
@@ -72,7 +75,7 @@ async function readProgress(
     failed: failed.length,
     open: count - succeeded - failed.length,
     examples,
-    unread,
+    unreadable,
   };
 }
 

@@ -4,17 +4,13 @@ import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatError } from '../format.ts';
-import { type Holders, readHolders, readWaiting } from '../lines/front.ts';
+import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import { requireJob } from './rows.ts';
-import { describeState, summarizeJob } from './state.ts';
-import type { ChildrenView, Fact, JobDetails } from './views.ts';
-import { buildWaterfall, toFacts } from './waterfall.ts';
 import {
   findLimit,
   formatDistance,
@@ -23,7 +19,11 @@ import {
   formatTotal,
   linkGroup,
   nameJob,
-} from './words.ts';
+} from './phrases.ts';
+import { requireJob } from './rows.ts';
+import { describeState, summarizeJob } from './state.ts';
+import type { ChildrenView, Fact, JobDetails } from './views.ts';
+import { buildWaterfall, toFacts } from './waterfall.ts';
 
 /**
  * Reads all about a job except the data that may be personal.
@@ -85,10 +85,11 @@ async function readBlockers({ backend: { store, clock } }: JobSource, { entry }:
   }
 }
 
-function describeTurn({ jobs: [holder], unread: [unread] }: Holders, now: Instant): Text {
+function describeTurn({ jobs: [holder], unreadable: [unreadable] }: Holders, now: Instant): Text {
   if (holder)
     return say`, behind ${nameJob(holder)}, which ${describeState(holder, now).predicate}`;
-  if (unread) return say`, behind ${linkId(unread.id)}, which could not be read (${unread.reason})`;
+  if (unreadable)
+    return say`, behind ${linkId(unreadable.id)}, which could not be read (${unreadable.reason})`;
   return say`, which is being passed on`;
 }
 

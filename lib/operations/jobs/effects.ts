@@ -4,11 +4,11 @@ import type { CheckedRequest } from '../../jobs/job-request.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import { formatError } from '../format.ts';
-import { readWaiting } from '../lines/front.ts';
+import { readWaiting } from '../lines/line-front.ts';
 import type { JobSource } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
+import { describeSavedSteps, formatTotal, linkGroup, linkLimit, nameJob } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
-import { describeSavedSteps, formatTotal, linkGroup, linkLimit, nameJob } from './words.ts';
 
 const irreversible = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
 
@@ -16,7 +16,7 @@ function listPresent(...sentences: readonly (Text | undefined | false)[]): reado
   return sentences.filter((sentence) => typeof sentence === 'object');
 }
 
-export function foreseeSubmission({ group, groupId, limit }: CheckedRequest): readonly Text[] {
+export function listSubmissionEffects({ group, groupId, limit }: CheckedRequest): readonly Text[] {
   return listPresent(
     group === undefined
       ? say`The job is created.`
@@ -25,18 +25,18 @@ export function foreseeSubmission({ group, groupId, limit }: CheckedRequest): re
   );
 }
 
-export function foreseeRetry(job: JobRow, hasNewInput: boolean): readonly Text[] {
+export function listRetryEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
   if (job.reason === 'turn')
     return [say`It no longer waits for its start time, but still for its turn.`];
   const saved = describeSavedSteps(job);
   return listPresent(
-    ...(hasEnded(job) ? foreseeNewRun(job, hasNewInput) : foreseeHurry(job)),
+    ...(hasEnded(job) ? listNewRunEffects(job, hasNewInput) : listEarlyStartEffects(job)),
     saved && say`${saved}, and won't run again.`,
     job.limit && say`It needs a slot of the limit ${linkLimit(job)} first.`,
   );
 }
 
-function foreseeNewRun(job: JobRow, hasNewInput: boolean): readonly Text[] {
+function listNewRunEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
   const place = job.turn ? 'keeps its turn in' : 'goes to the end of';
   return listPresent(
     say`It runs again with ${hasNewInput ? 'the new' : 'the same'} input, and its failures count from zero.`,
@@ -46,14 +46,14 @@ function foreseeNewRun(job: JobRow, hasNewInput: boolean): readonly Text[] {
   );
 }
 
-function foreseeHurry({ status, reason }: JobRow): readonly Text[] {
+function listEarlyStartEffects({ status, reason }: JobRow): readonly Text[] {
   if (status === 'running') return [irreversible, say`A new attempt starts.`];
   if (reason === 'time') return [say`It no longer waits for its start time.`];
   return [say`Its delay ends, and the next attempt starts. Its count of failures stays.`];
 }
 
 /** @param isRequest - whether the job is running, and its worker is only asked to stop */
-export async function foreseeCancel(
+export async function listCancelEffects(
   source: JobSource,
   job: JobRow,
   isRequest: boolean,
@@ -77,12 +77,12 @@ export async function foreseeCancel(
     children > 1 &&
       say`Those of its ${formatTotal(children, 'child', 'children')} that have not ended are cancelled too.`,
     job.parent && !hasEnded(job) && say`For its parent, it counts as a child that has failed.`,
-    job.turn && (await foreseeNext(source, job.turn.line, say`the group ${linkGroup(job)}`)),
-    job.slot && (await foreseeNext(source, job.slot.line, say`the limit ${linkLimit(job)}`)),
+    job.turn && (await describeNextInLine(source, job.turn.line, say`the group ${linkGroup(job)}`)),
+    job.slot && (await describeNextInLine(source, job.slot.line, say`the limit ${linkLimit(job)}`)),
   );
 }
 
-async function foreseeNext({ backend }: JobSource, line: string, name: Text): Promise<Text> {
+async function describeNextInLine({ backend }: JobSource, line: string, name: Text): Promise<Text> {
   try {
     const [next] = (await readWaiting(backend.store, line, 1)).value;
     return next ? say`Next in ${name} is ${nameJob(next)}.` : say`No other job waits in ${name}.`;
@@ -91,7 +91,7 @@ async function foreseeNext({ backend }: JobSource, line: string, name: Text): Pr
   }
 }
 
-export function foreseeNotification({ waitsFor }: JobRow, name: string): readonly Text[] {
+export function listNotificationEffects({ waitsFor }: JobRow, name: string): readonly Text[] {
   return [
     waitsFor?.includes(name)
       ? say`The job waits for ${code(name)}, and goes on with this data.`
@@ -100,7 +100,7 @@ export function foreseeNotification({ waitsFor }: JobRow, name: string): readonl
   ];
 }
 
-export function foreseeSkip(job: JobRow): readonly Text[] {
+export function listSkipEffects(job: JobRow): readonly Text[] {
   return listNextWaits(job).map(([name, { waitsFor }]) =>
     waitsFor === undefined
       ? say`The sleep ${code(name)} ends now.`

@@ -14,7 +14,7 @@ import type { JobTab } from '../text.ts';
 import { entriesPerShard, queryRows } from './indexes.ts';
 import { getJobName, readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
-import type { JobsQuery, JobsView, UnreadJob } from './views.ts';
+import type { JobsQuery, JobsView, UnreadableJob } from './views.ts';
 
 /** The partitions of an index that have the jobs of a query. */
 interface Partitions {
@@ -22,12 +22,12 @@ interface Partitions {
   readonly keys: readonly string[];
 }
 
-/** A job's place in a list. The places sort as text, so the last one of a page is where the next page begins. */
-type Place = `${string}/${JobId}`;
+/** A job's position in a list. The positions sort as text, so the last one of a page is where the next page begins. */
+type Position = `${string}/${JobId}`;
 
-/** The first places of a partition. If it may have more, `last` is how far the list is complete. */
+/** The first positions of a partition. If it may have more, `last` is how far the list is complete. */
 interface Partition {
-  readonly places: readonly Place[];
+  readonly positions: readonly Position[];
   readonly last: string | undefined;
 }
 
@@ -54,14 +54,14 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
       `this list has no page after ${JSON.stringify(query.after)}. Begin at its first page`,
     );
   try {
-    const { jobs, unread, next } = await readPage(source, query);
+    const { jobs, unreadable, next } = await readPage(source, query);
     const now = source.backend.clock.now();
     const summaries = jobs.map((job) => summarizeJob(job, now));
-    return { jobs: found(summaries, next !== undefined), unread, order, next };
+    return { jobs: found(summaries, next !== undefined), unreadable, order, next };
   } catch (error) {
     return {
       jobs: { kind: 'failed', reason: formatError(error) },
-      unread: [],
+      unreadable: [],
       order,
       next: undefined,
     };
@@ -72,17 +72,21 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
 export async function readPage(
   source: JobSource,
   query: JobsQuery,
-): Promise<{ jobs: readonly JobRow[]; unread: readonly UnreadJob[]; next: string | undefined }> {
+): Promise<{
+  jobs: readonly JobRow[];
+  unreadable: readonly UnreadableJob[];
+  next: string | undefined;
+}> {
   const { store } = source.backend;
   const { tab = 'all', name, after } = query;
-  const { places, next } = await readPlaces(store, choosePartitions(source, query), after);
-  const ids = places.map((place) => place.slice(place.indexOf('/') + 1) as JobId);
+  const { positions, next } = await readPositions(store, choosePartitions(source, query), after);
+  const ids = positions.map((position) => position.slice(position.indexOf('/') + 1) as JobId);
   // The partition `check` and those of groups have jobs of all names. A job that is changing can be in two partitions.
   const wanted = new Set(ids.filter((id) => name === undefined || getJobName(id) === name));
-  const { jobs, unread } = await readRows(store, [...wanted]);
+  const { jobs, unreadable } = await readRows(store, [...wanted]);
   return {
     jobs: jobs.filter(({ status }) => statuses[tab]?.includes(status) ?? true),
-    unread,
+    unreadable,
     next,
   };
 }
@@ -119,7 +123,7 @@ function choosePartitions(
  * A partition that has filled its limit may have more entries, and they may come before those of other partitions. So the
  * page ends at the last entry of such a partition, even if it then has fewer than 50.
  */
-async function readPlaces(store: Store, { index, keys }: Partitions, after: string | undefined) {
+async function readPositions(store: Store, { index, keys }: Partitions, after: string | undefined) {
   const isByDue = index === dueIndex;
   const compare = (a: string, b: string) => (isByDue ? 1 : -1) * (Number(a > b) - Number(a < b));
   const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
@@ -127,32 +131,32 @@ async function readPlaces(store: Store, { index, keys }: Partitions, after: stri
   const range: Partial<RowQuery> = isByDue
     ? { startAt: from && Number(from) }
     : { endAt: from, descending: true };
-  const isAfter = (place: string) => after === undefined || compare(after, place) < 0;
+  const isAfter = (position: string) => after === undefined || compare(after, position) < 0;
   async function readPartition(pk: string, count = limit): Promise<Partition> {
     const rows = await queryRows(store, { index: index.index, pk, ...range, limit: count });
-    const places = rows
-      .map((row): Place => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
+    const positions = rows
+      .map((row): Position => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);
-    const last = places[count - 1];
-    if (last === undefined || !isByDue || count === maxTies) return { places, last };
+    const last = positions[count - 1];
+    if (last === undefined || !isByDue || count === maxTies) return { positions, last };
     // DynamoDB returns the jobs that are due in the same millisecond in any order, so we may have only some of the last
     // millisecond's. The page ends before those. If that leaves nothing, we read more.
     const before = last.slice(0, last.indexOf('/') + 1);
-    const hasEarlier = places.some((place) => isAfter(place) && place < before);
-    return hasEarlier ? { places, last: before } : readPartition(pk, maxTies);
+    const hasEarlier = positions.some((position) => isAfter(position) && position < before);
+    return hasEarlier ? { positions, last: before } : readPartition(pk, maxTies);
   }
   const partitions = await Promise.all(keys.map((pk) => readPartition(pk)));
 
   const [end] = partitions.flatMap(({ last }) => last ?? []).sort(compare);
-  const isOnPage = (place: Place) =>
-    isAfter(place) && (end === undefined || compare(place, end) <= 0);
+  const isOnPage = (position: Position) =>
+    isAfter(position) && (end === undefined || compare(position, end) <= 0);
   const candidates = partitions
-    .flatMap(({ places }) => places)
+    .flatMap(({ positions }) => positions)
     .filter(isOnPage)
     .sort(compare);
-  const places = candidates.slice(0, pageSize);
-  if (end === undefined && candidates.length <= pageSize) return { places, next: undefined };
-  return { places, next: places.at(-1) ?? skipMillisecond(Number(from)) };
+  const positions = candidates.slice(0, pageSize);
+  if (end === undefined && candidates.length <= pageSize) return { positions, next: undefined };
+  return { positions, next: positions.at(-1) ?? skipMillisecond(Number(from)) };
 }
 
 /** Leaves out the rest of the jobs that are due in this millisecond, because a shard has more than {@link maxTies}. */

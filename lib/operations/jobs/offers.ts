@@ -13,7 +13,7 @@ export const toSeenJob = ({ id, generation, status }: SeenJob): SeenJob => ({
 /** Returns the buttons of a job's page. */
 export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
-  const remedies = listRemedies(source, job);
+  const remedies = listOffersToContinue(source, job);
   const known = source.catalog.jobs.find(({ name }) => name === job.kind);
   const names = known?.notifications ?? [];
   const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
@@ -40,7 +40,7 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
 }
 
 /** Returns the buttons that make a job go on. */
-export function listRemedies({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
+export function listOffersToContinue({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
   const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });
   if (job.status === 'failed' && job.erasedAt === undefined)

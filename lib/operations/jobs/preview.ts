@@ -10,11 +10,11 @@ import type { JobSource } from '../source.ts';
 import { say, type Text } from '../text.ts';
 import { checkCorrection, checkNotification, describeStale, requireChecks } from './actions.ts';
 import {
-  foreseeCancel,
-  foreseeNotification,
-  foreseeRetry,
-  foreseeSkip,
-  foreseeSubmission,
+  listCancelEffects,
+  listNotificationEffects,
+  listRetryEffects,
+  listSkipEffects,
+  listSubmissionEffects,
 } from './effects.ts';
 import {
   describeChange,
@@ -22,8 +22,8 @@ import {
   describeSkip,
   describeSubmission,
 } from './outcomes.ts';
+import { formatKey } from './phrases.ts';
 import type { ActionOf, JobAction } from './requests.ts';
-import { formatKey } from './words.ts';
 
 export interface JobPreview extends Preview {
   readonly id: JobId;
@@ -44,7 +44,7 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
   const { outcome, effects } = await forecast(source, action, job);
   const isPossible = outcome.kind === 'done';
   const isForced = 'force' in action && action.force === true && job?.status === 'running';
-  const words = listWords(action, id);
+  const words = listCommandArguments(action, id);
   return {
     id,
     ...nameAction(action, job),
@@ -81,11 +81,11 @@ async function forecast(
       const { result } = decideNotification(job, await checkNotification(source, action), now);
       return {
         outcome: describeNotification(result),
-        effects: job ? foreseeNotification(job, action.name) : [],
+        effects: job ? listNotificationEffects(job, action.name) : [],
       };
     }
     case 'skip':
-      return { outcome: describeSkip(source, job), effects: job ? foreseeSkip(job) : [] };
+      return { outcome: describeSkip(source, job), effects: job ? listSkipEffects(job) : [] };
     default:
       return assertNever(action);
   }
@@ -98,7 +98,7 @@ async function forecastSubmission(
 ): Promise<Forecast> {
   const request = await requireChecks(source).checkRequest(name, { key, input });
   if (job !== undefined) requireSameJob(job, { ...request, input: request.json });
-  return { outcome: describeSubmission(job), effects: foreseeSubmission(request) };
+  return { outcome: describeSubmission(job), effects: listSubmissionEffects(request) };
 }
 
 async function forecastChange(
@@ -122,8 +122,8 @@ async function forecastChange(
   const cancels =
     action.kind === 'cancel' || (job.status === 'running' && job.cancelRequestedAt !== undefined);
   const effects = cancels
-    ? await foreseeCancel(source, job, result === 'requested')
-    : foreseeRetry(job, action.kind === 'correct');
+    ? await listCancelEffects(source, job, result === 'requested')
+    : listRetryEffects(job, action.kind === 'correct');
   return { outcome, effects };
 }
 
@@ -161,7 +161,7 @@ function nameCancel(name: string, job: JobRow | undefined, byForce: string) {
 }
 
 /** Returns the command for an action. A value that begins with a dash needs `=`, or it would be taken for an option. */
-function listWords(action: JobAction, id: JobId): readonly string[] | undefined {
+function listCommandArguments(action: JobAction, id: JobId): readonly string[] | undefined {
   const json = (value: unknown) => JSON.stringify(value ?? null);
   const option = (name: string, value: string | undefined) => {
     if (!value) return [];

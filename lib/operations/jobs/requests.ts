@@ -13,7 +13,7 @@ export interface SeenJob {
 }
 
 /** The command line has seen nothing, so it names only the id. */
-export type Target = SeenJob | { readonly id: JobId };
+export type JobReference = SeenJob | { readonly id: JobId };
 
 export type JobAction =
   /** For a copy, the page fills in the input of `readJobData`. */
@@ -26,7 +26,7 @@ export type JobAction =
   /** A job accepts each `id` once, so a dialog chooses it when it opens. */
   | {
       readonly kind: 'notify';
-      readonly job: Target;
+      readonly job: JobReference;
       readonly name: string;
       readonly id: string;
       readonly data: unknown;
@@ -34,19 +34,19 @@ export type JobAction =
   /** `retry` also ends the delay before a retry or a start. `force` takes a running job from its worker. */
   | {
       readonly kind: 'retry' | 'cancel';
-      readonly job: Target;
+      readonly job: JobReference;
       readonly force?: boolean | undefined;
       readonly reason?: string | undefined;
     }
   /** Retries a failed job with another input. */
   | {
       readonly kind: 'correct';
-      readonly job: Target;
+      readonly job: JobReference;
       readonly input: unknown;
       readonly reason?: string | undefined;
     }
   /** Ends a sleep, or lets the wait for a notification time out. A deployment refuses it. */
-  | { readonly kind: 'skip'; readonly job: Target };
+  | { readonly kind: 'skip'; readonly job: JobReference };
 
 export type ActionOf<Kind extends JobAction['kind']> = JobAction & { readonly kind: Kind };
 

@@ -4,12 +4,12 @@ import type { JobRow } from '../../jobs/job-row.ts';
 import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
 import type { Store } from '../../ports/store.ts';
 import { formatError } from '../format.ts';
-import type { UnreadJob } from './views.ts';
+import type { UnreadableJob } from './views.ts';
 
 /** Each id is in exactly one of the lists, and they keep their order. */
 export interface Rows {
   readonly jobs: readonly JobRow[];
-  readonly unread: readonly UnreadJob[];
+  readonly unreadable: readonly UnreadableJob[];
   readonly missing: readonly JobId[];
 }
 
@@ -25,7 +25,7 @@ export async function readRows(store: Store, ids: readonly JobId[]): Promise<Row
   );
   return {
     jobs: results.flatMap(({ job }) => job ?? []),
-    unread: results.flatMap(({ id, reason }) => (reason === undefined ? [] : { id, reason })),
+    unreadable: results.flatMap(({ id, reason }) => (reason === undefined ? [] : { id, reason })),
     missing: results.flatMap(({ id, job, reason }) => ((job ?? reason) === undefined ? id : [])),
   };
 }

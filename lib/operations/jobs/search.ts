@@ -22,7 +22,10 @@ export function search(source: JobSource, text: string): Promise<SearchView> {
 
 async function findJobs({ backend, catalog }: JobSource, text: string): Promise<readonly Match[]> {
   const byKey = catalog.jobs.map(({ name }) => createJobId(name, text));
-  const { jobs, unread } = await readRows(backend.store, isJobId(text) ? [text, ...byKey] : byKey);
+  const { jobs, unreadable } = await readRows(
+    backend.store,
+    isJobId(text) ? [text, ...byKey] : byKey,
+  );
   const now = backend.clock.now();
   return [
     ...jobs.map(
@@ -32,7 +35,7 @@ async function findJobs({ backend, catalog }: JobSource, text: string): Promise<
         to: { kind: 'job', id: job.id },
       }),
     ),
-    ...unread.map(
+    ...unreadable.map(
       ({ id, reason }): Match => ({
         title: say`Could not read ${id}`,
         detail: say`${reason}`,

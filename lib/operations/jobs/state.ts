@@ -12,8 +12,6 @@ import {
 import { findRecord } from '../../jobs/steps/records.ts';
 import { formatAge } from '../format.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
-import { listNextWaits } from './skip-wait.ts';
-import type { JobSummary } from './views.ts';
 import {
   findGroup,
   formatDistance,
@@ -21,7 +19,9 @@ import {
   formatWakeUp,
   linkGroup,
   linkLimit,
-} from './words.ts';
+} from './phrases.ts';
+import { listNextWaits } from './skip-wait.ts';
+import type { JobSummary } from './views.ts';
 
 export interface State {
   /** "Waiting for a retry" */
@@ -144,14 +144,14 @@ function describeWaiting(job: WaitingJob, now: Instant): State {
         label: 'Waiting for the rate',
         activity: say`For the rate of ${linkLimit(job)}, ${soon}`,
         predicate: say`waits for the rate of the limit ${linkLimit(job)}`,
-        outlook: foretell('it starts', wakeAt, now),
+        outlook: describeOutlook('it starts', wakeAt, now),
       };
     case 'retry':
       return {
         label: 'Waiting for a retry',
         activity: say`For a retry ${soon}${job.failure && say`, after ${code(job.failure.code)}`}`,
         predicate: say`waits for a retry${job.failure && say`, after ${describeFailure(job)}`}`,
-        outlook: foretell('it runs again', wakeAt, now),
+        outlook: describeOutlook('it runs again', wakeAt, now),
       };
     case 'time':
       return describeSleep(job, now);
@@ -161,7 +161,7 @@ function describeWaiting(job: WaitingJob, now: Instant): State {
         label: 'Waiting for a notification',
         activity: say`For ${what}${wakeAt > now && `, ${formatAge(elapsed(now, wakeAt))} left`}`,
         predicate: say`waits for ${what}`,
-        outlook: foretell(describeWakeUp(job), wakeAt, now),
+        outlook: describeOutlook(describeWakeUp(job), wakeAt, now),
       };
     }
     case 'children':
@@ -178,7 +178,11 @@ function describeSleep(job: WaitingJob, now: Instant): State {
     label: 'Waiting for a time',
     activity: say`For ${what}, ${formatWakeUp(job, now)}`,
     predicate: say`waits for ${what}`,
-    outlook: foretell(sleep === undefined ? 'it starts' : 'it goes on', job.wakeAt ?? now, now),
+    outlook: describeOutlook(
+      sleep === undefined ? 'it starts' : 'it goes on',
+      job.wakeAt ?? now,
+      now,
+    ),
   };
 }
 
@@ -197,7 +201,7 @@ function describeParent(job: WaitingJob, now: Instant): State {
     outlook:
       job.wakeAt === undefined
         ? say`If you do nothing, it goes on when ${count === 1 ? 'that has' : 'they have all'} ended.`
-        : foretell(describeWakeUp(job), job.wakeAt, now),
+        : describeOutlook(describeWakeUp(job), job.wakeAt, now),
   };
 }
 
@@ -207,7 +211,7 @@ function describeWakeUp(job: JobRow): string {
   return first?.waitsFor === undefined ? 'its sleep ends' : 'the wait times out';
 }
 
-function foretell(event: string, wakeAt: Instant, now: Instant): Text {
+function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {
   if (wakeAt > now)
     return say`If you do nothing, ${event} ${formatDistance(wakeAt, now)}, at ${time(wakeAt)}.`;
   if (elapsed(wakeAt, now) < overdueAfter) return say`If you do nothing, ${event} in a moment.`;

@@ -8,7 +8,7 @@ import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
 import type { Findings } from '../findings.ts';
 import type { ParkedGroupView } from '../queues/views.ts';
 import type { Section } from '../section.ts';
-import type { JobTab, Place, Text } from '../text.ts';
+import type { JobTab, LinkTarget, Text } from '../text.ts';
 import type { Offer, SeenJob } from './requests.ts';
 
 export interface JobSummary extends SeenJob {
@@ -35,7 +35,7 @@ export interface LineName {
 }
 
 /** A job that an index or a line names, but whose row is malformed, missing or can't be read. */
-export interface UnreadJob {
+export interface UnreadableJob {
   readonly id: JobId;
   readonly reason: string;
 }
@@ -54,7 +54,7 @@ export interface JobsQuery {
 export interface JobsView {
   /** It is cut off if there is a next page. The index of a group has no status, so a page of a tab may then be empty. */
   readonly jobs: Section<readonly JobSummary[]>;
-  readonly unread: readonly UnreadJob[];
+  readonly unreadable: readonly UnreadableJob[];
   readonly order: 'newest' | 'due';
   readonly next: string | undefined;
 }
@@ -68,7 +68,7 @@ export type SearchView = Section<readonly Match[]>;
 export interface Match {
   readonly title: Text;
   readonly detail: Text;
-  readonly to: Place;
+  readonly to: LinkTarget;
 }
 
 export interface JobDetails {
@@ -131,7 +131,7 @@ export interface ChildrenProgress {
   readonly open: number;
   /** A few of the failed children, and then of the open ones. */
   readonly examples: readonly JobSummary[];
-  readonly unread: readonly UnreadJob[];
+  readonly unreadable: readonly UnreadableJob[];
 }
 
 export interface JobChange {
@@ -174,12 +174,12 @@ export interface SpanData {
 export interface LineView extends LineName {
   /** A group has at most one. */
   readonly holders: readonly JobSummary[];
-  readonly unread: readonly UnreadJob[];
+  readonly unreadable: readonly UnreadableJob[];
   /** In the order in which they will run. */
   readonly waiting: Section<readonly JobSummary[]>;
 }
 
-export interface Lane extends LineView {
+export interface GroupLine extends LineView {
   /** Why it doesn't move, such as "Retry in 4 min". */
   readonly cause: string;
   /** Since when the holder has had the turn. */
@@ -189,10 +189,10 @@ export interface Lane extends LineView {
 }
 
 /** The groups that failed jobs hold, and those of the jobs that have waited longest. */
-export type GroupsView = Section<readonly Lane[]>;
+export type GroupsView = Section<readonly GroupLine[]>;
 
 export interface GroupView {
-  readonly lane: Lane;
+  readonly line: GroupLine;
   /** The job that was submitted before the holder, if it has ended. */
   readonly lastEnded: JobSummary | undefined;
   /** The line, what its holder waits for, and what that waits for. It is empty if the group has no open job. */
@@ -203,7 +203,7 @@ export interface GroupView {
 
 /** A link in the chain of causes. */
 export interface Cause {
-  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'unread' | WaitReason;
+  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'unreadable' | WaitReason;
   readonly title: Text;
   /** Ends with what happens if you do nothing. */
   readonly detail: Text;

@@ -6,8 +6,8 @@ import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
 import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
 import { code, say, type Text, time } from '../text.ts';
+import { findLimit, formatDistance, formatTotal } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
-import { findLimit, formatDistance, formatTotal } from './words.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
 

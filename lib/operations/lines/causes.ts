@@ -5,22 +5,22 @@ import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { formatError } from '../format.ts';
 import { findOpenChild } from '../jobs/children.ts';
-import { findCancelOffer, listRemedies } from '../jobs/offers.ts';
+import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
+import { describeSavedSteps, formatKey, formatTotal, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';
-import type { Cause, UnreadJob } from '../jobs/views.ts';
-import { describeSavedSteps, formatKey, formatTotal, nameJob } from '../jobs/words.ts';
+import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, link, say, type Text, time } from '../text.ts';
-import { type Front, readHolders } from './front.ts';
-import { findTurnStart, holdsAfterFailure } from './lanes.ts';
+import { findTurnStart, holdsAfterFailure } from './group-lines.ts';
+import { type LineFront, readHolders } from './line-front.ts';
 
 /** What a job waits for, if that is another job. */
 interface Blocker {
   /** Introduces that job. */
   readonly sentence: Text;
   readonly job?: JobRow | undefined;
-  readonly unread?: UnreadJob | undefined;
+  readonly unreadable?: UnreadableJob | undefined;
 }
 
 /** The links after the line itself. */
@@ -28,14 +28,14 @@ const maxLinks = 3;
 
 export async function readCauses(
   source: JobSource,
-  { holders, waiting }: Front,
+  { holders, waiting }: LineFront,
 ): Promise<readonly Cause[]> {
   const [holder] = holders.jobs;
-  const [unread] = holders.unread;
+  const [unreadable] = holders.unreadable;
   const hasLine = waiting.value.length > 0;
   const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
   const line = `${formatTotal(waiting, 'job')} ${verb} turn`;
-  if (unread !== undefined) return [describeUnread(unread)];
+  if (unreadable !== undefined) return [describeUnreadable(unreadable)];
   if (holder?.turn === undefined) {
     const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
     return hasLine ? [{ kind: 'line', title: say`${line}`, detail, offers: [] }] : [];
@@ -73,10 +73,10 @@ async function followWaits(
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
   const cause = {
     ...describeLink(job, blocker, now),
-    offers: [...listRemedies(source, job), ...(cancel ? [cancel] : [])],
+    offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
   if (depth === maxLinks) return [cause];
-  if (blocker?.unread) return [cause, describeUnread(blocker.unread)];
+  if (blocker?.unreadable) return [cause, describeUnreadable(blocker.unreadable)];
   // A job that has ended is about to free what it has, unless it holds its group.
   if (!blocker?.job || (hasEnded(blocker.job) && !holdsAfterFailure(blocker.job))) return [cause];
   return [cause, ...(await followWaits(source, blocker.job, depth + 1))];
@@ -104,19 +104,19 @@ async function findBlocker(
     const id = await findOpenChild(store, job);
     const {
       jobs: [child],
-      unread: [unread],
+      unreadable: [unreadable],
     } = await readRows(store, id ? [id] : []);
     return {
       sentence: child ? say`The first that has not ended is ${nameJob(child)}.` : [],
       job: child,
-      unread,
+      unreadable,
     };
   }
   if (job.entry === undefined) return undefined;
-  const { ids, jobs, unread } = await readHolders(store, job.entry.pk, 3);
+  const { ids, jobs, unreadable } = await readHolders(store, job.entry.pk, 3);
   // Of the holders that were read, the one that has not changed for longest is most likely to be stuck.
   const [holder] = jobs.toSorted((a, b) => a.changedAt - b.changedAt);
-  if (holder === undefined) return { sentence: [], unread: unread[0] };
+  if (holder === undefined) return { sentence: [], unreadable: unreadable[0] };
   if (isGroupLine(job.entry.pk))
     return { sentence: say`${nameJob(holder)} has the turn.`, job: holder };
   const sentence =
@@ -126,7 +126,7 @@ async function findBlocker(
   return { sentence, job: holder };
 }
 
-function describeUnread({ id, reason }: UnreadJob): Cause {
+function describeUnreadable({ id, reason }: UnreadableJob): Cause {
   const title = say`Could not read ${link(id, { kind: 'job', id })}, which holds up the others`;
-  return { kind: 'unread', title, detail: say`The reason: ${reason}.`, offers: [] };
+  return { kind: 'unreadable', title, detail: say`The reason: ${reason}.`, offers: [] };
 }

@@ -4,21 +4,21 @@ import { hasEnded, type JobRow, parseJobId } from '../../jobs/job-row.ts';
 import { formatLine } from '../../jobs/lines/settings.ts';
 import { listGroupNames } from '../catalog.ts';
 import { type DueEntry, queryRows, readDue } from '../jobs/indexes.ts';
+import { formatTotal } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
 import type { GroupsView, GroupView, JobSummary, LineName, ParkedHint } from '../jobs/views.ts';
-import { formatTotal } from '../jobs/words.ts';
 import { listParkedGroups, listParkedGroupsNamed } from '../queues/parked-groups.ts';
 import type { ParkedGroupView } from '../queues/views.ts';
 import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { link, say, time } from '../text.ts';
 import { readCauses } from './causes.ts';
-import { readFront } from './front.ts';
-import { createLane, type GroupFront, listLines, readGroupFronts } from './lanes.ts';
+import { describeGroupLine, type GroupFront, listLines, readGroupFronts } from './group-lines.ts';
+import { readLineFront } from './line-front.ts';
 
 /** The entries of the index `due` and the parked groups from which the groups of a page are chosen. */
-export interface Leads {
+export interface Holdups {
   readonly held: Section<readonly DueEntry[]>;
   readonly blocked: Section<readonly DueEntry[]>;
   readonly parked: readonly ParkedGroupView[];
@@ -37,17 +37,17 @@ export async function readGroups(source: JobSource): Promise<GroupsView> {
       catalog.queues.map((queue) => readSection(() => listParkedGroups(source, queue, 2))),
     ),
   ]);
-  const leads = { held, blocked: joinSections(blocked), parked: parked.flatMap(listItems) };
-  const fronts = await findGroups(source, leads, 10);
+  const holdups = { held, blocked: joinSections(blocked), parked: parked.flatMap(listItems) };
+  const fronts = await findGroups(source, holdups, 10);
   return fronts.kind === 'failed'
     ? fronts
-    : { ...fronts, value: createLanes(source, fronts.value, leads) };
+    : { ...fronts, value: describeGroupLines(source, fronts.value, holdups) };
 }
 
 /** Reads up to `most` groups: first the held ones, then those that a queue has parked, then those with the longest wait. */
 export function findGroups(
   { backend, catalog }: JobSource,
-  { held, blocked, parked }: Leads,
+  { held, blocked, parked }: Holdups,
   most: number,
 ): Promise<Section<readonly GroupFront[]>> {
   return readSection(async () => {
@@ -59,18 +59,20 @@ export function findGroups(
         listGroupNames(catalog).map((name) => formatLine('group', name, group)),
       )
       .filter((line) => lines.includes(line));
-    const leads = { held: listItems(held), lines: [...new Set([...parkedLines, ...lines])] };
-    const { fronts, isCutOff } = await readGroupFronts(backend.store, leads, most);
+    const holdups = { held: listItems(held), lines: [...new Set([...parkedLines, ...lines])] };
+    const { fronts, isCutOff } = await readGroupFronts(backend.store, holdups, most);
     return found(fronts, isCutOff || entries.kind === 'cut-off');
   });
 }
 
-export function createLanes(
+export function describeGroupLines(
   { backend }: JobSource,
   fronts: readonly GroupFront[],
-  { parked }: Leads,
+  { parked }: Holdups,
 ) {
-  return fronts.map((front) => createLane(front, backend.clock.now(), isParked(front, parked)));
+  return fronts.map((front) =>
+    describeGroupLine(front, backend.clock.now(), isParked(front, parked)),
+  );
 }
 
 export const isParked = ({ key }: LineName, parked: readonly ParkedGroupView[]): boolean =>
@@ -79,20 +81,24 @@ export const isParked = ({ key }: LineName, parked: readonly ParkedGroupView[]):
 /** Reads the line of one group, and why it doesn't move. It throws if the line itself can't be read. */
 export async function readGroup(source: JobSource, { name, key }: LineName): Promise<GroupView> {
   const { store, clock } = source.backend;
-  const line = formatLine('group', name, key);
-  const front = await readFront(store, line, { holders: 1, waiting: 25 });
+  const pk = formatLine('group', name, key);
+  const front = await readLineFront(store, pk, { holders: 1, waiting: 25 });
   const [holder] = front.holders.jobs;
   const [causes, lastEnded, parked] = await Promise.all([
     readCauses(source, front),
     // It only adorns the lane, which says nothing if there is none.
-    readLastEnded(source, line, holder).catch(() => undefined),
+    readLastEnded(source, pk, holder).catch(() => undefined),
     readSection(async () => {
       const groups = await listParkedGroupsNamed(source, key);
       return found(groups.map((group) => createHint(group, holder)));
     }),
   ]);
-  const lane = createLane({ ...front, name, key }, clock.now(), listItems(parked).length > 0);
-  return { lane, lastEnded, causes, parked };
+  const line = describeGroupLine(
+    { ...front, name, key },
+    clock.now(),
+    listItems(parked).length > 0,
+  );
+  return { line, lastEnded, causes, parked };
 }
 
 async function readLastEnded(

@@ -1,12 +1,12 @@
 import { formatLine } from '../../jobs/lines/settings.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueEntry, readDue } from '../jobs/indexes.ts';
+import { getLineName } from '../jobs/phrases.ts';
 import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
-import { getLineName } from '../jobs/words.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
 import type { CatalogLimit, JobSource } from '../source.ts';
-import { describeFront, readFront } from './front.ts';
-import { listLines } from './lanes.ts';
+import { listLines } from './group-lines.ts';
+import { describeLineFront, readLineFront } from './line-front.ts';
 
 /** How much is read of a limit. */
 interface Depth {
@@ -48,12 +48,14 @@ export async function readLimit(
   depth: Depth,
 ): Promise<LimitView> {
   async function readLine(line: string): Promise<readonly LimitLine[]> {
-    const front = await readFront(store, line, depth);
+    const front = await readLineFront(store, line, depth);
     // A line's key has only a hash of the limit's key. Each of its jobs has the key itself.
     const key =
       'key' in of ? of.key : (front.waiting.value[0] ?? front.holders.jobs[0])?.limit?.key;
     if (key === undefined) return [];
-    return [{ name, key, ...describeFront(front, clock.now()), used: front.holders.ids.length }];
+    return [
+      { name, key, ...describeLineFront(front, clock.now()), used: front.holders.ids.length },
+    ];
   }
   const isOwn = (line: string) => line.startsWith('limit#') && getLineName(line) === name;
   const keys =

@@ -1,7 +1,7 @@
 import { assertNever } from '../../core/assert-never.ts';
 import type { Outcome, Preview } from '../action.ts';
+import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';
-import { applyResend, previewResend } from './events.ts';
 import { applyPauseAction, previewPauseAction } from './pause.ts';
 import { applyDeadLetterAction, previewDeadLetterAction } from './redrive.ts';
 import { applyGroupAction, previewGroupAction } from './release.ts';

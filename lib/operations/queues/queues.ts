@@ -1,6 +1,6 @@
 import { elapsed, type Instant } from '../../core/time.ts';
 import type { QueueDescription } from '../../ports/queue-admin.ts';
-import { type Alert, type Findings, reportUnread } from '../findings.ts';
+import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatAge, formatCount } from '../format.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
 import type { CatalogQueue, Source } from '../source.ts';
@@ -66,7 +66,9 @@ async function readView(
       : readSection(async () => found(await read(description.value)));
   const [deadLetters, reading] = await Promise.all([
     readFurther(({ deadLetterQueue }) => countDeadLetters(source, deadLetterQueue)),
-    readFurther(async (value) => (mayBePaused(value) ? readReading(source, value.arn) : 'active')),
+    readFurther(async (value) =>
+      mayBePaused(value) ? readPauseState(source, value.arn) : 'active',
+    ),
   ]);
   const messages = mapSection(description, ({ waiting, inFlight }) => ({ waiting, inFlight }));
   return { ...queue, messages, deadLetters, parked, reading };
@@ -79,7 +81,7 @@ async function countDeadLetters({ queues }: Source, deadLetterQueue: string | un
   return waiting + inFlight;
 }
 
-async function readReading({ queues }: Source, arn: string) {
+async function readPauseState({ queues }: Source, arn: string) {
   const mappings = await queues.listMappings(arn);
   if (mappings.length === 0) return 'unmapped';
   return mappings.every(({ state }) => state.startsWith('Disabl')) ? 'paused' : 'active';
@@ -98,11 +100,11 @@ function listAlerts(view: QueueView, now: Instant): readonly Alert[] {
   }
 
   if (deadLetters.kind === 'failed')
-    alerts.push(reportUnread(`the dead letters of ${name}`, deadLetters.reason));
+    alerts.push(reportUnreadable(`the dead letters of ${name}`, deadLetters.reason));
   if (parked.kind === 'failed')
-    alerts.push(reportUnread(`the parked groups of ${name}`, parked.reason));
+    alerts.push(reportUnreadable(`the parked groups of ${name}`, parked.reason));
   if (reading.kind === 'failed' && messages.kind !== 'failed')
-    alerts.push(reportUnread(`whether ${name} is paused`, reading.reason));
+    alerts.push(reportUnreadable(`whether ${name} is paused`, reading.reason));
   return alerts;
 }
 

@@ -11,17 +11,23 @@ interface ActionButtonProps {
   readonly Icon?: LucideIcon | undefined;
   readonly isPrimary?: boolean | undefined;
   /** Whether it opens a dialog even in memory. */
-  readonly asks?: boolean | undefined;
+  readonly alwaysOpensDialog?: boolean | undefined;
   /** Called at the click, so the action keeps what the page showed then. */
   createAction(): Action | Promise<Action>;
 }
 
 /** On a deployment, it opens a dialog. In memory it acts at once, unless there is something to type or to explain. */
-export function ActionButton({ label, Icon, isPrimary, asks, createAction }: ActionButtonProps) {
+export function ActionButton({
+  label,
+  Icon,
+  isPrimary,
+  alwaysOpensDialog,
+  createAction,
+}: ActionButtonProps) {
   const { showDialog, showToast } = useOverlays();
   const showOutcome = useShowOutcome();
   const request = useRequest<void>();
-  const opensDialog = useSource().kind === 'deployment' || asks;
+  const opensDialog = useSource().kind === 'deployment' || alwaysOpensDialog;
 
   async function start() {
     const action = await createAction();

@@ -38,7 +38,7 @@ export const looks = {
   turn: { Icon: ChartNoAxesGantt, tone: 'grey' },
   slot: { Icon: Columns3, tone: 'grey' },
   rate: { Icon: Gauge, tone: 'grey' },
-  unread: { Icon: TriangleAlert, tone: 'grey' },
+  unreadable: { Icon: TriangleAlert, tone: 'grey' },
 } as const satisfies Record<string, Look>;
 
 export function getJobLook({ status, reason }: JobSummary): Look {

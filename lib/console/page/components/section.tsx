@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import type { UnreadJob } from '../../../operations/jobs/views.ts';
+import type { UnreadableJob } from '../../../operations/jobs/views.ts';
 import type { Section } from '../../../operations/section.ts';
 import { formatNumber, formatTotal } from '../format.ts';
 import { Banner } from './banner.tsx';
@@ -15,7 +15,7 @@ interface ListProps<Item> {
 
 /** Shows a list, and says so if it could not be read or has more items. */
 export function ListSection<Item>({ section, subject, empty, children }: ListProps<Item>) {
-  if (section.kind === 'failed') return <Unread subject={subject} reason={section.reason} />;
+  if (section.kind === 'failed') return <Unreadable subject={subject} reason={section.reason} />;
   const { length } = section.value;
   return (
     <>
@@ -32,7 +32,7 @@ export function ListSection<Item>({ section, subject, empty, children }: ListPro
   );
 }
 
-export function Unread({ subject, reason }: { subject: string; reason: string }) {
+export function Unreadable({ subject, reason }: { subject: string; reason: string }) {
   return (
     <Banner tone="amber">
       Could not read {subject}: {reason}
@@ -40,11 +40,11 @@ export function Unread({ subject, reason }: { subject: string; reason: string })
   );
 }
 
-export function UnreadJobs({ jobs }: { jobs: readonly UnreadJob[] }) {
+export function UnreadableJobs({ jobs }: { jobs: readonly UnreadableJob[] }) {
   return (
     <>
       {jobs.map(({ id, reason }) => (
-        <Unread key={id} subject={`the job ${id}`} reason={reason} />
+        <Unreadable key={id} subject={`the job ${id}`} reason={reason} />
       ))}
     </>
   );

@@ -2,7 +2,7 @@ import type { JobChange, JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { Card } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 
@@ -19,7 +19,7 @@ export function ChangesCard({ details }: { details: JobDetails }) {
   return (
     <Card title="Events and changes">
       {refusedWrites.kind === 'failed' && (
-        <Unread subject="the refused writes" reason={refusedWrites.reason} />
+        <Unreadable subject="the refused writes" reason={refusedWrites.reason} />
       )}
       <Table rows={rows} columns={columns} getKey={(row) => String(rows.indexOf(row))} />
       {refusedWrites.kind === 'cut-off' && <p class="note">More writes were refused than these.</p>}

@@ -2,7 +2,7 @@ import { Fragment } from 'preact';
 import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
 import { Heading } from '../components/card.tsx';
 import { JobLink, StatusIcon } from '../components/job-link.tsx';
-import { Unread, UnreadJobs } from '../components/section.tsx';
+import { Unreadable, UnreadableJobs } from '../components/section.tsx';
 import { Table } from '../components/table.tsx';
 import { formatNumber, formatTotal } from '../format.ts';
 
@@ -28,7 +28,7 @@ export function ChildrenCard({
             </p>
           )}
           {progress?.kind === 'failed' && (
-            <Unread subject="the children" reason={progress.reason} />
+            <Unreadable subject="the children" reason={progress.reason} />
           )}
           {progress && progress.kind !== 'failed' && (
             <Progress progress={progress.value} kind={progress.kind} />
@@ -40,7 +40,7 @@ export function ChildrenCard({
 }
 
 function Progress({ progress, kind }: { progress: ChildrenProgress; kind: 'read' | 'cut-off' }) {
-  const { succeeded, failed, open, examples, unread } = progress;
+  const { succeeded, failed, open, examples, unreadable } = progress;
   return (
     <>
       <p class="note buttons">
@@ -48,7 +48,7 @@ function Progress({ progress, kind }: { progress: ChildrenProgress; kind: 'read'
         {open > 0 && <span class="pill blue">{formatNumber(open)} open</span>}
         <span class="pill green">{formatTotal(succeeded, kind)} succeeded</span>
       </p>
-      <UnreadJobs jobs={unread} />
+      <UnreadableJobs jobs={unreadable} />
       {examples.length > 0 && (
         <Table
           rows={examples}

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import type { JobData } from '../../../operations/jobs/views.ts';
 import { RevealButton } from '../components/reveal-button.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import type { Poll } from '../use-poll.ts';
 
 /** The data of a job that may be personal. One click reveals all of it. */
@@ -19,5 +19,5 @@ interface RevealedProps {
 export function Revealed({ access: { answer, error, reveal }, label, children }: RevealedProps) {
   if (reveal) return <RevealButton label={label} onClick={reveal} />;
   if (answer) return <>{children(answer.data)}</>;
-  return error ? <Unread subject="the job's data" reason={error.message} /> : null;
+  return error ? <Unreadable subject="the job's data" reason={error.message} /> : null;
 }

@@ -4,7 +4,7 @@ import { Card, Heading } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { type DataAccess, Revealed } from './data-access.tsx';
 
 /** The input and the output of a job, and whatever else it was given or has noted. */
@@ -36,7 +36,7 @@ export function DataCard({ job, access }: { job: JobSummary; access: DataAccess 
 
 function Input({ input }: Pick<JobData, 'input'>) {
   if (input === undefined) return <p class="note">It was erased.</p>;
-  if (input.kind === 'failed') return <Unread subject="the input" reason={input.reason} />;
+  if (input.kind === 'failed') return <Unreadable subject="the input" reason={input.reason} />;
   return <Json value={input.value} />;
 }
 

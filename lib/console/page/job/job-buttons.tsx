@@ -5,7 +5,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Offer } from '../../../operations/jobs/requests.ts';
 import { type Action, type Field, parseJsonField, type Values } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { useSource } from '../shell/source.ts';
 
 type JobAction = InferRequestType<typeof api.actions.job.$post>['json'];
@@ -25,7 +25,7 @@ export function SubmitButton({
       label="Submit a job"
       Icon={Plus}
       isPrimary={isPrimary}
-      asks
+      alwaysOpensDialog
       createAction={createAction}
     />
   );
@@ -46,7 +46,7 @@ export function OfferButtons({ offers, hasPrimary }: OfferButtonsProps) {
           label={offer.label.replace(/…$/, '')}
           Icon={offer.kind === 'retry' ? RotateCw : undefined}
           isPrimary={hasPrimary && index === 0 && !['cancel', 'copy'].includes(offer.kind)}
-          asks={
+          alwaysOpensDialog={
             ['notify', 'correct', 'copy'].includes(offer.kind) || ('force' in offer && offer.force)
           }
           createAction={() => acceptOffer(offer)}
@@ -139,7 +139,7 @@ function createInputField(initial: string): Field {
 }
 
 async function readInput(id: JobId): Promise<string> {
-  const { input } = (await receive(api.job.data.$get({ query: { id } }))).data;
+  const { input } = (await readBody(api.job.data.$get({ query: { id } }))).data;
   if (input?.kind === 'failed') throw new Error(`Could not read the input: ${input.reason}`);
   return JSON.stringify(input ? input.value : {}, undefined, 2);
 }
@@ -148,8 +148,8 @@ function send(
   toRequest: (values: Values, reason?: string) => JobAction,
 ): Pick<Action, 'preview' | 'apply'> {
   return {
-    preview: async (values) => receive(api.previews.job.$post({ json: toRequest(values) })),
+    preview: async (values) => readBody(api.previews.job.$post({ json: toRequest(values) })),
     apply: async (values, reason) =>
-      receive(api.actions.job.$post({ json: toRequest(values, reason) })),
+      readBody(api.actions.job.$post({ json: toRequest(values, reason) })),
   };
 }

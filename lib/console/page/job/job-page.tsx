@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { getJobLook } from '../components/looks.ts';
 import { Sentence } from '../components/sentence.tsx';
 import { Title } from '../components/title.tsx';
@@ -24,9 +24,9 @@ export function JobPage() {
   const [countsAllChildren, setCountsAllChildren] = useState(false);
   const { refresh } = useUpdates();
   const query = countsAllChildren ? ({ id, countsAllChildren: 'true' } as const) : { id };
-  const poll = usePoll(id, () => receive(api.job.$get({ query })));
+  const poll = usePoll(id, () => readBody(api.job.$get({ query })));
   const data = usePoll(isRevealed ? id : undefined, () =>
-    receive(api.job.data.$get({ query: { id } })),
+    readBody(api.job.data.$get({ query: { id } })),
   );
   const access = { ...data, reveal: isRevealed ? undefined : () => setRevealed(true) };
   function countChildren() {
@@ -75,7 +75,7 @@ function JobTitle({ details: { job, sentence, offers } }: { details: JobDetails 
           <OfferButtons offers={offers} hasPrimary />
         </div>
       </Title>
-      <p class="lead">
+      <p class="intro">
         <Sentence text={sentence} />
       </p>
     </>

@@ -5,7 +5,7 @@ const stateLooks = {
   open: looks.running,
   done: looks.succeeded,
   failed: looks.failed,
-  stopped: { ...looks.unread, tone: 'amber' },
+  stopped: { ...looks.unreadable, tone: 'amber' },
 } as const;
 
 export const isWork = ({ kind }: Span): boolean => kind === 'step' || kind === 'attempt';

@@ -4,7 +4,7 @@ import { time } from '../../../operations/text.ts';
 import { Heading } from '../components/card.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Json } from '../components/json.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type DataAccess, Revealed } from './data-access.tsx';
 import { getSpanLook } from './span-look.ts';
@@ -49,7 +49,7 @@ export function SpanPanel({ row: { span, parent }, access }: { row: Row; access:
 
 function SpanContent({ span, spans }: { span: Span; spans: JobData['spans'] }) {
   if (spans.kind === 'failed')
-    return <Unread subject="values and failures" reason={spans.reason} />;
+    return <Unreadable subject="values and failures" reason={spans.reason} />;
   const data = spans.value[span.id];
   if (data === undefined && span.state === 'failed')
     return <small>The message of this failure is not stored any more.</small>;

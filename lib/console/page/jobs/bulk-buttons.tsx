@@ -5,7 +5,7 @@ import type { JobSummary, JobsQuery } from '../../../operations/jobs/views.ts';
 import { code, say } from '../../../operations/text.ts';
 import type { Action } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 
 type BulkSelection = InferRequestType<typeof api.previews.jobs.$post>['json'];
 
@@ -28,11 +28,11 @@ export function BulkButtons({ query, selected, onDone }: BulkButtonsProps) {
         <ActionButton
           label={`Retry${suffix}`}
           Icon={RotateCw}
-          asks
+          alwaysOpensDialog
           createAction={create('retry')}
         />
       )}
-      <ActionButton label={`Cancel${suffix}`} asks createAction={create('cancel')} />
+      <ActionButton label={`Cancel${suffix}`} alwaysOpensDialog createAction={create('cancel')} />
     </>
   );
 }
@@ -51,14 +51,14 @@ function selectJobs(
 
 /** The preview is read once, so the action changes exactly the jobs that the user has counted. */
 async function createBulkAction(selection: BulkSelection, onDone: () => void): Promise<Action> {
-  const preview = await receive(api.previews.jobs.$post({ json: selection }));
+  const preview = await readBody(api.previews.jobs.$post({ json: selection }));
   const { kind } = selection;
   return {
     label: preview.title,
     takesReason: true,
     preview: async () => addExamples(preview),
     async apply(_, reason) {
-      const outcome = await receive(
+      const outcome = await readBody(
         api.actions.jobs.$post({ json: { kind, jobs: [...preview.jobs], reason } }),
       );
       onDone();

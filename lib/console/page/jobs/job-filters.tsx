@@ -1,7 +1,7 @@
 import { useLocation } from 'preact-iso/router';
 import type { JobsQuery } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { FilterField } from '../components/filter-field.tsx';
 import { Count } from '../components/section.tsx';
 import { useSource } from '../shell/source.ts';
@@ -20,7 +20,7 @@ export function JobFilters({ query }: { query: JobsQuery }) {
   const { catalog } = useSource();
   // No index counts the jobs of one group.
   const counts = usePoll(group ? undefined : `counts ${name}`, () =>
-    receive(api.counts.$get({ query: name ? { name } : {} })),
+    readBody(api.counts.$get({ query: name ? { name } : {} })),
   ).answer?.data;
   const withFilter = (change: JobsQuery) =>
     toAddress({ kind: 'jobs', ...query, after: undefined, ...change });

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import type { JobsQuery, JobsView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
-import { ListSection, UnreadJobs } from '../components/section.tsx';
+import { api, readBody } from '../api.ts';
+import { ListSection, UnreadableJobs } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
 import { SubmitButton } from '../job/job-buttons.tsx';
 import { Loaded } from '../shell/loaded.tsx';
@@ -16,7 +16,7 @@ export function JobsPage() {
   // The server refuses a tab that it doesn't know.
   const query = parameters as JobsQuery;
   const key = JSON.stringify(query);
-  const poll = usePoll(key, () => receive(api.jobs.$get({ query: parameters })));
+  const poll = usePoll(key, () => readBody(api.jobs.$get({ query: parameters })));
   return (
     <>
       <Title text="Jobs">
@@ -38,11 +38,11 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
     jobs.kind === 'cut-off' && jobs.value.length > 0 ? { ...jobs, kind: 'read' as const } : jobs;
   return (
     <section class="card jobs">
-      <UnreadJobs jobs={view.unread} />
+      <UnreadableJobs jobs={view.unreadable} />
       <ListSection
         section={section}
         subject="the jobs"
-        empty={view.unread.length > 0 ? 'No other job matches.' : 'No job matches.'}
+        empty={view.unreadable.length > 0 ? 'No other job matches.' : 'No job matches.'}
       >
         {(rows) => <JobTable jobs={rows} selection={selection} onSelect={select} />}
       </ListSection>

@@ -2,7 +2,7 @@ import { Search } from 'lucide-preact';
 import { useEffect } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { toAddress, useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Finding } from '../components/finding.tsx';
 import { ListSection } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
@@ -12,7 +12,7 @@ import { usePoll } from '../use-poll.ts';
 export function SearchPage() {
   const { text = '' } = useQuery<'text'>();
   const { route } = useLocation();
-  const poll = usePoll(text, () => receive(api.search.$get({ query: { text } })));
+  const poll = usePoll(text, () => readBody(api.search.$get({ query: { text } })));
   const found = poll.answer?.data;
   const [first, second] = found?.kind === 'read' ? found.value : [];
   const onlyMatch = first && !second ? toAddress(first.to) : undefined;

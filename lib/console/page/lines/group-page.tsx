@@ -1,10 +1,10 @@
-import type { Cause, GroupView, Lane } from '../../../operations/jobs/views.ts';
+import type { Cause, GroupLine, GroupView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { OfferButtons } from '../job/job-buttons.tsx';
@@ -16,7 +16,7 @@ import { LineTable } from './line-table.tsx';
 
 export function GroupPage() {
   const { name = '', key = '' } = useQuery<'name' | 'key'>();
-  const poll = usePoll('group', () => receive(api.group.$get({ query: { name, key } })));
+  const poll = usePoll('group', () => readBody(api.group.$get({ query: { name, key } })));
   const trail = [['Groups', 'groups'], [name]] as const;
   const allJobs = <a href={toAddress({ kind: 'jobs', group: key })}>All jobs of this group</a>;
   return (
@@ -26,14 +26,14 @@ export function GroupPage() {
         {(view) => (
           <>
             <Title text={key} trail={trail}>
-              <StuckPill lane={view.lane} />
+              <StuckPill line={view.line} />
             </Title>
             <section class="card" aria-label="Why the group waits">
-              <LargeLane lane={view.lane} lastEnded={view.lastEnded} />
+              <LargeLane line={view.line} lastEnded={view.lastEnded} />
               <Chain view={view} />
             </section>
             <Card title="The line" note="in the order in which the jobs will run" end={allJobs}>
-              <LineTable line={view.lane} />
+              <LineTable line={view.line} />
             </Card>
           </>
         )}
@@ -42,7 +42,7 @@ export function GroupPage() {
   );
 }
 
-function StuckPill({ lane: { isStuck, since } }: { lane: Lane }) {
+function StuckPill({ line: { isStuck, since } }: { line: GroupLine }) {
   if (!isStuck) return null;
   return (
     <span class="pill red">
@@ -88,7 +88,9 @@ function Chain({ view: { causes, parked } }: { view: GroupView }) {
           ))}
         </ol>
       )}
-      {parked.kind === 'failed' && <Unread subject="the parked groups" reason={parked.reason} />}
+      {parked.kind === 'failed' && (
+        <Unreadable subject="the parked groups" reason={parked.reason} />
+      )}
     </>
   );
 }

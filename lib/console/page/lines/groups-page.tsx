@@ -1,13 +1,13 @@
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { FilterField } from '../components/filter-field.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
-import { LaneTable } from './lane-table.tsx';
+import { GroupTable } from './group-table.tsx';
 
 export function GroupsPage() {
-  const poll = usePoll('groups', () => receive(api.groups.$get()));
+  const poll = usePoll('groups', () => readBody(api.groups.$get()));
   return (
     <>
       <Title text="Groups">
@@ -18,14 +18,14 @@ export function GroupsPage() {
           />
         </div>
       </Title>
-      <p class="lead">
+      <p class="intro">
         The jobs of a group run one at a time. These are the groups that a failed job holds, and
         those that have waited longest.
       </p>
       <Loaded poll={poll}>
         {(groups) => (
           <section class="card">
-            <LaneTable groups={groups} />
+            <GroupTable groups={groups} />
           </section>
         )}
       </Loaded>

@@ -1,4 +1,4 @@
-import type { JobSummary, Lane } from '../../../operations/jobs/views.ts';
+import type { GroupLine, JobSummary } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { getJobLook, type Tone } from '../components/looks.ts';
 import { Time } from '../components/time.tsx';
@@ -6,39 +6,45 @@ import { Time } from '../components/time.tsx';
 const toJob = ({ id }: JobSummary) => toAddress({ kind: 'job', id });
 
 /** Draws the holder of a group at the gate, and the next two jobs behind it. */
-export function SmallLane({ lane }: { lane: Lane }) {
+export function SmallLane({ line }: { line: GroupLine }) {
   return (
     <div class="lane">
-      {lane.holders.map((job) => {
+      {line.holders.map((job) => {
         const { Icon } = getJobLook(job);
         return (
-          <a key={job.id} class={`holder ${getHolderTone(lane, job)}`} href={toJob(job)}>
+          <a key={job.id} class={`holder ${getHolderTone(line, job)}`} href={toJob(job)}>
             <Icon />
             <span>{job.key}</span>
           </a>
         );
       })}
-      {listWaiting(lane, 2).map((job) => (
+      {listWaiting(line, 2).map((job) => (
         <a key={job.id} href={toJob(job)}>
           <span>{job.key}</span>
         </a>
       ))}
-      <Rest lane={lane} shown={2} />
+      <Rest line={line} shown={2} />
     </div>
   );
 }
 
-export function LargeLane({ lane, lastEnded }: { lane: Lane; lastEnded: JobSummary | undefined }) {
+export function LargeLane({
+  line,
+  lastEnded,
+}: {
+  line: GroupLine;
+  lastEnded: JobSummary | undefined;
+}) {
   return (
     <div class="road">
       <div class="lane">
-        {lane.holders.map((job) => (
-          <a key={job.id} class={`holder ${getHolderTone(lane, job)}`} href={toJob(job)}>
+        {line.holders.map((job) => (
+          <a key={job.id} class={`holder ${getHolderTone(line, job)}`} href={toJob(job)}>
             <KeyWithIcon job={job} />
             <small>holds the group</small>
           </a>
         ))}
-        {listWaiting(lane, 6).map((job) => (
+        {listWaiting(line, 6).map((job) => (
           <a key={job.id} href={toJob(job)}>
             <b>{job.key}</b>
             <small>
@@ -46,7 +52,7 @@ export function LargeLane({ lane, lastEnded }: { lane: Lane; lastEnded: JobSumma
             </small>
           </a>
         ))}
-        <Rest lane={lane} shown={6} />
+        <Rest line={line} shown={6} />
       </div>
       {lastEnded && (
         <a class={`ended wide ${getJobLook(lastEnded).tone}`} href={toJob(lastEnded)}>
@@ -70,18 +76,18 @@ function KeyWithIcon({ job }: { job: JobSummary }) {
   );
 }
 
-function Rest({ lane: { waiting }, shown }: { lane: Lane; shown: number }) {
+function Rest({ line: { waiting }, shown }: { line: GroupLine; shown: number }) {
   if (waiting.kind === 'failed') return <small title={waiting.reason}>line not read</small>;
   const count = Math.max(0, waiting.value.length - shown);
   if (count === 0) return waiting.kind === 'cut-off' ? <small>more</small> : null;
   return <small>{waiting.kind === 'read' ? `+${count}` : `${count}+ more`}</small>;
 }
 
-function listWaiting({ waiting }: Lane, count: number): readonly JobSummary[] {
+function listWaiting({ waiting }: GroupLine, count: number): readonly JobSummary[] {
   return waiting.kind === 'failed' ? [] : waiting.value.slice(0, count);
 }
 
-function getHolderTone({ isStuck }: Lane, holder: JobSummary): Tone {
+function getHolderTone({ isStuck }: GroupLine, holder: JobSummary): Tone {
   if (isStuck) return 'red';
   return holder.reason === 'retry' ? 'amber' : 'blue';
 }

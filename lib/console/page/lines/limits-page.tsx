@@ -2,7 +2,7 @@ import { Fragment } from 'preact';
 import { formatCount } from '../../../operations/format.ts';
 import type { LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { FilterField } from '../components/filter-field.tsx';
 import { ListSection } from '../components/section.tsx';
@@ -16,7 +16,7 @@ import { Slots } from './slots.tsx';
 /** Shows all limits, or the one that the address names. */
 export function LimitsPage() {
   const query = useQuery<'name' | 'key'>();
-  const poll = usePoll(JSON.stringify(query), () => receive(api.limits.$get({ query })));
+  const poll = usePoll(JSON.stringify(query), () => readBody(api.limits.$get({ query })));
   return (
     <>
       <Title text={query.name ?? 'Limits'} trail={query.name ? [['Limits', 'limits']] : []} />

@@ -1,6 +1,6 @@
 import type { JobSummary, LineView } from '../../../operations/jobs/views.ts';
 import { JobLink, Status } from '../components/job-link.tsx';
-import { Unread, UnreadJobs } from '../components/section.tsx';
+import { Unreadable, UnreadableJobs } from '../components/section.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
@@ -19,22 +19,24 @@ const columns: readonly Column<JobSummary>[] = [
 ];
 
 /** Lists the holders of a group or a limit, and then the jobs that wait. */
-export function LineTable({ line: { holders, waiting, unread } }: { line: LineView }) {
+export function LineTable({ line: { holders, waiting, unreadable } }: { line: LineView }) {
   const rows = [...holders, ...(waiting.kind === 'failed' ? [] : waiting.value)];
   const place: Column<JobSummary> = {
-    title: 'Place',
+    title: 'LinkTarget',
     class: 'tight',
     render: (_, index) => (index < holders.length ? <b>Holder</b> : index - holders.length + 1),
   };
   return (
     <>
-      <UnreadJobs jobs={unread} />
-      {waiting.kind === 'failed' && <Unread subject="the waiting jobs" reason={waiting.reason} />}
+      <UnreadableJobs jobs={unreadable} />
+      {waiting.kind === 'failed' && (
+        <Unreadable subject="the waiting jobs" reason={waiting.reason} />
+      )}
       {rows.length > 0 && (
         <Table rows={rows} columns={[place, ...columns]} getKey={({ id }) => id} />
       )}
       {waiting.kind === 'cut-off' && <p class="note">More jobs wait behind these.</p>}
-      {waiting.kind === 'read' && waiting.value.length + unread.length === 0 && (
+      {waiting.kind === 'read' && waiting.value.length + unreadable.length === 0 && (
         <p class="note">No job waits.</p>
       )}
     </>

@@ -11,7 +11,7 @@ const icons = {
   queue: Inbox,
   events: Send,
   schedule: Calendar,
-  unread: looks.unread.Icon,
+  unreadable: looks.unreadable.Icon,
 } as const;
 
 const tones = { error: 'red', warning: 'amber', unknown: 'grey' } as const;

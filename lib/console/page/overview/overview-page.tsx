@@ -2,20 +2,20 @@ import { Check } from 'lucide-preact';
 import { Fragment } from 'preact';
 import type { JobTotals, Overview } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Count, Unread } from '../components/section.tsx';
+import { Count, Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
-import { LaneTable } from '../lines/lane-table.tsx';
+import { GroupTable } from '../lines/group-table.tsx';
 import { Slots } from '../lines/slots.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { Alerts } from './alerts.tsx';
 
 export function OverviewPage() {
-  const poll = usePoll('overview', () => receive(api.overview.$get()));
+  const poll = usePoll('overview', () => readBody(api.overview.$get()));
   return (
     <>
       <Title text={poll.answer ? summarize(poll.answer.data) : 'Overview'} />
@@ -26,7 +26,7 @@ export function OverviewPage() {
             <div class="columns">
               <div class="stack">
                 <Card title="Groups that have waited longest" end={<a href="groups">All groups</a>}>
-                  <LaneTable groups={groups} isUntitled />
+                  <GroupTable groups={groups} isUntitled />
                 </Card>
                 {jobs.length > 0 && (
                   <Card title="Jobs" end={<a href="jobs">All jobs</a>}>
@@ -85,7 +85,7 @@ function Limits({ limits }: Pick<Overview, 'limits'>) {
       {limits.map((limit) => {
         const { name, lines } = limit;
         if (lines.kind === 'failed')
-          return <Unread key={name} subject={name} reason={lines.reason} />;
+          return <Unreadable key={name} subject={name} reason={lines.reason} />;
         return (
           <Fragment key={name}>
             {lines.value.map((line) => (

@@ -2,12 +2,12 @@ import { formatCount } from '../../../operations/format.ts';
 import type { DeadLetterView, QueueView } from '../../../operations/queues/views.ts';
 import type { Section } from '../../../operations/section.ts';
 import { code, say, time } from '../../../operations/text.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { looks } from '../components/looks.ts';
-import { ListSection, Unread } from '../components/section.tsx';
+import { ListSection, Unreadable } from '../components/section.tsx';
 import { useNow } from '../components/time.tsx';
 import { useRequest } from '../use-request.ts';
 import { QueueButton } from './queue-button.tsx';
@@ -16,7 +16,7 @@ import { QueueButton } from './queue-button.tsx';
 export function DeadLetters({ queue, count }: { queue: string; count: QueueView['deadLetters'] }) {
   const listing = useRequest<Section<readonly DeadLetterView[]> | undefined>();
   const until = useNow();
-  const list = () => listing.start(() => receive(api['dead-letters'].$post({ json: { queue } })));
+  const list = () => listing.start(() => readBody(api['dead-letters'].$post({ json: { queue } })));
   const forget = () => listing.start(async () => undefined);
   const total = count.kind === 'failed' ? undefined : count.value;
   const buttons = Boolean(total) && (
@@ -39,7 +39,7 @@ export function DeadLetters({ queue, count }: { queue: string; count: QueueView[
       note={total ? `about ${formatCount(total, 'message')}` : undefined}
       end={buttons}
     >
-      {count.kind === 'failed' && <Unread subject="the dead letters" reason={count.reason} />}
+      {count.kind === 'failed' && <Unreadable subject="the dead letters" reason={count.reason} />}
       {total === null && <p class="note">This queue has no dead-letter queue.</p>}
       {total === 0 && !listing.result && <p class="note">There are no dead letters.</p>}
       <ErrorBanner error={listing.error} />

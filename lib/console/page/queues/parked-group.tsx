@@ -4,7 +4,7 @@ import { formatCount } from '../../../operations/format.ts';
 import type { ParkedHint } from '../../../operations/jobs/views.ts';
 import type { ParkedGroupView, QueueView } from '../../../operations/queues/views.ts';
 import { code, say, time } from '../../../operations/text.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { FailureMessage } from '../components/failure-message.tsx';
 import { Finding } from '../components/finding.tsx';
@@ -93,7 +93,7 @@ function ParkedMessages({
 }) {
   const [isRevealed, setRevealed] = useState(!useSource().isDataHidden);
   const { answer, error } = usePoll(isRevealed ? JSON.stringify(query) : undefined, () =>
-    receive(api.queue['group-data'].$get({ query })),
+    readBody(api.queue['group-data'].$get({ query })),
   );
   if (!isRevealed)
     return (

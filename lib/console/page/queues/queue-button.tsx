@@ -1,7 +1,7 @@
 import type { InferRequestType } from 'hono/client';
 import type { Action } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 
 type QueueAction = InferRequestType<typeof api.actions.queue.$post>['json'];
 
@@ -18,9 +18,9 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
   const createAction = (): Action => ({
     label,
     fields: needsReason ? [{ kind: 'text', name: 'reason', label: 'Reason', initial: '' }] : [],
-    preview: (values) => receive(api.previews.queue.$post({ json: { ...request, ...values } })),
+    preview: (values) => readBody(api.previews.queue.$post({ json: { ...request, ...values } })),
     async apply(values) {
-      const outcome = await receive(api.actions.queue.$post({ json: { ...request, ...values } }));
+      const outcome = await readBody(api.actions.queue.$post({ json: { ...request, ...values } }));
       onDone?.();
       return outcome;
     },
@@ -29,7 +29,7 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
     <ActionButton
       label={label}
       isPrimary={isPrimary}
-      asks={needsReason || request.kind === 'purge'}
+      alwaysOpensDialog={needsReason || request.kind === 'purge'}
       createAction={createAction}
     />
   );

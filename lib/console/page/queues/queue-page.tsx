@@ -1,12 +1,12 @@
 import { formatCount } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { useQuery } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
 import { formatNumber } from '../format.ts';
-import { WaitingMessages } from '../playground/waiting-messages.tsx';
+import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
@@ -15,7 +15,7 @@ import { QueueButton } from './queue-button.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
-  const poll = usePoll(name, () => receive(api.queue.$get({ query: { name } })));
+  const poll = usePoll(name, () => readBody(api.queue.$get({ query: { name } })));
   const reading = poll.answer?.data.reading;
   const state = reading?.kind === 'failed' ? undefined : reading?.value;
   return (
@@ -36,7 +36,7 @@ export function QueuePage() {
           <>
             <Messages messages={queue.messages} />
             {queue.reading.kind === 'failed' && (
-              <Unread subject="whether it is paused" reason={queue.reading.reason} />
+              <Unreadable subject="whether it is paused" reason={queue.reading.reason} />
             )}
             <WaitingMessages name={name} />
             <Card title="Parked groups">
@@ -52,10 +52,10 @@ export function QueuePage() {
 
 function Messages({ messages }: Pick<QueueView, 'messages'>) {
   if (messages.kind === 'failed')
-    return <Unread subject="the number of messages" reason={messages.reason} />;
+    return <Unreadable subject="the number of messages" reason={messages.reason} />;
   const { waiting, inFlight } = messages.value;
   return (
-    <p class="lead">
+    <p class="intro">
       It has about {formatCount(waiting, 'waiting message')}, and {formatNumber(inFlight)} in
       flight: being processed, or waiting for a retry.
     </p>

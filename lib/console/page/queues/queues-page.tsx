@@ -1,9 +1,9 @@
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { mapSection } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Count, Unread } from '../components/section.tsx';
+import { Count, Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
@@ -57,7 +57,7 @@ const columns: readonly Column<QueueView>[] = [
 ];
 
 export function QueuesPage() {
-  const poll = usePoll('queues', () => receive(api.queues.$get()));
+  const poll = usePoll('queues', () => readBody(api.queues.$get()));
   return (
     <>
       <Title text="Queues" />
@@ -69,7 +69,7 @@ export function QueuesPage() {
               <p class="note">SQS only estimates these counts.</p>
             </section>
             {queues.map((queue) => (
-              <UnreadParts key={queue.name} queue={queue} />
+              <UnreadableParts key={queue.name} queue={queue} />
             ))}
             {queues.map(
               ({ name, parked }) =>
@@ -88,7 +88,7 @@ export function QueuesPage() {
 }
 
 /** Gives the reasons for the cells that say "not read". */
-function UnreadParts({
+function UnreadableParts({
   queue: { name, messages, deadLetters, parked, reading },
 }: {
   queue: QueueView;
@@ -97,5 +97,7 @@ function UnreadParts({
     section.kind === 'failed' ? section.reason : [],
   );
   if (reasons.length === 0) return null;
-  return <Unread subject={`everything about ${name}`} reason={[...new Set(reasons)].join(' ')} />;
+  return (
+    <Unreadable subject={`everything about ${name}`} reason={[...new Set(reasons)].join(' ')} />
+  );
 }

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Banner, ErrorBanner } from '../components/banner.tsx';
 import { NowContext } from '../components/time.tsx';
 import { findPage } from '../pages.tsx';
@@ -22,7 +22,7 @@ export function App() {
 }
 
 function Connection() {
-  const { answer, error } = usePoll('source', () => receive(api.source.$get()));
+  const { answer, error } = usePoll('source', () => readBody(api.source.$get()));
   if (answer === undefined)
     return (
       <main class="alone">

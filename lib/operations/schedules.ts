@@ -1,20 +1,20 @@
-import { durations, tables } from '../../core/resources.ts';
-import { elapsed, type Instant } from '../../core/time.ts';
-import { createJobId } from '../../jobs/job-row.ts';
-import { readWellFormedJob } from '../../jobs/malformed-rows.ts';
-import { findNextTick, type Timing } from '../../timer/schedule.ts';
+import { durations, tables } from '../core/resources.ts';
+import { elapsed, type Instant } from '../core/time.ts';
+import { createJobId } from '../jobs/job-row.ts';
+import { readWellFormedJob } from '../jobs/malformed-rows.ts';
+import { findNextTick, type Timing } from '../timer/schedule.ts';
 import {
   formatJobKey,
   parseScheduleRow,
   type ScheduleRow,
   scheduleRowKey,
-} from '../../timer/submit-ticks.ts';
-import { type Alert, type Findings, reportUnread } from '../findings.ts';
-import { formatAge } from '../format.ts';
-import { found, readSection, type Section } from '../section.ts';
-import type { CatalogJob, JobSource } from '../source.ts';
-import { say } from '../text.ts';
-import type { ScheduleView } from './views.ts';
+} from '../timer/submit-ticks.ts';
+import { type Alert, type Findings, reportUnreadable } from './findings.ts';
+import { formatAge } from './format.ts';
+import type { ScheduleView } from './queues/views.ts';
+import { found, readSection, type Section } from './section.ts';
+import type { CatalogJob, JobSource } from './source.ts';
+import { say } from './text.ts';
 
 export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
   return readSection(async () => found(await listSchedules(source)));
@@ -32,7 +32,7 @@ export async function listSchedules(source: JobSource): Promise<readonly Schedul
 export async function checkSchedules(source: JobSource): Promise<Findings> {
   const schedules = await readSection(async () => found(await readPositions(source)));
   if (schedules.kind === 'failed')
-    return { alerts: [reportUnread('the schedules', schedules.reason)], checks: [] };
+    return { alerts: [reportUnreadable('the schedules', schedules.reason)], checks: [] };
   const now = source.backend.clock.now();
   const alerts = schedules.value
     .filter(({ state }) => state === 'overdue')

@@ -1,22 +1,22 @@
-import type { GroupsView, Lane } from '../../../operations/jobs/views.ts';
+import type { GroupLine, GroupsView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { SmallLane } from './lane.tsx';
 
-const toGroup = ({ name, key }: Lane) => toAddress({ kind: 'group', name, key });
+const toGroup = ({ name, key }: GroupLine) => toAddress({ kind: 'group', name, key });
 
-const columns: readonly Column<Lane>[] = [
+const columns: readonly Column<GroupLine>[] = [
   {
     title: 'Group',
-    render: (lane) => (
-      <a class="name" href={toGroup(lane)}>
-        {lane.key}
+    render: (line) => (
+      <a class="name" href={toGroup(line)}>
+        {line.key}
       </a>
     ),
   },
-  { title: 'Line', class: 'wide lane-cell', render: (lane) => <SmallLane lane={lane} /> },
+  { title: 'Line', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
   { title: 'Cause', render: ({ cause }) => cause },
   {
     title: 'Held for',
@@ -28,7 +28,7 @@ const columns: readonly Column<Lane>[] = [
   },
 ];
 
-export function LaneTable({
+export function GroupTable({
   groups,
   isUntitled = false,
 }: {
@@ -41,9 +41,9 @@ export function LaneTable({
       subject="the groups"
       empty="No job waits for its turn in a group."
     >
-      {(lanes) => (
+      {(lines) => (
         <Table
-          rows={lanes}
+          rows={lines}
           columns={columns.map((column) => ({ ...column, isUntitled }))}
           getKey={toGroup}
         />

@@ -10,7 +10,7 @@ import type { Store } from '../../ports/store.ts';
 import { queryRows } from '../jobs/indexes.ts';
 import { readRows } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
-import type { LineView, UnreadJob } from '../jobs/views.ts';
+import type { LineView, UnreadableJob } from '../jobs/views.ts';
 import { cutOff, type Found, mapSection } from '../section.ts';
 
 export interface Holders {
@@ -18,20 +18,20 @@ export interface Holders {
   readonly ids: readonly JobId[];
   /** The rows of the first few. */
   readonly jobs: readonly JobRow[];
-  readonly unread: readonly UnreadJob[];
+  readonly unreadable: readonly UnreadableJob[];
 }
 
-export interface Front {
+export interface LineFront {
   readonly holders: Holders;
   readonly waiting: Found<readonly JobRow[]>;
 }
 
 /** @param line - its partition key */
-export async function readFront(
+export async function readLineFront(
   store: Store,
   line: string,
   most: { readonly holders: number; readonly waiting: number },
-): Promise<Front> {
+): Promise<LineFront> {
   const [holders, waiting] = await Promise.all([
     readHolders(store, line, most.holders),
     readWaiting(store, line, most.waiting),
@@ -42,9 +42,9 @@ export async function readFront(
 export async function readHolders(store: Store, line: string, most: number): Promise<Holders> {
   const slots = await queryRows(store, { pk: line, prefix: slotPrefix, limit: maxConcurrency });
   const ids = slots.map(({ holder }) => parseHolder(String(holder)));
-  const { jobs, unread, missing } = await readRows(store, ids.slice(0, most));
+  const { jobs, unreadable, missing } = await readRows(store, ids.slice(0, most));
   const reason = 'its row is missing. The timer frees its slot within about two hours';
-  return { ids, jobs, unread: [...unread, ...missing.map((id) => ({ id, reason }))] };
+  return { ids, jobs, unreadable: [...unreadable, ...missing.map((id) => ({ id, reason }))] };
 }
 
 /** An entry has a copy of its job's state. That is all that a list shows of a job in a line, so no row is read. */
@@ -52,7 +52,7 @@ export async function readWaiting(
   store: Store,
   line: string,
   most: number,
-): Promise<Front['waiting']> {
+): Promise<LineFront['waiting']> {
   const entries = await queryRows(store, { pk: line, prefix: entryPrefix, limit: most + 1 });
   return cutOff(
     entries.map(({ job }) => Object(job) as JobRow),
@@ -60,14 +60,14 @@ export async function readWaiting(
   );
 }
 
-export function describeFront(
-  { holders, waiting }: Front,
+export function describeLineFront(
+  { holders, waiting }: LineFront,
   now: Instant,
 ): Omit<LineView, 'name' | 'key'> {
   const summarize = (jobs: readonly JobRow[]) => jobs.map((job) => summarizeJob(job, now));
   return {
     holders: summarize(holders.jobs),
-    unread: holders.unread,
+    unreadable: holders.unreadable,
     waiting: mapSection(waiting, summarize),
   };
 }

@@ -6,13 +6,13 @@ import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import type { Store } from '../../ports/store.ts';
 import type { DueEntry } from '../jobs/indexes.ts';
+import { findGroup, findLimit, formatWakeUp } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';
-import type { Lane, LineName } from '../jobs/views.ts';
-import { findGroup, findLimit, formatWakeUp } from '../jobs/words.ts';
-import { describeFront, type Front, readFront } from './front.ts';
+import type { GroupLine, LineName } from '../jobs/views.ts';
+import { describeLineFront, type LineFront, readLineFront } from './line-front.ts';
 
-export interface GroupFront extends Front, LineName {}
+export interface GroupFront extends LineFront, LineName {}
 
 /** Lists the lines in which these jobs wait, each once, in the order of the jobs. */
 export function listLines(entries: readonly DueEntry[]): readonly string[] {
@@ -33,26 +33,26 @@ export async function readGroupFronts(
 ): Promise<{ readonly fronts: readonly GroupFront[]; readonly isCutOff: boolean }> {
   const others = lines.filter(isGroupLine);
   const mostHeld = Math.max(Math.ceil(most / 2), most - others.length);
-  const { jobs, unread } = await readRows(
+  const { jobs, unreadable } = await readRows(
     store,
     held.slice(0, mostHeld).map(({ id }) => id),
   );
   const all = [...new Set([...jobs.flatMap(({ turn }) => turn?.line ?? []), ...others])];
   const fronts = await Promise.all(
     all.slice(0, most).map(async (line) => {
-      const front = await readFront(store, line, { holders: 1, waiting: 10 });
+      const front = await readLineFront(store, line, { holders: 1, waiting: 10 });
       // A line's key has only a hash of the group's key. Each of its jobs has the key itself.
       const member = front.holders.jobs[0] ?? front.waiting.value[0];
       const group = member && findGroup(member);
       return group ? [{ ...front, ...group }] : [];
     }),
   );
-  const isCutOff = all.length > most || held.length > mostHeld || unread.length > 0;
+  const isCutOff = all.length > most || held.length > mostHeld || unreadable.length > 0;
   return { fronts: fronts.flat(), isCutOff };
 }
 
 /** @param isParked - whether a queue has parked a message group of the same name */
-export function createLane(front: GroupFront, now: Instant, isParked: boolean): Lane {
+export function describeGroupLine(front: GroupFront, now: Instant, isParked: boolean): GroupLine {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
   const needsHelp =
@@ -60,10 +60,10 @@ export function createLane(front: GroupFront, now: Instant, isParked: boolean): 
   return {
     name,
     key,
-    ...describeFront(front, now),
+    ...describeLineFront(front, now),
     cause: holder ? nameCause(holder, now) : nameMissingHolder(front),
     since: holder && findTurnStart(holder),
-    isStuck: needsHelp || holders.unread.length > 0,
+    isStuck: needsHelp || holders.unreadable.length > 0,
   };
 }
 
@@ -103,7 +103,7 @@ function nameCause(holder: JobRow, now: Instant): string {
   return reason === undefined ? describeState(holder, now).label : causes[reason];
 }
 
-function nameMissingHolder({ holders, waiting }: Front): string {
-  if (holders.unread.length > 0) return 'Holder not readable';
+function nameMissingHolder({ holders, waiting }: LineFront): string {
+  if (holders.unreadable.length > 0) return 'Holder not readable';
   return waiting.value.length > 0 ? 'Passing the turn on' : 'No open job';
 }

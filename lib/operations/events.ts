@@ -1,25 +1,25 @@
-import type { StoredEvent } from '../../core/cloud-event.ts';
-import type { JobId } from '../../core/ids.ts';
-import { dueIndex, tables, targets } from '../../core/resources.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
-import { elapsed } from '../../core/time.ts';
-import { readDeployedJobs } from '../../jobs/deployment.ts';
-import { listDueKeys } from '../../jobs/due.ts';
-import { type FollowUpRun, followUp } from '../../jobs/follow-up.ts';
-import { type JobRow, parseJobId } from '../../jobs/job-row.ts';
-import { SharedFills } from '../../jobs/lines/shared-fills.ts';
-import { readWellFormedJob } from '../../jobs/malformed-rows.ts';
-import { getEventTarget } from '../../jobs/messages.ts';
-import { Publisher } from '../../outbox/publisher.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Store } from '../../ports/store.ts';
-import { formatCommand, type Outcome, type Preview } from '../action.ts';
-import { type Findings, reportUnread } from '../findings.ts';
-import { formatAge, formatCount } from '../format.ts';
-import { cutOff, type Found, found, mapSection, readSection, type Section } from '../section.ts';
-import type { JobSource } from '../source.ts';
-import { code, say } from '../text.ts';
-import type { TargetBacklog, UnpublishedEvent } from './views.ts';
+import type { StoredEvent } from '../core/cloud-event.ts';
+import type { JobId } from '../core/ids.ts';
+import { dueIndex, tables, targets } from '../core/resources.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { elapsed } from '../core/time.ts';
+import { readDeployedJobs } from '../jobs/deployment.ts';
+import { listDueKeys } from '../jobs/due.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
+import { type JobRow, parseJobId } from '../jobs/job-row.ts';
+import { SharedFills } from '../jobs/lines/shared-fills.ts';
+import { readWellFormedJob } from '../jobs/malformed-rows.ts';
+import { getEventTarget } from '../jobs/messages.ts';
+import { Publisher } from '../outbox/publisher.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Store } from '../ports/store.ts';
+import { formatCommand, type Outcome, type Preview } from './action.ts';
+import { type Findings, reportUnreadable } from './findings.ts';
+import { formatAge, formatCount } from './format.ts';
+import type { TargetBacklog, UnpublishedEvent } from './queues/views.ts';
+import { cutOff, type Found, found, mapSection, readSection, type Section } from './section.ts';
+import type { JobSource } from './source.ts';
+import { code, say } from './text.ts';
 
 /** How many jobs are read. Each costs a read unit. */
 const limits = { overview: 5, page: 40, resend: 1_000 } as const;
@@ -39,7 +39,7 @@ export async function checkEvents(source: JobSource): Promise<Findings> {
   if (source.catalog.jobs.length === 0) return { alerts: [], checks: [] };
   const backlog = await readSection(() => readBacklog(source, limits.overview));
   if (backlog.kind === 'failed')
-    return { alerts: [reportUnread('the backlog of events', backlog.reason)], checks: [] };
+    return { alerts: [reportUnreadable('the backlog of events', backlog.reason)], checks: [] };
   const [oldest] = backlog.value;
   if (oldest === undefined) {
     // If the backlog is cut off without an event, we have still read all jobs that have ended, because they come first.

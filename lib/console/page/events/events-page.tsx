@@ -1,15 +1,15 @@
 import { formatCount } from '../../../operations/format.ts';
 import type { TargetBacklog, UnpublishedEvent } from '../../../operations/queues/views.ts';
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
-import { Unread } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
+import { QueueButton } from '../queues/queue-button.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
-import { QueueButton } from './queue-button.tsx';
 
 const columns: readonly Column<UnpublishedEvent>[] = [
   {
@@ -31,7 +31,7 @@ const columns: readonly Column<UnpublishedEvent>[] = [
 ];
 
 export function EventsPage() {
-  const poll = usePoll('events', () => receive(api.events.$get()));
+  const poll = usePoll('events', () => readBody(api.events.$get()));
   return (
     <>
       <Title text="Events">
@@ -39,11 +39,11 @@ export function EventsPage() {
           <QueueButton label="Resend now" request={{ kind: 'resend' }} />
         </div>
       </Title>
-      <p class="lead">An event stays in its job’s row until its target has accepted it.</p>
+      <p class="intro">An event stays in its job’s row until its target has accepted it.</p>
       <Loaded poll={poll}>
         {(section) => {
           if (section.kind === 'failed')
-            return <Unread subject="the events" reason={section.reason} />;
+            return <Unreadable subject="the events" reason={section.reason} />;
           return (
             <>
               {section.value.map((backlog) => (

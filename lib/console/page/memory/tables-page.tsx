@@ -1,4 +1,4 @@
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
@@ -11,7 +11,7 @@ export function TablesPage() {
   return (
     <>
       <Title text="Tables" />
-      <Loaded poll={usePoll('tables', () => receive(api.tables.$get()))}>
+      <Loaded poll={usePoll('tables', () => readBody(api.tables.$get()))}>
         {(tables) =>
           tables.length === 0 ? (
             <p>No job, queue or consumer uses a table.</p>

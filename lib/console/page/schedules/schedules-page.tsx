@@ -1,6 +1,6 @@
 import type { ScheduleView } from '../../../operations/queues/views.ts';
 import { toAddress } from '../address.ts';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { looks } from '../components/looks.ts';
 import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
@@ -26,7 +26,7 @@ const columns: readonly Column<ScheduleView>[] = [
 ];
 
 export function SchedulesPage() {
-  const poll = usePoll('schedules', () => receive(api.schedules.$get()));
+  const poll = usePoll('schedules', () => readBody(api.schedules.$get()));
   return (
     <>
       <Title text="Schedules" />

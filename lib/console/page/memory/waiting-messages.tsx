@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { CatalogQueue } from '../../../operations/source.ts';
 import type { listWaitingMessages } from '../../memory.ts';
 import { FieldInput, TextInput } from '../actions/inputs.tsx';
-import { api, receive } from '../api.ts';
+import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
 import { Card } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
@@ -20,7 +20,7 @@ export function WaitingMessages({ name }: { name: string }) {
   const { kind, isInMemory, catalog } = useSource();
   const { showDialog } = useOverlays();
   const { answer, error } = usePoll(isInMemory ? 'messages' : undefined, () =>
-    receive(api.messages.$get()),
+    readBody(api.messages.$get()),
   );
   const queue = catalog.queues.find((other) => other.name === name);
   if (!isInMemory || queue === undefined) return null;
@@ -74,7 +74,7 @@ function SendDialog({ name, address: queue }: CatalogQueue) {
   const [body, setBody] = useState('{}');
   const request = useRequest<void>();
   async function send() {
-    await receive(api.playground.$post({ json: { kind: 'send', queue, group, body } }));
+    await readBody(api.playground.$post({ json: { kind: 'send', queue, group, body } }));
     showDialog(undefined);
   }
   return (
