@@ -13,17 +13,15 @@ export interface ConsoleSource {
   /** To the deployment's pages in CloudWatch. */
   readonly links?: readonly { readonly label: string; readonly url: string }[] | undefined;
   /** Only `dev` reloads code. */
-  getLoadState?(): LoadState;
+  getLoadState?(): {
+    /** When the running code was loaded. */
+    readonly loadedAt: number | undefined;
+    /** Why the newest code could not be loaded. The last good code keeps running. */
+    readonly loadError: string | undefined;
+  };
   /** Only services in memory can list their waiting messages and their tables. */
   readonly memory?: Memory | undefined;
   readonly playground?: PlaygroundSession;
-}
-
-export interface LoadState {
-  /** When the running code was loaded. */
-  readonly loadedAt: number | undefined;
-  /** Why the newest code could not be loaded. The last good code keeps running. */
-  readonly loadError: string | undefined;
 }
 
 export type SourceDescription = ReturnType<typeof describeSource>;
