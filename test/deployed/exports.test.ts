@@ -10,12 +10,16 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { checkCatalogue, type ExportView } from '../../demo/catalogue-check.ts';
 import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
+import type { Answer } from '../../lib/console/answer.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs, type JobClient } from '../../lib/index.ts';
+import type { Overview } from '../../lib/operations/jobs/views.ts';
+import type { QueueView } from '../../lib/operations/queues/views.ts';
 import { destroy } from '../../scripts/cdk.ts';
 import { getSampleDeployment } from '../../scripts/emulators/suites.ts';
 import { checkCompletions, checkResults, type FinishedJob } from '../kill/checks.ts';
+import { emulatorEndpoint, spawnCli } from '../support/cli.ts';
 import { unpackRow } from '../support/job-rows.ts';
 import { type ApiResponse, connectToApi } from './api.ts';
 import { findFunctionProcesses } from './processes.ts';
@@ -206,6 +210,23 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
       timeout: 240_000,
       interval: 2_000,
     });
+  });
+
+  it("shows its jobs and queues in the console, which is given only the stack's name", async () => {
+    const options = ['--stack', stackName, '--endpoint', emulatorEndpoint, '--no-open'];
+    await using command = spawnCli(['console', ...options]);
+    const [url] = await command.waitForOutput(/^http\S+(?=\n)/);
+    const read = async <Data>(page: string) =>
+      ((await (await fetch(`${url}api/${page}`)).json()) as Answer<Data>).data;
+
+    const overview = await read<Overview>('overview');
+    const queues = await read<readonly QueueView[]>('queues');
+
+    expect(overview.alerts.filter(({ kind }) => kind === 'unreadable')).toEqual([]);
+    expect(overview.jobs).toContainEqual(
+      expect.objectContaining({ name: 'export', failed: { kind: 'read', value: 0 } }),
+    );
+    expect(queues.map(({ name }) => name)).toEqual(expect.arrayContaining(['export', 'catalogue']));
   });
 });
 
