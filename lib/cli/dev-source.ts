@@ -6,7 +6,7 @@ import type { Source } from '../operations/source.ts';
 import type { Shell } from './command.ts';
 import { findRunningDev } from './dev-files.ts';
 
-type Target = Partial<Record<'stack' | 'endpoint' | 'region', string | undefined>>;
+type DeploymentOptions = Partial<Record<'stack' | 'endpoint' | 'region', string | undefined>>;
 
 /**
  * Decides whether a command is meant for `lanekeeper dev`. Options come first, then variables. Without either, it loads
@@ -14,7 +14,7 @@ type Target = Partial<Record<'stack' | 'endpoint' | 'region', string | undefined
  *
  * @returns the URL of the services, if they are those in the memory of `dev`
  */
-export function selectDev({ env, cwd }: Shell, options: Target): string | undefined {
+export function selectDev({ env, cwd }: Shell, options: DeploymentOptions): string | undefined {
   const { dev, tables, bucket, targets } = environmentVariables;
   if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
   if (![dev, tables, bucket, targets].some((name) => env[name]))

@@ -1,6 +1,6 @@
 import { escapeControlCharacters } from '../core/control-characters.ts';
-import { elapsed, formatIsoTime, type Instant } from '../core/time.ts';
-import { formatAge } from '../operations/format.ts';
+import { formatIsoTime, type Instant } from '../core/time.ts';
+import { formatDistance } from '../operations/format.ts';
 
 type Cell = string | number | undefined;
 
@@ -32,7 +32,5 @@ export function splitAndIndent(text: string): readonly string[] {
 
 /** For example `2026-12-01T09:56:02.363Z (5 min ago)`. */
 export function formatTime(time: Instant, now: Instant): string {
-  const distance =
-    time > now ? `in ${formatAge(elapsed(now, time))}` : `${formatAge(elapsed(time, now))} ago`;
-  return `${formatIsoTime(time)} (${distance})`;
+  return `${formatIsoTime(time)} (${formatDistance(time, now)})`;
 }

@@ -3,6 +3,7 @@ import { elapsed, type Instant } from '../core/time.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import { type JobFilter, listJobs } from '../jobs/list.ts';
 import { formatAge, formatCount } from '../operations/format.ts';
+import { getLineName } from '../operations/jobs/phrases.ts';
 import { describeState } from '../operations/jobs/state.ts';
 import { formatText } from '../operations/text.ts';
 import { MeteredStore } from '../outbox/read-usage.ts';
@@ -93,7 +94,7 @@ export async function findJobs(
 /** A group can have another name than its job. The newest job's row tells it, so the command needs no config. */
 async function findGroupName(ports: Pick<Backend, 'store' | 'clock'>, name: string) {
   const jobs = listJobs({ ...ports, observe() {} }, { name, groupName: undefined }, {});
-  for await (const { group } of jobs) return group?.split('#')[1];
+  for await (const { group } of jobs) return group && getLineName(group);
   return undefined;
 }
 

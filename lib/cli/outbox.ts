@@ -5,9 +5,13 @@ import { createEngine } from '../jobs/early-send.ts';
 import { type Decision, updateJob } from '../jobs/engine.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import { buildTransition } from '../jobs/job-writes.ts';
-import { findUnpublished, readBacklog, resendEvents } from '../operations/events.ts';
+import {
+  findUnpublished,
+  readBacklog,
+  resendEvents,
+  type UnpublishedEvent,
+} from '../operations/events.ts';
 import { formatCount } from '../operations/format.ts';
-import type { UnpublishedEvent } from '../operations/queues/views.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';

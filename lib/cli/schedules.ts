@@ -1,6 +1,5 @@
 import type { Instant } from '../core/time.ts';
-import type { ScheduleView } from '../operations/queues/views.ts';
-import { listSchedules } from '../operations/schedules.ts';
+import { listSchedules, type ScheduleView } from '../operations/schedules.ts';
 import { defineCommand } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { formatTable, formatTime } from './format.ts';

@@ -1,6 +1,7 @@
 import { type Duration, type Instant, max, milliseconds, seconds } from '../core/time.ts';
-import { meterReads } from '../operations/read-units.ts';
 import type { Source } from '../operations/source.ts';
+import { MeteredStore } from '../outbox/read-usage.ts';
+import { overrideBackend } from '../ports/backend.ts';
 import type { ConsoleSource } from './source.ts';
 
 /** What the server returns for a page. */
@@ -28,12 +29,13 @@ export async function readAnswer<Data>(
   interval: Duration,
   read: (source: Source) => Data | Promise<Data>,
 ): Promise<Answer<Data>> {
-  const { source, getUnits } = meterReads(consoleSource.getSource());
-  const data = await read(source);
+  const source = consoleSource.getSource();
+  const store = new MeteredStore(source.backend.store);
+  const data = await read({ ...source, backend: overrideBackend(source.backend, { store }) });
   const now = source.backend.clock.now();
   if (consoleSource.memory !== undefined)
     return { data, now, readUnits: undefined, pollAfter: memoryInterval };
-  const readUnits = Math.ceil(getUnits());
+  const readUnits = Math.ceil(store.cost.units);
   const pollAfter = max(interval, seconds(Math.ceil(readUnits / maxUnitsPerSecond)));
   return { data, now, readUnits, pollAfter };
 }

@@ -48,7 +48,7 @@ function describeMessage(message: StoredMessage, now: Instant) {
   const { id, body, dedupId, attributes, receiveCount, visibleAt } = message;
   const isRelease = attributes?.[releaseAttribute] !== undefined;
   const label = isRelease ? 'release' : (findLabel(body) ?? dedupId);
-  return { id, label, receiveCount, isInFlight: receiveCount > 0 && visibleAt > now };
+  return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };
 }
 
 /** Returns the job key of a command or an event, or else the `id` in a body. */

@@ -50,7 +50,7 @@ export class DevServer implements AsyncDisposable {
   readonly #loadErrors = new Set<string>();
   #hasLoadFailed = false;
   #loaded: LoadedCode | undefined;
-  /** The relay must know the queues of new jobs before their workers have started. */
+  /** During a reload, it is ahead of `#loaded`: a new worker may submit a new job, whose queue the relay must know. */
   #newestDeployment!: Deployment;
   #builtInFunctions: Promise<void> | undefined;
   #watcher: SourceWatcher | undefined;
@@ -143,7 +143,10 @@ export class DevServer implements AsyncDisposable {
     process.off('exit', this.#killAllProcesses);
   }
 
-  /** Broken code may lack a file that doesn't exist yet, and Node reports no imports before version 22.15. */
+  /**
+   * Any file counts in two cases. After a failed load, the fix may be a new file that the code could not import. And
+   * before version 22.15, Node doesn't report imports.
+   */
   #mayBeImported(file: string): boolean {
     return this.#importedFiles.has(file) || this.#hasLoadFailed || this.#importedFiles.size === 0;
   }

@@ -24,10 +24,10 @@ export interface Outcome {
   readonly message: Text;
 }
 
-/** @param words - those after `lanekeeper` */
+/** Formats a command that does the same in the terminal. `args` are those that follow `lanekeeper`. */
 export function formatCommand(
   { commandOptions }: Pick<Source, 'commandOptions'>,
-  words: readonly string[],
+  args: readonly string[],
 ): string | undefined {
-  return commandOptions && ['lanekeeper', ...words, ...commandOptions].map(quoteForShell).join(' ');
+  return commandOptions && ['lanekeeper', ...args, ...commandOptions].map(quoteForShell).join(' ');
 }

@@ -2,7 +2,7 @@ import type { StoredEvent } from '../core/cloud-event.ts';
 import type { JobId } from '../core/ids.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
-import { elapsed } from '../core/time.ts';
+import { elapsed, type Instant } from '../core/time.ts';
 import { readDeployedJobs } from '../jobs/deployment.ts';
 import { listDueKeys } from '../jobs/due.ts';
 import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
@@ -16,10 +16,30 @@ import type { Store } from '../ports/store.ts';
 import { formatCommand, type Outcome, type Preview } from './action.ts';
 import { type Findings, reportUnreadable } from './findings.ts';
 import { formatAge, formatCount } from './format.ts';
-import type { TargetBacklog, UnpublishedEvent } from './queues/views.ts';
 import { cutOff, type Found, found, mapSection, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
 import { code, say } from './text.ts';
+
+/** The events that one target has not accepted. */
+export interface TargetBacklog {
+  readonly target: string;
+  /** Oldest first, so the first one gives the age of the backlog. */
+  readonly events: readonly UnpublishedEvent[];
+}
+
+/** The first event of a job that its target has not accepted. The job's later events wait behind it. */
+export interface UnpublishedEvent {
+  readonly event: string;
+  readonly job: JobId;
+  readonly jobKey: string;
+  readonly type: string;
+  readonly target: string;
+  readonly time: Instant;
+  /** When the timer sends it again. */
+  readonly nextTry: Instant | undefined;
+  /** What AWS answered to the last try. */
+  readonly error: string | undefined;
+}
 
 /** How many jobs are read. Each costs a read unit. */
 const limits = { overview: 5, page: 40, resend: 1_000 } as const;
@@ -51,7 +71,7 @@ export async function checkEvents(source: JobSource): Promise<Findings> {
   const alert = {
     kind: 'events',
     severity: 'warning',
-    title: say`The events of ${countJobs(backlog)} are late`,
+    title: say`The events of ${formatJobCount(backlog)} are late`,
     detail: say`One has waited ${age} for the target ${oldest.target}, and the timer keeps trying.${lastError}`,
     link: { label: 'Open events', to: { kind: 'events' } },
   } as const;
@@ -93,7 +113,7 @@ export function findUnpublished({ events, published }: JobRow): StoredEvent | un
   return events.find(({ sequence }) => sequence > published);
 }
 
-function countJobs({ kind, value }: Found<readonly unknown[]>): string {
+function formatJobCount({ kind, value }: Found<readonly unknown[]>): string {
   return `${kind === 'cut-off' ? 'at least ' : ''}${formatCount(value.length, 'job')}`;
 }
 
@@ -103,7 +123,7 @@ export async function previewResend(source: JobSource): Promise<Preview> {
   const backlog = await readBacklog(source, limits.page);
   const isPossible = backlog.value.length > 0;
   const effects = [
-    say`This sends the events of ${countJobs(backlog)} now, oldest first, instead of at the timer's next try.`,
+    say`This sends the events of ${formatJobCount(backlog)} now, oldest first, instead of at the timer's next try.`,
     say`An event that is still not accepted stays in the backlog.`,
   ];
   return {

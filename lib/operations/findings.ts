@@ -3,7 +3,7 @@ import { type LinkTarget, say, type Text } from './text.ts';
 /** What a part of the overview has found: the things that need attention, and the checks that passed. */
 export interface Findings {
   readonly alerts: readonly Alert[];
-  readonly checks: readonly Check[];
+  readonly checks: readonly PassedCheck[];
 }
 
 export interface Alert {
@@ -17,7 +17,7 @@ export interface Alert {
 }
 
 /** For example "Waits" and "none is overdue". */
-interface Check {
+interface PassedCheck {
   readonly name: string;
   readonly detail: string;
 }

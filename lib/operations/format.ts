@@ -9,6 +9,15 @@ export function formatAge(age: Duration): string {
   return `${Math.floor(age / seconds(1))} s`;
 }
 
+/** For example `in 4 min` or `26 h ago`. Both times are in milliseconds. */
+export function formatDistance(time: number, now: number): string {
+  const distance = formatAge(Math.abs(time - now) as Duration);
+  return time > now ? `in ${distance}` : `${distance} ago`;
+}
+
+/** For example `1,500`. */
+export const formatNumber = (count: number): string => count.toLocaleString('en');
+
 /** For example `1 job` or `2 jobs`. */
 export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -36,7 +36,7 @@ export async function readOverview(source: Source): Promise<Overview> {
   };
 }
 
-/** Without names nothing is read, which must not look as if all were well. */
+/** With an empty catalog, nothing is read and so no problem is found. This alert keeps that from looking healthy. */
 function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
   if (kind !== 'deployment' || catalog.jobs.length + catalog.queues.length > 0) return [];
   const reason =

@@ -1,6 +1,7 @@
+import type { JobId } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
 import { elapsed, type Instant } from '../core/time.ts';
-import { createJobId } from '../jobs/job-row.ts';
+import { createJobId, type JobRow } from '../jobs/job-row.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
 import { findNextTick, type Timing } from '../timer/schedule.ts';
 import {
@@ -11,10 +12,26 @@ import {
 } from '../timer/submit-ticks.ts';
 import { type Alert, type Findings, reportUnreadable } from './findings.ts';
 import { formatAge } from './format.ts';
-import type { ScheduleView } from './queues/views.ts';
 import { found, readSection, type Section } from './section.ts';
 import type { CatalogJob, JobSource } from './source.ts';
 import { say } from './text.ts';
+
+export interface ScheduleView {
+  /** As in `report/nightly`. */
+  readonly id: string;
+  readonly job: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly nextTick: Instant;
+  /** `new` means that the function for schedules has not seen it yet, which takes up to a minute. */
+  readonly state: 'new' | 'on-time' | 'overdue';
+  readonly skippedTicks: number;
+  readonly lastTick: Instant | undefined;
+  /** The job of the last tick. It has no status once it has expired. */
+  readonly lastJob:
+    | { readonly id: JobId; readonly status: JobRow['status'] | undefined }
+    | undefined;
+}
 
 export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
   return readSection(async () => found(await listSchedules(source)));
@@ -26,11 +43,11 @@ export async function listSchedules(source: JobSource): Promise<readonly Schedul
     const row = lastJob && (await readWellFormedJob(source.backend.store, lastJob.id));
     return { ...schedule, lastJob: lastJob && { id: lastJob.id, status: row?.status } };
   };
-  return Promise.all((await readPositions(source)).map(addStatus));
+  return Promise.all((await readAllSchedules(source)).map(addStatus));
 }
 
 export async function checkSchedules(source: JobSource): Promise<Findings> {
-  const schedules = await readSection(async () => found(await readPositions(source)));
+  const schedules = await readSection(async () => found(await readAllSchedules(source)));
   if (schedules.kind === 'failed')
     return { alerts: [reportUnreadable('the schedules', schedules.reason)], checks: [] };
   const now = source.backend.clock.now();
@@ -49,13 +66,14 @@ export async function checkSchedules(source: JobSource): Promise<Findings> {
   return { alerts, checks: hasPassed ? [{ name: 'Schedules', detail: 'none is overdue' }] : [] };
 }
 
-async function readPositions(source: JobSource): Promise<readonly ScheduleView[]> {
+/** Leaves out the status of their last jobs, which costs one more read for each. */
+async function readAllSchedules(source: JobSource): Promise<readonly ScheduleView[]> {
   const jobs = source.catalog.jobs.filter(({ schedules }) => schedules?.length !== 0);
-  return (await Promise.all(jobs.map((job) => readPositionsOfJob(source, job)))).flat();
+  return (await Promise.all(jobs.map((job) => readSchedulesOfJob(source, job)))).flat();
 }
 
-/** The row of a schedule stays after the schedule was removed, so the catalog decides which exist, if it knows. */
-async function readPositionsOfJob({ backend }: JobSource, job: CatalogJob) {
+/** A row stays after its schedule was removed from the config. So the rows count only if the catalog doesn't list the schedules. */
+async function readSchedulesOfJob({ backend }: JobSource, job: CatalogJob) {
   const rows = new Map<string, ScheduleRow | undefined>();
   const { pk } = scheduleRowKey(job.name, '');
   for await (const row of backend.store.query(tables.messages, { pk }))
@@ -75,7 +93,8 @@ function describeSchedule(
   const { name, cron, timeZone } = schedule;
   const { lastTick, skippedTicks = 0 } = row ?? {};
   const hasStarted = row?.cron === cron && row.timeZone === timeZone;
-  // The next tick counts from the row's position and not from now, so that a stopped schedule doesn't look healthy.
+  // If the function for schedules has stopped, the next tick after now is still in the future, and all would look well.
+  // So we take the first tick that the function has not handled.
   const nextTick = findNextTick(schedule, hasStarted ? row.handledUntil : now);
   const stateIfStarted = elapsed(nextTick, now) > durations.timerTimeout ? 'overdue' : 'on-time';
   const state = hasStarted ? stateIfStarted : 'new';

@@ -22,6 +22,7 @@ export async function readSection<Value>(
   }
 }
 
+/** Wraps a value that was read as a section. */
 export function found<Value>(value: Value, isCutOff = false): Found<Value> {
   return { kind: isCutOff ? 'cut-off' : 'read', value };
 }

@@ -21,7 +21,7 @@ export interface Source {
 /** The parts of a source that the pages and actions for one job need. */
 export type JobSource = Omit<Source, 'queues'>;
 
-/** The names and settings of a project, as plain data. No table can list them without a scan. */
+/** The jobs and queues of a project, as plain data. The indexes are queried by these names, which only a scan could find otherwise. */
 export interface Catalog {
   readonly jobs: readonly CatalogJob[];
   readonly queues: readonly CatalogQueue[];

@@ -12,7 +12,7 @@ export type TextPart =
   /** The page shows it in the browser's time zone. */
   | { readonly kind: 'time'; readonly time: Instant };
 
-/** A page of the console. */
+/** The page of the console to which a link leads. */
 export type LinkTarget =
   | { readonly kind: 'job'; readonly id: JobId }
   | {
@@ -28,7 +28,7 @@ export type LinkTarget =
 /** `active` means queued or running. */
 export type JobTab = 'all' | 'active' | 'waiting' | 'failed';
 
-/** Builds a text from a template, in which `undefined` and `false` stand for nothing. */
+/** Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add nothing. */
 export function say(
   strings: TemplateStringsArray,
   ...values: readonly (Text | TextPart | undefined | false)[]

@@ -252,7 +252,7 @@ describe('the waterfall of a job', () => {
     );
     expect(outline(details)).toEqual(['statements (3 children): open']);
     expect(details.children).toMatchObject([
-      { name: 'statements', span: details.waterfall[0]?.id, count: 3 },
+      { name: 'statements', spanId: details.waterfall[0]?.id, count: 3 },
     ]);
     expect(requireValue(details.children[0]?.progress)).toMatchObject({
       succeeded: 1,

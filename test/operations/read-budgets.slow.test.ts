@@ -7,8 +7,9 @@ import { search } from '../../lib/operations/jobs/search.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readLimits } from '../../lib/operations/lines/limits.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
-import { meterReads } from '../../lib/operations/read-units.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import { MeteredStore } from '../../lib/outbox/read-usage.ts';
+import { overrideBackend } from '../../lib/ports/backend.ts';
 import { plantEndedJobs, plantLine, plantParent } from './plant.ts';
 import { requireValue, startProject, transfer, wrapStore } from './project.ts';
 
@@ -17,11 +18,11 @@ const names = 2;
 
 async function measure(source: Source, read: (source: Source) => Promise<unknown>) {
   let requests = 0;
-  const meter = meterReads(wrapStore(source, { read: () => requests++ }));
-  const page = await read(meter.source);
+  const store = new MeteredStore(wrapStore(source, { read: () => requests++ }).backend.store);
+  const page = await read({ ...source, backend: overrideBackend(source.backend, { store }) });
   // A scan would throw, and its section would then have failed.
   expect(JSON.stringify(page)).not.toContain('no page may scan');
-  return { requests, units: meter.getUnits() };
+  return { requests, units: store.cost.units };
 }
 
 async function plantEverything() {

@@ -1,5 +1,6 @@
 import { hc } from 'hono/client';
 import type { ConsoleApi, Refusal } from '../routes.ts';
+import { capitalize } from './format.ts';
 
 /** The server's routes. Pass a call to {@link readBody} to get its result. */
 export const api = hc<ConsoleApi>(new URL('api', location.href).href);
@@ -21,5 +22,3 @@ export async function readBody<Body>(
   if (error !== undefined) throw new Error(capitalize(error.message));
   return body;
 }
-
-const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,8 +1,7 @@
 import type { Duration } from '../../core/time.ts';
-import { formatAge } from '../../operations/format.ts';
+import { formatAge, formatNumber } from '../../operations/format.ts';
 import type { Section } from '../../operations/section.ts';
 
-const numbers = new Intl.NumberFormat('en');
 const clock = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
 const timeOfDay = new Intl.DateTimeFormat('en', { ...clock, second: '2-digit' });
 const dayAndTime = new Intl.DateTimeFormat('en', { ...clock, month: 'short', day: 'numeric' });
@@ -15,10 +14,8 @@ export function formatTime(time: number, now: number): string {
 
 export const formatFullTime = (time: number): string => fullTime.format(time);
 
-export const formatNumber = (count: number): string => numbers.format(count);
-
 /** For example `1,200`, or `100+` if there are more than were read. */
-export function formatTotal(count: number, kind: Section<unknown>['kind']): string {
+export function formatSectionCount(count: number, kind: Section<unknown>['kind']): string {
   return `${formatNumber(count)}${kind === 'cut-off' ? '+' : ''}`;
 }
 
@@ -29,8 +26,4 @@ export function formatLength(milliseconds: number): string {
   return formatAge(milliseconds as Duration);
 }
 
-/** For example `in 2 days` or `5 min ago`. */
-export function formatDistance(time: number, now: number): string {
-  const distance = formatAge(Math.abs(time - now) as Duration);
-  return time > now ? `in ${distance}` : `${distance} ago`;
-}
+export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

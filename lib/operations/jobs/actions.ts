@@ -122,10 +122,10 @@ export async function checkCorrection(
   return createCorrection(id, job, { json, keys, reason });
 }
 
+export const missingSchemas =
+  "the job's schemas. Start the console with --config lanekeeper.config.ts, or use the terminal";
+
 export function requireChecks({ checks }: JobSource): JobChecks {
   if (checks !== undefined) return checks;
-  throw permanent(
-    'config-missing',
-    "this needs the job's schemas. Start the console with --config lanekeeper.config.ts, or use the terminal",
-  );
+  throw permanent('config-missing', `this needs ${missingSchemas}`);
 }

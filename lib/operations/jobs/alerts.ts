@@ -4,22 +4,25 @@ import type { JobId } from '../../core/ids.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
-import { formatAge } from '../format.ts';
+import { formatAge, formatDistance } from '../format.ts';
 import { describeGroupLine, type GroupFront, holdsAfterFailure } from '../lines/group-lines.ts';
 import { type Holdups, isParked } from '../lines/groups.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, link, say, type Text } from '../text.ts';
 import type { DueEntry } from './indexes.ts';
-import { formatDistance, formatTotal, nameJob } from './phrases.ts';
+import { formatTotal, nameJob } from './phrases.ts';
 import { readRows } from './rows.ts';
 import { describeState, overdueAfter } from './state.ts';
 
-/** The first entries of the indexes for one name of a job. */
+/** The first entries of each index, for the jobs with one name. */
 export interface NameIndexes {
   readonly name: string;
+  /** Queued or running. */
   readonly active: Section<readonly DueEntry[]>;
+  /** Waiting, with a time at which the timer wakes them. */
   readonly waking: Section<readonly DueEntry[]>;
+  /** Waiting for other jobs: in a line, or for their children. */
   readonly blocked: Section<readonly DueEntry[]>;
   readonly failed: Section<readonly JobId[]>;
 }
@@ -149,7 +152,7 @@ function describeCodes(jobs: readonly JobRow[], now: Instant): readonly Text[] {
     });
 }
 
-/** @param partitions - those that the timer reads */
+/** Reports the jobs that the timer should have handled long ago. @param partitions - those of `due` that the timer reads */
 export function checkOverdue(
   partitions: readonly Section<readonly DueEntry[]>[],
   now: Instant,
@@ -158,7 +161,7 @@ export function checkOverdue(
   const entries = joinSections(partitions);
   if (entries.kind === 'failed')
     return { alerts: [reportUnreadable('whether jobs are overdue', entries.reason)], checks: [] };
-  // Each shard is read from its oldest entry on. So if one is cut off, those that are missing are not older.
+  // A shard may be cut off. But it is read from its oldest entry on, so the oldest overdue job is always among these.
   const overdue = entries.value.filter(isOverdue).sort((a, b) => a.dueAt - b.dueAt);
   const [oldest] = overdue;
   if (oldest === undefined)

@@ -4,13 +4,13 @@ import { createEngine } from '../../jobs/early-send.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { checkReason, hasDependents } from '../../jobs/operator-actions.ts';
 import { formatCommand } from '../action.ts';
-import { formatError } from '../format.ts';
+import { formatError, formatNumber } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text } from '../text.ts';
 import { applyJobAction, describeStale } from './actions.ts';
 import { readPage } from './list.ts';
 import { toSeenJob } from './offers.ts';
-import { formatNumber, formatTotal } from './phrases.ts';
+import { formatTotal } from './phrases.ts';
 import type {
   BulkAction,
   BulkOutcome,
@@ -24,7 +24,7 @@ import { summarizeJob } from './state.ts';
 
 const maxBulkJobs = 1_000;
 
-/** The search for the jobs of a tab ends after this many pages, since most of their jobs may be left out. */
+/** A tab can have many jobs that the action can't change. The search for those that it can ends after this many pages. */
 const maxPages = 100;
 
 const concurrency = 10;
@@ -32,7 +32,7 @@ const concurrency = 10;
 interface Selected {
   readonly jobs: readonly JobRow[];
   /** The number of jobs that have changed, are gone or can't be read. */
-  readonly lost: number;
+  readonly skipped: number;
   readonly hasMore: boolean;
 }
 
@@ -45,7 +45,7 @@ export async function previewBulkAction(
     of.kind === 'jobs' ? await readSeen(source, of.jobs) : await readTab(source, kind, of);
   const candidates = selected.jobs.filter((job) => canChange(kind, job));
   const jobs = candidates.slice(0, maxBulkJobs);
-  const leftOut = selected.lost + selected.jobs.length - candidates.length;
+  const leftOut = selected.skipped + selected.jobs.length - candidates.length;
   const verb = kind === 'retry' ? 'Retry' : 'Cancel';
   const total = formatTotal(jobs.length, 'job');
   const notes = [
@@ -75,7 +75,7 @@ async function readSeen({ backend }: JobSource, seen: readonly SeenJob[]): Promi
   const byId = new Map(seen.map((job) => [job.id, job]));
   const { jobs: rows } = await readRows(backend.store, [...byId.keys()]);
   const jobs = rows.filter((job) => describeStale(byId.get(job.id) ?? job, job) === undefined);
-  return { jobs, lost: byId.size - jobs.length, hasMore: false };
+  return { jobs, skipped: byId.size - jobs.length, hasMore: false };
 }
 
 async function readTab(
@@ -84,17 +84,17 @@ async function readTab(
   { tab, name, group }: BulkSelection['of'] & { kind: 'tab' },
 ): Promise<Selected> {
   const jobs = new Map<string, JobRow>();
-  let lost = 0;
+  let skipped = 0;
   let after: string | undefined;
   for (let pages = 0; pages < maxPages; pages++) {
     const page = await readPage(source, { tab, name, group, after });
     for (const job of page.jobs) jobs.set(job.id, job);
-    lost += page.unreadable.length;
+    skipped += page.unreadable.length;
     after = page.next;
     const count = [...jobs.values()].filter((job) => canChange(kind, job)).length;
     if (after === undefined || count >= maxBulkJobs) break;
   }
-  return { jobs: [...jobs.values()], lost, hasMore: after !== undefined };
+  return { jobs: [...jobs.values()], skipped, hasMore: after !== undefined };
 }
 
 /** A retry of many jobs ends retry delays, but doesn't start jobs before their `startAt`. */
@@ -127,14 +127,14 @@ function listEffects(kind: BulkAction['kind'], jobs: readonly JobRow[]): readonl
   ];
 }
 
-/** No command takes a list of jobs, and a filter could select others than these. */
+/** Formats a loop for the shell. No command takes a list of jobs, and a filter could select other jobs than the preview has. */
 function formatLoop(
   source: JobSource,
   kind: BulkAction['kind'],
   jobs: readonly JobRow[],
 ): string | undefined {
   const command = formatCommand(source, ['jobs', kind, 'ID'])?.replace(' ID', ' "$id"');
-  const ids = arrange(kind, jobs)
+  const ids = splitIntoRounds(kind, jobs)
     .flat(2)
     .map(({ id }) => id);
   return command && ids.length > 0 ? `for id in ${ids.join(' ')}; do ${command}; done` : undefined;
@@ -150,9 +150,9 @@ export async function applyBulkAction(
   { kind, jobs: seen, reason }: BulkAction,
 ): Promise<BulkOutcome> {
   checkReason(reason);
-  const { jobs, lost } = await readSeen(source, seen);
+  const { jobs, skipped } = await readSeen(source, seen);
   const engine = createEngine(source.backend);
-  const counts = { done: 0, unchanged: 0, stale: lost, refused: 0 };
+  const counts = { done: 0, unchanged: 0, stale: skipped, refused: 0 };
   let firstRefusal: JobOutcome | undefined;
   async function apply(job: JobRow): Promise<void> {
     const outcome = await applyJobAction(
@@ -165,14 +165,14 @@ export async function applyBulkAction(
     counts[outcome.kind] += 1;
     if (outcome.kind === 'refused') firstRefusal ??= outcome;
   }
-  for (const round of arrange(kind, jobs))
+  for (const round of splitIntoRounds(kind, jobs))
     await forEachConcurrently(round, concurrency, async (sequence) => {
       for (const job of sequence) await apply(job);
     });
 
   const { done, unchanged, stale, refused } = counts;
   const message = joinSentences(
-    say`${kind === 'retry' ? 'Retried' : 'Cancelled'} ${formatNumber(done)} of ${formatTotal(jobs.length + lost, 'job')}.`,
+    say`${kind === 'retry' ? 'Retried' : 'Cancelled'} ${formatNumber(done)} of ${formatTotal(jobs.length + skipped, 'job')}.`,
     stale + unchanged > 0 &&
       say`${formatNumber(stale + unchanged)} had changed meanwhile, or could not be read.`,
     firstRefusal &&
@@ -191,7 +191,7 @@ export async function applyBulkAction(
  * A cancel begins with the jobs that wait in a line. Otherwise the end of a holder would start the next job, which the
  * operator wants to cancel too.
  */
-function arrange(
+function splitIntoRounds(
   kind: BulkAction['kind'],
   jobs: readonly JobRow[],
 ): readonly (readonly (readonly JobRow[])[])[] {

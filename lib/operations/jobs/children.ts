@@ -9,8 +9,11 @@ import { readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import type { ChildrenProgress, ChildrenView } from './views.ts';
 
-/** No row counts the children that have ended. Counting 100,000 takes about 1,000 read units, so it has to be asked for. */
-const maxUnasked = { children: 500, steps: 2 };
+/**
+ * No row says how many children have ended, so we have to count them. For 100,000, that takes about 1,000 read units.
+ * Above these limits, they are counted only if the operator asks for it.
+ */
+const maxCountedByDefault = { children: 500, steps: 2 };
 
 const maxExamples = 4;
 
@@ -38,12 +41,14 @@ export function readChildren(
     steps.map(async ([step, { count }], i) => {
       const sinceThis = steps.slice(i);
       const total = sinceThis.reduce((sum, [, record]) => sum + record.count, 0);
-      const isCheap = sinceThis.length <= maxUnasked.steps && total <= maxUnasked.children;
-      // The wait has the step's name. It begins only when all children exist, and is removed when the job is erased.
+      const isCheap =
+        sinceThis.length <= maxCountedByDefault.steps && total <= maxCountedByDefault.children;
+      // The name that the user gave to `job.all` is that of its wait. There is no wait while the children are still being
+      // created, or after the job was erased.
       const [name = 'children'] = waits.find(([, wait]) => wait.children === step) ?? [];
       const read = async () => found(await readProgress(source, job, { step, count }, onBatch));
       const progress = isCheap || settings.countsAllChildren ? await readSection(read) : undefined;
-      return { span: recordField('wait', name), name, count, progress };
+      return { spanId: recordField('wait', name), name, count, progress };
     }),
   );
 }
@@ -83,7 +88,7 @@ async function readProgress(
 export async function findOpenChild(store: Store, job: JobRow): Promise<JobId | undefined> {
   const [step] = job.waitsForChildren ?? [];
   if (step === undefined) return undefined;
-  const to = Math.min(countBatches(job, step), maxUnasked.children / batchSize);
+  const to = Math.min(countBatches(job, step), maxCountedByDefault.children / batchSize);
   for await (const { children } of readBatches(store, job, step, { to })) {
     const open = children.find(({ hasSucceeded }) => hasSucceeded === undefined);
     if (open !== undefined) return open.id;

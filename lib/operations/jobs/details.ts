@@ -3,7 +3,7 @@ import { countBytes } from '../../core/json.ts';
 import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { formatCount, formatError } from '../format.ts';
+import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
@@ -11,15 +11,7 @@ import { joinSentences, link, listParts, say, type Text, time } from '../text.ts
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import {
-  findLimit,
-  formatDistance,
-  formatKey,
-  formatNumber,
-  formatTotal,
-  linkGroup,
-  nameJob,
-} from './phrases.ts';
+import { findLimit, formatKey, formatTotal, linkGroup, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
@@ -123,7 +115,7 @@ function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: J
   return say` ${name}`;
 }
 
-/** A catalog without any job says nothing about this one. The command line can work without a catalog. */
+/** Warns if the config no longer has the job. The command line can run with an empty catalog, which proves no such thing. */
 function describeRemoval({ catalog: { jobs } }: JobSource, job: JobRow): Text | undefined {
   if (hasEnded(job) || jobs.length === 0 || jobs.some(({ name }) => name === job.kind))
     return undefined;

@@ -10,7 +10,7 @@ import { code, say, type Text } from '../text.ts';
 import { describeSavedSteps, formatTotal, linkGroup, linkLimit, nameJob } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 
-const irreversible = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
+const takenFromWorker = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
 
 function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
   return sentences.filter((sentence) => typeof sentence === 'object');
@@ -47,7 +47,7 @@ function listNewRunEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
 }
 
 function listEarlyStartEffects({ status, reason }: JobRow): readonly Text[] {
-  if (status === 'running') return [irreversible, say`A new attempt starts.`];
+  if (status === 'running') return [takenFromWorker, say`A new attempt starts.`];
   if (reason === 'time') return [say`It no longer waits for its start time.`];
   return [say`Its delay ends, and the next attempt starts. Its count of failures stays.`];
 }
@@ -71,7 +71,7 @@ export async function listCancelEffects(
     isRequest
       ? say`Its worker is asked to stop, and hears of that within 30 seconds. The job may still succeed.`
       : ending,
-    !isRequest && job.status === 'running' && irreversible,
+    !isRequest && job.status === 'running' && takenFromWorker,
     saved && say`${saved}. Nothing is undone.`,
     children === 1 && say`Its child is cancelled too, unless that has ended.`,
     children > 1 &&

@@ -16,7 +16,7 @@ export interface DueEntry {
   readonly line: string | undefined;
 }
 
-/** So many entries of an index fit into 4 KB, which cost half a read unit, as a query that finds nothing does. */
+/** A query of an index costs half a read unit for its first 4 KB, even if it finds nothing. This many entries fit into that. */
 export const entriesPerShard = 16;
 
 /** Reads the entries of a partition of `due` that are due first, in that order. */

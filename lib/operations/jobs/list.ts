@@ -25,7 +25,7 @@ interface Partitions {
 /** A job's position in a list. The positions sort as text, so the last one of a page is where the next page begins. */
 type Position = `${string}/${JobId}`;
 
-/** The first positions of a partition. If it may have more, `last` is how far the list is complete. */
+/** The first positions of a partition. If it may have more, we know all of them only up to `last`. */
 interface Partition {
   readonly positions: readonly Position[];
   readonly last: string | undefined;

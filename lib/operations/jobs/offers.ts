@@ -10,15 +10,15 @@ export const toSeenJob = ({ id, generation, status }: SeenJob): SeenJob => ({
   status,
 });
 
-/** Returns the buttons of a job's page. */
+/** Lists the actions that a job's page offers, the most useful one first. */
 export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
-  const remedies = listOffersToContinue(source, job);
+  const toContinue = listOffersToContinue(source, job);
   const known = source.catalog.jobs.find(({ name }) => name === job.kind);
   const names = known?.notifications ?? [];
   const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
   const offers: (Offer | false | undefined)[] = [
-    ...remedies,
+    ...toContinue,
     canNotify && { kind: 'notify', label: 'Send notification', job: seen, names },
     findCancelOffer(job),
     job.status === 'running' &&
@@ -39,7 +39,7 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   return offers.filter((offer) => typeof offer === 'object');
 }
 
-/** Returns the buttons that make a job go on. */
+/** Lists only the actions that make a failed or waiting job go on. */
 export function listOffersToContinue({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
   const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });

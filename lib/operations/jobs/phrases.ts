@@ -1,9 +1,9 @@
 // The names and phrases that several sentences about jobs share.
 
-import { elapsed, type Instant } from '../../core/time.ts';
+import type { Instant } from '../../core/time.ts';
 import type { JobRow, JobState } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
-import { formatAge } from '../format.ts';
+import { formatDistance, formatNumber } from '../format.ts';
 import type { Found } from '../section.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';
@@ -43,19 +43,10 @@ export function linkLimit(job: JobState): TextPart | undefined {
   return link(text, { kind: 'limit', ...limit });
 }
 
-/** For example "in 4 min" or "26 h ago". */
-export function formatDistance(time: Instant, now: Instant): string {
-  return time > now
-    ? `in ${formatAge(elapsed(now, time))}`
-    : `${formatAge(elapsed(time, now))} ago`;
-}
-
 /** Says when a job's wait ends, such as "in 4 min" or "now". */
 export function formatWakeUp({ wakeAt }: JobState, now: Instant): string {
   return wakeAt !== undefined && wakeAt > now ? formatDistance(wakeAt, now) : 'now';
 }
-
-export const formatNumber = (count: number): string => count.toLocaleString('en');
 
 /** For example "1 job", "1,500 children", or "25+ jobs" for a list that was cut off. */
 export function formatTotal(

@@ -8,7 +8,13 @@ import { requireSameJob } from '../../queue/submissions.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
 import type { JobSource } from '../source.ts';
 import { say, type Text } from '../text.ts';
-import { checkCorrection, checkNotification, describeStale, requireChecks } from './actions.ts';
+import {
+  checkCorrection,
+  checkNotification,
+  describeStale,
+  missingSchemas,
+  requireChecks,
+} from './actions.ts';
 import {
   listCancelEffects,
   listNotificationEffects,
@@ -44,7 +50,7 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
   const { outcome, effects } = await forecast(source, action, job);
   const isPossible = outcome.kind === 'done';
   const isForced = 'force' in action && action.force === true && job?.status === 'running';
-  const words = listCommandArguments(action, id);
+  const args = listCommandArguments(action, id);
   return {
     id,
     ...nameAction(action, job),
@@ -52,7 +58,7 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
     isPossible,
     effects: isPossible ? effects : [outcome.message],
     confirmation: isForced && source.kind === 'deployment' ? source.name : undefined,
-    command: words && formatCommand(source, words),
+    command: args && formatCommand(source, args),
   };
 }
 
@@ -64,7 +70,7 @@ async function forecast(
   const needsChecks =
     action.kind === 'submit' || action.kind === 'notify' || action.kind === 'correct';
   if (needsChecks && source.checks === undefined) {
-    const message = say`This needs the job's schemas. Start the console with --config lanekeeper.config.ts, or use the terminal.`;
+    const message = say`This needs ${missingSchemas}.`;
     return { outcome: { kind: 'refused', message }, effects: [] };
   }
   if (action.kind === 'submit') return forecastSubmission(source, action, job);
@@ -160,7 +166,7 @@ function nameCancel(name: string, job: JobRow | undefined, byForce: string) {
     : { title: `Cancel ${name}${byForce}?`, button: `Cancel the job${byForce}` };
 }
 
-/** Returns the command for an action. A value that begins with a dash needs `=`, or it would be taken for an option. */
+/** Returns the arguments of the command that does the same. A value that begins with a dash needs `=`, or it would be taken for an option. */
 function listCommandArguments(action: JobAction, id: JobId): readonly string[] | undefined {
   const json = (value: unknown) => JSON.stringify(value ?? null);
   const option = (name: string, value: string | undefined) => {

@@ -12,7 +12,7 @@ export interface SeenJob {
   readonly status: JobRow['status'];
 }
 
-/** The command line has seen nothing, so it names only the id. */
+/** The command line shows no job before it acts, so it passes only the id, and its actions are never stale. */
 export type JobReference = SeenJob | { readonly id: JobId };
 
 export type JobAction =
@@ -54,7 +54,7 @@ export interface JobOutcome extends Outcome {
   readonly id: JobId;
 }
 
-/** A button. The page adds what the operator types, and makes a {@link JobAction} of it. */
+/** An action that the page offers for a job, as a button. The page adds what the operator types, and makes a {@link JobAction} of it. */
 export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'retry' | 'cancel'; readonly force: boolean }
   | { readonly kind: 'correct' | 'skip' }

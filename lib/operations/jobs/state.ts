@@ -10,16 +10,9 @@ import {
   type WaitingJob,
 } from '../../jobs/job-row.ts';
 import { findRecord } from '../../jobs/steps/records.ts';
-import { formatAge } from '../format.ts';
+import { formatAge, formatDistance } from '../format.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
-import {
-  findGroup,
-  formatDistance,
-  formatTotal,
-  formatWakeUp,
-  linkGroup,
-  linkLimit,
-} from './phrases.ts';
+import { findGroup, formatTotal, formatWakeUp, linkGroup, linkLimit } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 import type { JobSummary } from './views.ts';
 

@@ -52,7 +52,10 @@ export interface JobsQuery {
 }
 
 export interface JobsView {
-  /** It is cut off if there is a next page. The index of a group has no status, so a page of a tab may then be empty. */
+  /**
+   * It is cut off if there is a next page. With both a group and a tab, it can be empty even then, because the jobs of a
+   * group are filtered by their status after they were read.
+   */
   readonly jobs: Section<readonly JobSummary[]>;
   readonly unreadable: readonly UnreadableJob[];
   readonly order: 'newest' | 'due';
@@ -95,7 +98,7 @@ export interface Fact {
   readonly value: Text;
 }
 
-/** A row of the waterfall. */
+/** A step, an attempt or a wait, from its start to its end. The waterfall on a job's page draws one bar for each. */
 export interface Span {
   /** Unique in its job, and the same in each read. It is also the key in the `spans` of {@link JobData}. */
   readonly id: string;
@@ -116,8 +119,8 @@ export interface Span {
 }
 
 export interface ChildrenView {
-  /** The id of its span. */
-  readonly span: string;
+  /** Its row in the waterfall. */
+  readonly spanId: string;
   readonly name: string;
   readonly count: number;
   /** Missing above 500 children in all, unless `countsAllChildren` was set. */
@@ -170,7 +173,7 @@ export interface SpanData {
   readonly objectKey?: string | undefined;
 }
 
-/** The front of the line of a group or a limit. */
+/** Who has the slots of a group or a limit, and the first jobs that wait for one. */
 export interface LineView extends LineName {
   /** A group has at most one. */
   readonly holders: readonly JobSummary[];
@@ -179,12 +182,13 @@ export interface LineView extends LineName {
   readonly waiting: Section<readonly JobSummary[]>;
 }
 
+/** The line of one group, with the reason why it doesn't move. */
 export interface GroupLine extends LineView {
   /** Why it doesn't move, such as "Retry in 4 min". */
   readonly cause: string;
   /** Since when the holder has had the turn. */
   readonly since: Instant | undefined;
-  /** Whether somebody has to act. A long wait alone is no such case. */
+  /** Whether somebody has to act. A long wait is not enough, because a job may wait for days on purpose. */
   readonly isStuck: boolean;
 }
 
@@ -201,7 +205,7 @@ export interface GroupView {
   readonly parked: Section<readonly ParkedHint[]>;
 }
 
-/** A link in the chain of causes. */
+/** One reason why a group doesn't move. Each cause in a list explains the one before it. */
 export interface Cause {
   readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'unreadable' | WaitReason;
   readonly title: Text;
@@ -210,6 +214,7 @@ export interface Cause {
   readonly offers: readonly Offer[];
 }
 
+/** A parked message group with the key of a group of jobs. It may hold the notification for which a job waits. */
 export interface ParkedHint extends ParkedGroupView {
   readonly title: Text;
   readonly detail: Text;

@@ -5,8 +5,9 @@ import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
 import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
+import { formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
-import { findLimit, formatDistance, formatTotal } from './phrases.ts';
+import { findLimit, formatTotal } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
@@ -17,25 +18,26 @@ export function findStepSpanId(job: JobRow, name: string): string {
 }
 
 export function buildWaterfall(job: JobRow, now: Instant): readonly Span[] {
-  const records = listRecords(job, 'wait').map(([name, wait]) => createWait(job, name, wait));
-  const named = [...listSteps(job), ...records];
-  const loose = [
+  const waits = listRecords(job, 'wait').map(([name, wait]) => createWait(job, name, wait));
+  const stepsAndWaits = [...listSteps(job), ...waits];
+  const others = [
     ...listLineWaits(job),
     ...listAttempts(job, undefined),
     ...listLastAttempt(job),
     ...listCurrentWait(job, now),
   ];
-  // A crash or a wait for a slot doesn't know its step. It goes under the step that was failing when it began.
+  // A step fails, and before its next attempt the job waits for a slot, or its worker crashes. The row doesn't say to
+  // which step that belongs. So such a span goes under the step that had failed before it began, and had not ended yet.
   const findOwner = ({ start, kind }: Span) =>
-    named.find(
+    stepsAndWaits.find(
       ({ parts: [first], end = start }) =>
         first && kind !== 'turn' && (first.end ?? start) <= start && start <= end,
     );
-  const withParts = named.map((step) => {
-    const parts = [...step.parts, ...loose.filter((span) => findOwner(span) === step)];
+  const withParts = stepsAndWaits.map((step) => {
+    const parts = [...step.parts, ...others.filter((span) => findOwner(span) === step)];
     return { ...step, parts: sortSpans(parts) };
   });
-  return sortSpans([...loose.filter((span) => findOwner(span) === undefined), ...withParts]);
+  return sortSpans([...others.filter((span) => findOwner(span) === undefined), ...withParts]);
 }
 
 /** Of the spans that began in the same millisecond, the one that ended first comes first. */
@@ -203,7 +205,7 @@ function listLineWaits(job: JobRow): readonly Span[] {
   });
 }
 
-/** The waits of the job's code have records. This adds any other wait that is going on. */
+/** Lists what the job waits for now, unless its code has asked for that wait: a worker, a retry, its start or a line. */
 function listCurrentWait(job: JobRow, now: Instant): readonly Span[] {
   const { wakeAt = now, generation, changedAt: start } = job;
   const names: Partial<Record<Span['kind'], string>> = {

@@ -23,8 +23,8 @@ interface Blocker {
   readonly unreadable?: UnreadableJob | undefined;
 }
 
-/** The links after the line itself. */
-const maxLinks = 3;
+/** How many jobs are followed, beginning with the holder. */
+const maxDepth = 3;
 
 export async function readCauses(
   source: JobSource,
@@ -69,20 +69,20 @@ async function followWaits(
   const blocker = await findBlocker(source, job).catch(
     (error): Blocker => ({ sentence: say`Could not read who holds it up: ${formatError(error)}.` }),
   );
-  // The first link of the chain already offers to cancel the holder.
+  // The first cause already offers to cancel the holder.
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
   const cause = {
-    ...describeLink(job, blocker, now),
+    ...describeCause(job, blocker, now),
     offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
-  if (depth === maxLinks) return [cause];
+  if (depth === maxDepth) return [cause];
   if (blocker?.unreadable) return [cause, describeUnreadable(blocker.unreadable)];
   // A job that has ended is about to free what it has, unless it holds its group.
   if (!blocker?.job || (hasEnded(blocker.job) && !holdsAfterFailure(blocker.job))) return [cause];
   return [cause, ...(await followWaits(source, blocker.job, depth + 1))];
 }
 
-function describeLink(
+function describeCause(
   job: JobRow,
   blocker: Blocker | undefined,
   now: Instant,

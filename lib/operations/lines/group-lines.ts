@@ -1,4 +1,4 @@
-// A *lane* is the line of one group, with the reason why it doesn't move.
+// Reads the lines of groups, and says for each why it doesn't move and whether somebody has to act.
 
 import { isGroupLine } from '../../core/table-keys.ts';
 import { elapsed, hours, type Instant } from '../../core/time.ts';
@@ -24,7 +24,8 @@ export function listLines(entries: readonly DueEntry[]): readonly string[] {
 /**
  * Reads the groups that failed jobs hold, and then those of the other lines.
  *
- * A held group needs no further look to be known as stuck, so such groups get at most half of the places if there are others.
+ * The index `due` already shows that a held group is stuck, but for any other group only its line does. So if there are
+ * others, at most half of the groups that are read are held ones.
  */
 export async function readGroupFronts(
   store: Store,
@@ -76,7 +77,8 @@ function hasRetriedLong(job: JobRow, now: Instant): boolean {
   const times = [
     ...listRecords(job, 'step').map(([, { time }]) => time),
     ...listRecords(job, 'wait').map(([, { time, endedAt = time }]) => endedAt),
-    // A job that has ended before was retried by an operator. Its last attempt ended together with it.
+    // An event means that the job had ended, and an operator has retried it. The attempt that ended it has the same time
+    // as the event, and the added millisecond leaves that attempt out.
     ...job.events.map(({ time }) => time + 1),
   ];
   const first = job.attempts?.find(({ endedAt }) => endedAt >= Math.max(...times));

@@ -10,16 +10,25 @@ import { summarizeJob } from '../jobs/state.ts';
 import type { GroupsView, GroupView, JobSummary, LineName, ParkedHint } from '../jobs/views.ts';
 import { listParkedGroups, listParkedGroupsNamed } from '../queues/parked-groups.ts';
 import type { ParkedGroupView } from '../queues/views.ts';
-import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
+import {
+  found,
+  joinSections,
+  listItems,
+  mapSection,
+  readSection,
+  type Section,
+} from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { link, say, time } from '../text.ts';
 import { readCauses } from './causes.ts';
 import { describeGroupLine, type GroupFront, listLines, readGroupFronts } from './group-lines.ts';
 import { readLineFront } from './line-front.ts';
 
-/** The entries of the index `due` and the parked groups from which the groups of a page are chosen. */
+/** No index lists the groups. A page finds the ones to show through these signs that work is held up. */
 export interface Holdups {
+  /** The failed jobs that hold their groups. */
   readonly held: Section<readonly DueEntry[]>;
+  /** The jobs that wait for other jobs. */
   readonly blocked: Section<readonly DueEntry[]>;
   readonly parked: readonly ParkedGroupView[];
 }
@@ -32,16 +41,14 @@ export async function readGroups(source: JobSource): Promise<GroupsView> {
   const [held, blocked, parked] = await Promise.all([
     readDue(backend.store, 'held'),
     Promise.all(names.map((name) => readDue(backend.store, `blocked#${name}`))),
-    // Parked groups only highlight a lane here. The overview and the group's own page report it if they can't be read.
+    // Here a parked group only marks a line as stuck. If they can't be read, the overview and the group's page say so.
     Promise.all(
       catalog.queues.map((queue) => readSection(() => listParkedGroups(source, queue, 2))),
     ),
   ]);
   const holdups = { held, blocked: joinSections(blocked), parked: parked.flatMap(listItems) };
   const fronts = await findGroups(source, holdups, 10);
-  return fronts.kind === 'failed'
-    ? fronts
-    : { ...fronts, value: describeGroupLines(source, fronts.value, holdups) };
+  return mapSection(fronts, (value) => describeGroupLines(source, value, holdups));
 }
 
 /** Reads up to `most` groups: first the held ones, then those that a queue has parked, then those with the longest wait. */
@@ -59,8 +66,8 @@ export function findGroups(
         listGroupNames(catalog).map((name) => formatLine('group', name, group)),
       )
       .filter((line) => lines.includes(line));
-    const holdups = { held: listItems(held), lines: [...new Set([...parkedLines, ...lines])] };
-    const { fronts, isCutOff } = await readGroupFronts(backend.store, holdups, most);
+    const toRead = { held: listItems(held), lines: [...new Set([...parkedLines, ...lines])] };
+    const { fronts, isCutOff } = await readGroupFronts(backend.store, toRead, most);
     return found(fronts, isCutOff || entries.kind === 'cut-off');
   });
 }
@@ -86,7 +93,7 @@ export async function readGroup(source: JobSource, { name, key }: LineName): Pro
   const [holder] = front.holders.jobs;
   const [causes, lastEnded, parked] = await Promise.all([
     readCauses(source, front),
-    // It only adorns the lane, which says nothing if there is none.
+    // The page only draws this job beside the line, so it can do without it after an error.
     readLastEnded(source, pk, holder).catch(() => undefined),
     readSection(async () => {
       const groups = await listParkedGroupsNamed(source, key);

@@ -47,7 +47,7 @@ export async function readHolders(store: Store, line: string, most: number): Pro
   return { ids, jobs, unreadable: [...unreadable, ...missing.map((id) => ({ id, reason }))] };
 }
 
-/** An entry has a copy of its job's state. That is all that a list shows of a job in a line, so no row is read. */
+/** Reads the first jobs that wait. Each entry of a line has a copy of its job's state, so their own rows are not read. */
 export async function readWaiting(
   store: Store,
   line: string,

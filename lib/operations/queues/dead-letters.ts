@@ -40,7 +40,7 @@ export const maxPassedOver = 20_000;
 
 /**
  * Lists the first dead letters of a queue with their bodies. That hides them from others for a moment, so never poll it.
- * It is cut off if SQS counts more than it has delivered, as it does if a group has more than ten.
+ * SQS delivers at most ten messages of a group, so the list can be cut off although it is short.
  */
 export async function listDeadLetters(
   source: QueueSource,

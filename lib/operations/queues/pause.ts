@@ -53,15 +53,15 @@ async function planChange(source: Source, { kind, queue: name }: PauseAction) {
   const { pending, final } = mappingStates[kind];
   // Lambda rejects an update while the same change is under way.
   const updates = mappings.filter(({ state }) => state !== pending && state !== final);
-  const refuse = (outcome: Outcome['kind'], message: Text) => ({ kind: outcome, message });
+  const createOutcome = (outcome: Outcome['kind'], message: Text) => ({ kind: outcome, message });
   let obstacle: Outcome | undefined;
   if (mappings.length === 0)
-    obstacle = refuse(
+    obstacle = createOutcome(
       'refused',
       say`No event source mapping reads ${queue.name}, so there is nothing to ${kind}. If containers read it, scale their service instead.`,
     );
   else if (updates.length === 0)
-    obstacle = refuse(
+    obstacle = createOutcome(
       'unchanged',
       say`There is nothing to ${kind}: that is already done or under way.`,
     );

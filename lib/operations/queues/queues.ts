@@ -2,7 +2,7 @@ import { elapsed, type Instant } from '../../core/time.ts';
 import type { QueueDescription } from '../../ports/queue-admin.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatAge, formatCount } from '../format.ts';
-import { found, mapSection, readSection, type Section } from '../section.ts';
+import { found, listItems, mapSection, readSection, type Section } from '../section.ts';
 import type { CatalogQueue, Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
 import { findQueue } from './find-queue.ts';
@@ -28,7 +28,8 @@ export async function readQueue(source: Source, name: string): Promise<QueueView
 export async function checkQueues(
   source: Source,
 ): Promise<Findings & { readonly parked: readonly ParkedGroupView[] }> {
-  // Lambda allows an account only 15 requests a second to its control plane (developer guide, "Lambda quotas").
+  // Only Lambda knows whether a queue is paused, and it allows an account 15 such requests a second (developer guide,
+  // "Lambda quotas"). So we ask only about a queue whose messages wait while none is in flight.
   const isStalled = ({ waiting, inFlight }: QueueDescription) => waiting > 0 && inFlight === 0;
   const views = await Promise.all(
     source.catalog.queues.map((queue) =>
@@ -42,7 +43,7 @@ export async function checkQueues(
     alerts: alertsByQueue.flat(),
     checks:
       healthy > 0 ? [{ name, detail: `${healthy} without dead letters or parked groups` }] : [],
-    parked: views.flatMap(({ parked }) => (parked.kind === 'failed' ? [] : parked.value)),
+    parked: views.flatMap(({ parked }) => listItems(parked)),
   };
 }
 
@@ -112,7 +113,7 @@ function describeFailures(
   { name, deadLetters, parked }: QueueView,
   now: Instant,
 ): { severity: Alert['severity']; title: Text; detail: Text } | undefined {
-  const groups = parked.kind === 'failed' ? [] : parked.value;
+  const groups = listItems(parked);
   const letters = (deadLetters.kind !== 'failed' && deadLetters.value) || 0;
   const more = parked.kind === 'cut-off' ? 'more than ' : '';
   const counts = [

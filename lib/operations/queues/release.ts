@@ -10,16 +10,16 @@ import { locateGroup, readParkedGroup } from './parked-groups.ts';
 import type { GroupAction, ParkedGroupView } from './views.ts';
 
 /** A group to which the action applies, or the reason why it doesn't. */
-type Check =
+type GroupLookup =
   | { readonly kind: 'possible'; readonly queue: CatalogQueue; readonly parked: ParkedGroupView }
   | (Outcome & { readonly kind: 'stale' | 'refused' });
 
 export async function previewGroupAction(source: Source, action: GroupAction): Promise<Preview> {
   const { kind, queue, group, messages, reason } = action;
-  const check = await checkAction(source, action);
+  const lookup = await lookUpGroup(source, action);
   const button = kind === 'drop' ? 'Drop' : 'Release';
   const subject =
-    check.kind === 'possible' ? describeMessages(check.parked, action) : `group ${group}`;
+    lookup.kind === 'possible' ? describeMessages(lookup.parked, action) : `group ${group}`;
   const options = [
     ...(messages === 'first' ? ['--first'] : []),
     ...(kind === 'drop' ? ['--reason', reason || 'REASON'] : []),
@@ -27,8 +27,8 @@ export async function previewGroupAction(source: Source, action: GroupAction): P
   return {
     title: `${button} ${subject}?`,
     button,
-    effects: check.kind === 'possible' ? listEffects(check.parked, action) : [check.message],
-    isPossible: check.kind === 'possible',
+    effects: lookup.kind === 'possible' ? listEffects(lookup.parked, action) : [lookup.message],
+    isPossible: lookup.kind === 'possible',
     confirmation: kind === 'drop' ? source.name : undefined,
     command: formatCommand(source, ['groups', kind, queue, group, ...options]),
   };
@@ -47,10 +47,10 @@ export async function applyGroupAction(source: Source, action: GroupAction): Pro
   const { kind, messages, reason = '' } = action;
   if (kind === 'drop' && reason === '')
     throw permanent('reason-missing', "give a reason for the drop, because it can't be undone");
-  const check = await checkAction(source, action);
-  if (check.kind !== 'possible') return check;
+  const lookup = await lookUpGroup(source, action);
+  if (lookup.kind !== 'possible') return lookup;
 
-  const { queue, parked } = check;
+  const { queue, parked } = lookup;
   const { arn } = await queues.describe(queue.address);
   const hash = sha256([parked.group, parked.version, kind, messages].join(' '));
   const message = await storeReleaseRequest(
@@ -69,7 +69,7 @@ export async function applyGroupAction(source: Source, action: GroupAction): Pro
   };
 }
 
-async function checkAction(source: Source, action: GroupAction): Promise<Check> {
+async function lookUpGroup(source: Source, action: GroupAction): Promise<GroupLookup> {
   const queue = await findQueue(source, action.queue);
   const parked = await readParkedGroup(source.backend.store, queue, toMessageGroupId(action.group));
   if (parked === undefined) return refuseOpenGroup(action);
@@ -79,7 +79,7 @@ async function checkAction(source: Source, action: GroupAction): Promise<Check> 
   return { kind: 'stale', message };
 }
 
-function refuseOpenGroup({ queue, group, version }: GroupAction): Check & Outcome {
+function refuseOpenGroup({ queue, group, version }: GroupAction): GroupLookup & Outcome {
   const message = say`The group ${group} of ${queue} is not parked.`;
   return { kind: version === undefined ? 'refused' : 'stale', message };
 }

@@ -1,8 +1,6 @@
-// What the pages for queues, schedules and events show, and what an operator can ask for there.
+// What the pages for queues show, and what an operator can ask for there.
 
-import type { JobId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
 import type { Found, Section } from '../section.ts';
 import type { CatalogQueue } from '../source.ts';
 
@@ -59,44 +57,6 @@ export interface DeadLetterView {
   readonly reason: string;
   readonly attempt: number | undefined;
   readonly body: string;
-}
-
-export interface ScheduleView {
-  /** As in `report/nightly`. */
-  readonly id: string;
-  readonly job: string;
-  readonly cron: string;
-  readonly timeZone: string;
-  readonly nextTick: Instant;
-  /** `new` means that the function for schedules has not seen it yet, which takes up to a minute. */
-  readonly state: 'new' | 'on-time' | 'overdue';
-  readonly skippedTicks: number;
-  readonly lastTick: Instant | undefined;
-  /** The job of the last tick. It has no status once it has expired. */
-  readonly lastJob:
-    | { readonly id: JobId; readonly status: JobRow['status'] | undefined }
-    | undefined;
-}
-
-/** The events that one target has not accepted. */
-export interface TargetBacklog {
-  readonly target: string;
-  /** Oldest first, so the first one gives the age of the backlog. */
-  readonly events: readonly UnpublishedEvent[];
-}
-
-/** The first event of a job that its target has not accepted. The job's later events wait behind it. */
-export interface UnpublishedEvent {
-  readonly event: string;
-  readonly job: JobId;
-  readonly jobKey: string;
-  readonly type: string;
-  readonly target: string;
-  readonly time: Instant;
-  /** When the timer sends it again. */
-  readonly nextTry: Instant | undefined;
-  /** What AWS answered to the last try. */
-  readonly error: string | undefined;
 }
 
 /** `previewQueueAction` and `applyQueueAction` take the same request. `queue` is a name from the catalog. */

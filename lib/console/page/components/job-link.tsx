@@ -1,5 +1,6 @@
 import type { JobSummary } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
+import { capitalize } from '../format.ts';
 import { getJobLook } from './looks.ts';
 
 export function JobLink({ job }: { job: JobSummary }) {
@@ -19,9 +20,7 @@ export function Status({ job }: { job: JobSummary }) {
   return (
     <>
       <StatusIcon job={job} />
-      <span class={`status ${getJobLook(job).tone}`}>
-        {job.status.replace(/^./, (letter) => letter.toUpperCase())}
-      </span>
+      <span class={`status ${getJobLook(job).tone}`}>{capitalize(job.status)}</span>
     </>
   );
 }

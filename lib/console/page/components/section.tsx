@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact';
+import { formatNumber } from '../../../operations/format.ts';
 import type { UnreadableJob } from '../../../operations/jobs/views.ts';
 import type { Section } from '../../../operations/section.ts';
-import { formatNumber, formatTotal } from '../format.ts';
+import { formatSectionCount } from '../format.ts';
 import { Banner } from './banner.tsx';
 
 interface ListProps<Item> {
@@ -58,6 +59,6 @@ export function Count({ section, isProblem }: { section: Section<number>; isProb
         not read
       </span>
     );
-  const text = formatTotal(section.value, section.kind);
+  const text = formatSectionCount(section.value, section.kind);
   return isProblem && section.value > 0 ? <b class="red">{text}</b> : <span>{text}</span>;
 }

@@ -1,8 +1,8 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Duration } from '../../../core/time.ts';
-import { formatAge } from '../../../operations/format.ts';
-import { formatDistance, formatFullTime, formatTime } from '../format.ts';
+import { formatAge, formatDistance } from '../../../operations/format.ts';
+import { formatFullTime, formatTime } from '../format.ts';
 
 /** The source's time when the page was read. The browser's clock won't do, because the playground has its own. */
 export const NowContext = createContext(0);

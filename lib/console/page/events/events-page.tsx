@@ -1,5 +1,5 @@
+import type { TargetBacklog, UnpublishedEvent } from '../../../operations/events.ts';
 import { formatCount } from '../../../operations/format.ts';
-import type { TargetBacklog, UnpublishedEvent } from '../../../operations/queues/views.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';

@@ -1,4 +1,5 @@
 import type { JobChange, JobDetails } from '../../../operations/jobs/views.ts';
+import { listItems } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
 import { Card } from '../components/card.tsx';
 import { CopyButton } from '../components/copy-button.tsx';
@@ -14,7 +15,7 @@ const columns: readonly Column<JobChange>[] = [
 
 export function ChangesCard({ details }: { details: JobDetails }) {
   const { job, parent, limit, changes, refusedWrites } = details;
-  const refused = refusedWrites.kind === 'failed' ? [] : refusedWrites.value;
+  const refused = listItems(refusedWrites);
   const rows = [...changes, ...refused].sort((a, b) => a.time - b.time);
   return (
     <Card title="Events and changes">

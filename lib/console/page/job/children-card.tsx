@@ -1,10 +1,10 @@
 import { Fragment } from 'preact';
+import { formatNumber } from '../../../operations/format.ts';
 import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
 import { Heading } from '../components/card.tsx';
 import { JobLink, StatusIcon } from '../components/job-link.tsx';
 import { Unreadable, UnreadableJobs } from '../components/section.tsx';
 import { Table } from '../components/table.tsx';
-import { formatNumber, formatTotal } from '../format.ts';
 
 /** Has a part for each `job.all` or `job.call`. */
 export function ChildrenCard({
@@ -16,8 +16,8 @@ export function ChildrenCard({
 }) {
   return (
     <section class="card">
-      {steps.map(({ span, name, count, progress }) => (
-        <Fragment key={span}>
+      {steps.map(({ spanId, name, count, progress }) => (
+        <Fragment key={spanId}>
           <Heading title="Children" note={`${formatNumber(count)} in ${name}`} />
           {progress === undefined && (
             <p class="note">
@@ -30,23 +30,21 @@ export function ChildrenCard({
           {progress?.kind === 'failed' && (
             <Unreadable subject="the children" reason={progress.reason} />
           )}
-          {progress && progress.kind !== 'failed' && (
-            <Progress progress={progress.value} kind={progress.kind} />
-          )}
+          {progress && progress.kind !== 'failed' && <Progress progress={progress.value} />}
         </Fragment>
       ))}
     </section>
   );
 }
 
-function Progress({ progress, kind }: { progress: ChildrenProgress; kind: 'read' | 'cut-off' }) {
+function Progress({ progress }: { progress: ChildrenProgress }) {
   const { succeeded, failed, open, examples, unreadable } = progress;
   return (
     <>
       <p class="note buttons">
-        {failed > 0 && <span class="pill red">{formatTotal(failed, kind)} failed</span>}
+        {failed > 0 && <span class="pill red">{formatNumber(failed)} failed</span>}
         {open > 0 && <span class="pill blue">{formatNumber(open)} open</span>}
-        <span class="pill green">{formatTotal(succeeded, kind)} succeeded</span>
+        <span class="pill green">{formatNumber(succeeded)} succeeded</span>
       </p>
       <UnreadableJobs jobs={unreadable} />
       {examples.length > 0 && (

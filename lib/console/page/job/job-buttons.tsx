@@ -43,7 +43,7 @@ export function OfferButtons({ offers, hasPrimary }: OfferButtonsProps) {
       {offers.map((offer, index) => (
         <ActionButton
           key={`${offer.job.id} ${offer.label}`}
-          label={offer.label.replace(/…$/, '')}
+          label={offer.label}
           Icon={offer.kind === 'retry' ? RotateCw : undefined}
           isPrimary={hasPrimary && index === 0 && !['cancel', 'copy'].includes(offer.kind)}
           alwaysOpensDialog={

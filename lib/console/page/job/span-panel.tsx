@@ -53,10 +53,7 @@ function SpanContent({ span, spans }: { span: Span; spans: JobData['spans'] }) {
   const data = spans.value[span.id];
   if (data === undefined && span.state === 'failed')
     return <small>The message of this failure is not stored any more.</small>;
-  if (data === undefined)
-    return spans.kind === 'cut-off' ? (
-      <small>Some large values of this job were not read.</small>
-    ) : null;
+  if (data === undefined) return null;
   return (
     <>
       {data.failure && <FailureMessage failure={data.failure} />}

@@ -15,7 +15,7 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
   const now = useNow();
   const marks = placeMarks(rows, now);
   const positions = new Map(marks.map(({ time, position }) => [time, position]));
-  // Further out, its label would touch those of the two ends.
+  // The axis shows one time between its two ends. Outside this range, that label would touch theirs.
   const tick = marks.find(({ position }) => position > 28 && position < 56);
   return (
     <section class="waterfall" aria-label="Steps, waits and attempts">
@@ -37,7 +37,7 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
             <span class="track">
               {tick && <i class="tick" style={{ left: `${tick.position}%` }} />}
               <i class={getBarClass(span)} style={{ left: `${left}%`, width: `${width}%` }}>
-                <EndedChildren step={childSteps.find((step) => step.span === span.id)} />
+                <EndedChildren step={childSteps.find((step) => step.spanId === span.id)} />
               </i>
             </span>
           </button>
@@ -103,6 +103,6 @@ function EndedChildren({ step }: { step: ChildrenView | undefined }) {
 
 function getBarClass(span: Span): string {
   const open = span.end === undefined ? ' open' : '';
-  if (span.parts.length > 0) return `bar span${open}`;
+  if (span.parts.length > 0) return `bar parent${open}`;
   return `bar ${isWork(span) ? getSpanLook(span).tone : 'wait'}${open}`;
 }

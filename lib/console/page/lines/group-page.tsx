@@ -1,4 +1,5 @@
 import type { Cause, GroupLine, GroupView } from '../../../operations/jobs/views.ts';
+import { listItems } from '../../../operations/section.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
@@ -59,7 +60,7 @@ function StuckPill({ line: { isStuck, since } }: { line: GroupLine }) {
 }
 
 function Chain({ view: { causes, parked } }: { view: GroupView }) {
-  const hints = parked.kind === 'failed' ? [] : parked.value;
+  const hints = listItems(parked);
   return (
     <>
       {causes.length === 0 && (

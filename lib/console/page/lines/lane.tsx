@@ -1,11 +1,14 @@
 import type { GroupLine, JobSummary } from '../../../operations/jobs/views.ts';
+import { listItems } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
 import { getJobLook, type Tone } from '../components/looks.ts';
 import { Time } from '../components/time.tsx';
 
+// A *lane* is the drawing of a line: the job that holds the group, and those that wait behind it.
+
 const toJob = ({ id }: JobSummary) => toAddress({ kind: 'job', id });
 
-/** Draws the holder of a group at the gate, and the next two jobs behind it. */
+/** Draws the holder of a group, and the next two jobs behind it. */
 export function SmallLane({ line }: { line: GroupLine }) {
   return (
     <div class="lane">
@@ -18,11 +21,13 @@ export function SmallLane({ line }: { line: GroupLine }) {
           </a>
         );
       })}
-      {listWaiting(line, 2).map((job) => (
-        <a key={job.id} href={toJob(job)}>
-          <span>{job.key}</span>
-        </a>
-      ))}
+      {listItems(line.waiting)
+        .slice(0, 2)
+        .map((job) => (
+          <a key={job.id} href={toJob(job)}>
+            <span>{job.key}</span>
+          </a>
+        ))}
       <Rest line={line} shown={2} />
     </div>
   );
@@ -44,14 +49,16 @@ export function LargeLane({
             <small>holds the group</small>
           </a>
         ))}
-        {listWaiting(line, 6).map((job) => (
-          <a key={job.id} href={toJob(job)}>
-            <b>{job.key}</b>
-            <small>
-              <Time time={job.changedAt} as="age" />
-            </small>
-          </a>
-        ))}
+        {listItems(line.waiting)
+          .slice(0, 6)
+          .map((job) => (
+            <a key={job.id} href={toJob(job)}>
+              <b>{job.key}</b>
+              <small>
+                <Time time={job.changedAt} as="age" />
+              </small>
+            </a>
+          ))}
         <Rest line={line} shown={6} />
       </div>
       {lastEnded && (
@@ -81,10 +88,6 @@ function Rest({ line: { waiting }, shown }: { line: GroupLine; shown: number }) 
   const count = Math.max(0, waiting.value.length - shown);
   if (count === 0) return waiting.kind === 'cut-off' ? <small>more</small> : null;
   return <small>{waiting.kind === 'read' ? `+${count}` : `${count}+ more`}</small>;
-}
-
-function listWaiting({ waiting }: GroupLine, count: number): readonly JobSummary[] {
-  return waiting.kind === 'failed' ? [] : waiting.value.slice(0, count);
 }
 
 function getHolderTone({ isStuck }: GroupLine, holder: JobSummary): Tone {

@@ -1,4 +1,5 @@
 import type { JobSummary, LineView } from '../../../operations/jobs/views.ts';
+import { listItems } from '../../../operations/section.ts';
 import { JobLink, Status } from '../components/job-link.tsx';
 import { Unreadable, UnreadableJobs } from '../components/section.tsx';
 import { Sentence } from '../components/sentence.tsx';
@@ -20,7 +21,7 @@ const columns: readonly Column<JobSummary>[] = [
 
 /** Lists the holders of a group or a limit, and then the jobs that wait. */
 export function LineTable({ line: { holders, waiting, unreadable } }: { line: LineView }) {
-  const rows = [...holders, ...(waiting.kind === 'failed' ? [] : waiting.value)];
+  const rows = [...holders, ...listItems(waiting)];
   const place: Column<JobSummary> = {
     title: 'LinkTarget',
     class: 'tight',

@@ -1,6 +1,7 @@
+import { formatNumber } from '../../../operations/format.ts';
 import type { LimitLine, LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
-import { formatNumber, formatTotal } from '../format.ts';
+import { formatSectionCount } from '../format.ts';
 
 interface SlotsProps {
   readonly limit: LimitView;
@@ -32,5 +33,5 @@ export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps)
 function describeLine({ waiting }: LimitLine): string {
   if (waiting.kind === 'failed') return 'line not read';
   if (waiting.kind === 'read' && waiting.value.length === 0) return 'no line';
-  return `${formatTotal(waiting.value.length, waiting.kind)} in line`;
+  return `${formatSectionCount(waiting.value.length, waiting.kind)} in line`;
 }

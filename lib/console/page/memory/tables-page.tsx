@@ -1,8 +1,8 @@
+import { formatNumber } from '../../../operations/format.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
-import { formatNumber } from '../format.ts';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 

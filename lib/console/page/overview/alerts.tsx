@@ -17,7 +17,8 @@ const icons = {
 const tones = { error: 'red', warning: 'amber', unknown: 'grey' } as const;
 
 export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
-  // A title has counts and ages, so as a key it would take the focus from its button whenever they change.
+  // If an alert's key changes, Preact replaces its button, which loses the focus. A title has counts and ages that change
+  // with each read, so the key is the alert's kind and its link, with a number if several have the same.
   const subjects = alerts.map(({ kind, link }) => `${kind} ${link ? toAddress(link.to) : ''}`);
   return (
     <ul class="card findings">

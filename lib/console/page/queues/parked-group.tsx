@@ -71,7 +71,7 @@ export function ParkedHintFinding({ hint }: { hint: ParkedHint }) {
   );
 }
 
-function ReleaseButton({ parked }: { parked: ParkedGroupView | ParkedHint }) {
+function ReleaseButton({ parked }: { parked: ParkedGroupView }) {
   const { queue, group, version, messages } = parked;
   const request = { kind: 'release', queue, group, version, messages: 'all' } as const;
   return (

@@ -1,11 +1,10 @@
-import { formatCount } from '../../../operations/format.ts';
+import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Unreadable } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
-import { formatNumber } from '../format.ts';
 import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';

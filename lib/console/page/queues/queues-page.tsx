@@ -1,5 +1,5 @@
 import type { QueueView } from '../../../operations/queues/views.ts';
-import { mapSection } from '../../../operations/section.ts';
+import { countItems, mapSection } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
@@ -40,9 +40,7 @@ const columns: readonly Column<QueueView>[] = [
   {
     title: 'Parked groups',
     class: 'number',
-    render: ({ parked }) => (
-      <Count section={mapSection(parked, ({ length }) => length)} isProblem />
-    ),
+    render: ({ parked }) => <Count section={countItems(parked)} isProblem />,
   },
   {
     title: 'Dead letters',

@@ -1,4 +1,4 @@
-import type { ScheduleView } from '../../../operations/queues/views.ts';
+import type { ScheduleView } from '../../../operations/schedules.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { looks } from '../components/looks.ts';
