@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto';
 import { basename, dirname } from 'node:path';
+import { createToken } from '../console/access.ts';
 import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';
 import { DevServer, type DevSettings } from '../dev/dev.ts';
@@ -28,7 +28,7 @@ export interface RunningDev extends AsyncDisposable {
  * @throws Failure `port-taken`, or as {@link DevServer.start} does
  */
 export async function startDevWithConsole(settings: DevConsoleSettings): Promise<RunningDev> {
-  const { emulator, port = 0, token = randomBytes(16).toString('base64url') } = settings;
+  const { emulator, port = 0, token = createToken() } = settings;
   const services = emulator ?? new MemoryServices();
   const memory = services instanceof MemoryServices ? services : undefined;
   const server = new DevServer({ ...settings, services });

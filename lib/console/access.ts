@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isEqualInConstantTime } from '../core/constant-time.ts';
 
@@ -31,6 +32,8 @@ export function checkAccess(
     return deny(415, `the Content-Type must be application/json, got ${contentType}`);
   return { kind: 'allowed' } as const;
 }
+
+export const createToken = (): string => randomBytes(16).toString('base64url');
 
 export const securityHeaders = {
   'content-security-policy':

@@ -1,11 +1,10 @@
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { permanent } from '../core/failure.ts';
-import { checkAccess, securityHeaders } from './access.ts';
+import { checkAccess, createToken, securityHeaders } from './access.ts';
 import { loadPageFiles } from './page-files.ts';
 import { createApi } from './routes.ts';
 import type { ConsoleSource } from './source.ts';
@@ -33,7 +32,7 @@ export async function startConsoleServer(
   source: ConsoleSource,
   settings: ServerSettings = {},
 ): Promise<ConsoleServer> {
-  const { token = randomBytes(16).toString('base64url'), routes } = settings;
+  const { token = createToken(), routes } = settings;
   const server = createServer();
   const port = await listen(server, settings.port ?? 0);
 

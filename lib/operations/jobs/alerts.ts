@@ -9,9 +9,9 @@ import { describeGroupLine, type GroupFront, holdsAfterFailure } from '../lines/
 import { type Holdups, isParked } from '../lines/groups.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { code, joinSentences, link, say, type Text } from '../text.ts';
+import { code, joinSentences, say, type Text } from '../text.ts';
 import type { DueEntry } from './indexes.ts';
-import { formatTotal, nameJob } from './phrases.ts';
+import { formatTotal, linkId, nameJob } from './phrases.ts';
 import { readRows } from './rows.ts';
 import { describeState, overdueAfter } from './state.ts';
 
@@ -54,7 +54,7 @@ export function checkGroups(
       kind: 'group',
       severity: 'error',
       title: say`Failed jobs hold ${formatTotal(others, others.value.length < held.value.length ? 'other group' : 'group')}`,
-      detail: say`The oldest is ${link(oldest.id, { kind: 'job', id: oldest.id })}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
+      detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
     });
   return { alerts, checks: [] };

@@ -11,7 +11,7 @@ import { joinSentences, link, listParts, say, type Text, time } from '../text.ts
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import { findLimit, formatKey, formatTotal, linkGroup, nameJob } from './phrases.ts';
+import { findLimit, formatKey, formatTotal, linkGroup, linkId, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
@@ -93,8 +93,6 @@ function describeSlots({ ids, jobs }: Holders): Text {
   });
   return say`, whose ${ids.length === 1 ? 'slot is' : `${ids.length} slots are`} taken by ${listParts(names)}`;
 }
-
-const linkId = (id: JobId) => link(id, { kind: 'job', id });
 
 function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: JobRow): Text {
   const progress = children.flatMap(({ progress }) =>

@@ -1,5 +1,6 @@
 // The names and phrases that several sentences about jobs share.
 
+import type { JobId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow, JobState } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
@@ -19,7 +20,10 @@ export function nameJob(job: JobState): Text {
   return say`${job.kind} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
 }
 
-/** @param line - the partition key of a line */
+/** Links to a job whose row was not read, so that its key is unknown. */
+export const linkId = (id: JobId): TextPart => link(id, { kind: 'job', id });
+
+/** Returns the name of a group or a limit. @param line - the partition key of its line */
 export const getLineName = (line: string): string => line.split('#')[1] ?? '';
 
 export function findGroup({ group, groupId }: JobState): LineName | undefined {
@@ -28,6 +32,11 @@ export function findGroup({ group, groupId }: JobState): LineName | undefined {
 
 export function findLimit({ limit }: JobState): LineName | undefined {
   return limit && { name: getLineName(limit.line), key: limit.key };
+}
+
+export function nameLineWaits(job: JobRow) {
+  const limit = findLimit(job)?.name;
+  return { turn: 'Its turn', slot: `Slot of ${limit}`, rate: `Rate of ${limit}` };
 }
 
 export function linkGroup(job: JobState): TextPart | undefined {
@@ -70,8 +79,11 @@ export function describeSavedSteps(job: JobRow): Text | undefined {
     : say`Its steps ${listParts(names)} are saved`;
 }
 
-/** `job.all` starts its children in a step of its own, which the user's code doesn't name. */
+/** Leaves out the steps that the user's code has not named. */
 function listSavedSteps(job: JobRow): readonly string[] {
-  const starts = listRecords(job, 'wait').map(([name]) => `${name} (start)`);
+  const starts = listRecords(job, 'wait').map(([name]) => nameStartStep(name));
   return listRecords(job, 'step').flatMap(([name]) => (starts.includes(name) ? [] : name));
 }
+
+/** `job.all` and `job.call` create their children in a step of their own, which has this name. */
+export const nameStartStep = (name: string): string => `${name} (start)`;

@@ -7,7 +7,7 @@ import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
 import { formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
-import { findLimit, formatTotal } from './phrases.ts';
+import { formatTotal, nameLineWaits, nameStartStep } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
@@ -55,7 +55,7 @@ function listSteps(job: JobRow): readonly Span[] {
   const saved = listRecords(job, 'step').toSorted(([, a], [, b]) => a.rank - b.rank);
   const failing = (job.attempts ?? []).flatMap(({ step }) => step ?? []);
   const ofChildren = listRecords(job, 'wait').flatMap(([name, { children }]) =>
-    children === undefined ? [] : [name, `${name} (start)`],
+    children === undefined ? [] : [name, nameStartStep(name)],
   );
   const names = new Set([...saved.map(([name]) => name), ...failing]);
   return [...names]
@@ -124,7 +124,7 @@ function describeChildren(job: JobRow, name: string, step: string) {
     kind: 'children',
     note: formatTotal(record?.count ?? 0, 'child', 'children'),
     facts: [],
-    parts: [...listAttempts(job, `${name} (start)`), ...listAttempts(job, name)],
+    parts: [...listAttempts(job, nameStartStep(name)), ...listAttempts(job, name)],
     ...(record && { start: record.time }),
     ...(hasFailed && { state: 'failed' as const }),
   } as const;
@@ -186,11 +186,6 @@ function createAttempt({
   } as const;
 }
 
-function nameWaits(job: JobRow) {
-  const limit = findLimit(job)?.name;
-  return { turn: 'Its turn', slot: `Slot of ${limit}`, rate: `Rate of ${limit}` };
-}
-
 function listLineWaits(job: JobRow): readonly Span[] {
   const waits = [
     ['turn', job.waitedForTurn],
@@ -201,7 +196,14 @@ function listLineWaits(job: JobRow): readonly Span[] {
   return waits.flatMap(([kind, times]) => {
     if (times === undefined || times[1] <= times[0]) return [];
     const [start, end] = times;
-    return createSpan({ id: kind, kind, name: nameWaits(job)[kind], state: 'done', start, end });
+    return createSpan({
+      id: kind,
+      kind,
+      name: nameLineWaits(job)[kind],
+      state: 'done',
+      start,
+      end,
+    });
   });
 }
 
@@ -209,7 +211,7 @@ function listLineWaits(job: JobRow): readonly Span[] {
 function listCurrentWait(job: JobRow, now: Instant): readonly Span[] {
   const { wakeAt = now, generation, changedAt: start } = job;
   const names: Partial<Record<Span['kind'], string>> = {
-    ...nameWaits(job),
+    ...nameLineWaits(job),
     queued: 'A worker',
     retry: 'Next attempt',
     ...(generation === 0 && { time: 'Its start' }),

@@ -6,12 +6,12 @@ import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { formatError } from '../format.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
-import { describeSavedSteps, formatKey, formatTotal, nameJob } from '../jobs/phrases.ts';
+import { describeSavedSteps, formatKey, formatTotal, linkId, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
-import { joinSentences, link, say, type Text, time } from '../text.ts';
+import { joinSentences, say, type Text, time } from '../text.ts';
 import { findTurnStart, holdsAfterFailure } from './group-lines.ts';
 import { type LineFront, readHolders } from './line-front.ts';
 
@@ -127,6 +127,6 @@ async function findBlocker(
 }
 
 function describeUnreadable({ id, reason }: UnreadableJob): Cause {
-  const title = say`Could not read ${link(id, { kind: 'job', id })}, which holds up the others`;
+  const title = say`Could not read ${linkId(id)}, which holds up the others`;
   return { kind: 'unreadable', title, detail: say`The reason: ${reason}.`, offers: [] };
 }

@@ -6,7 +6,7 @@ import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import type { Store } from '../../ports/store.ts';
 import type { DueEntry } from '../jobs/indexes.ts';
-import { findGroup, findLimit, formatWakeUp } from '../jobs/phrases.ts';
+import { findGroup, formatWakeUp, nameLineWaits } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';
 import type { GroupLine, LineName } from '../jobs/views.ts';
@@ -92,15 +92,12 @@ export const findTurnStart = ({ waitedForTurn, submittedAt }: JobRow): Instant =
 function nameCause(holder: JobRow, now: Instant): string {
   const { reason } = holder;
   const when = formatWakeUp(holder, now);
-  const limit = findLimit(holder)?.name;
   const causes = {
     time: `Goes on ${when}`,
     notification: 'Notification',
     children: 'Children',
     retry: `Retry ${when}`,
-    turn: 'Its turn',
-    slot: `Slot of ${limit}`,
-    rate: `Rate of ${limit}`,
+    ...nameLineWaits(holder),
   };
   return reason === undefined ? describeState(holder, now).label : causes[reason];
 }

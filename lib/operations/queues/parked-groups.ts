@@ -13,6 +13,7 @@ import {
   parseParkedGroup,
   parseParkedMessage,
 } from '../../queue/parked-group.ts';
+import { queryRows } from '../jobs/indexes.ts';
 import { cutOff, type Found, found } from '../section.ts';
 import type { CatalogQueue, JobSource, Source } from '../source.ts';
 import { findQueue, getSqsName } from './find-queue.ts';
@@ -38,11 +39,11 @@ export async function listParkedGroupsWithReasons(
 ): Promise<Found<readonly ParkedGroupWithReason[]>> {
   if (!canPark(queue) || !backend.store.knows(tables.messages)) return found([]);
   const { pk } = parkedListKey(locateGroup(queue, ''));
-  const ids: string[] = [];
-  for await (const { sk } of backend.store.query(tables.messages, { pk, limit: limit + 1 }))
-    ids.push(String(sk));
-  const { kind, value } = cutOff(ids, limit);
-  const groups = await Promise.all(value.map((id) => readParkedGroup(backend.store, queue, id)));
+  const rows = await queryRows(backend.store, { pk, limit: limit + 1 }, tables.messages);
+  const { kind, value } = cutOff(rows, limit);
+  const groups = await Promise.all(
+    value.map(({ sk }) => readParkedGroup(backend.store, queue, String(sk))),
+  );
   // A group that was reopened after the query is left out.
   const parked = groups.filter((group) => group !== undefined);
   return { kind, value: parked.sort((a, b) => a.parkedAt - b.parkedAt) };
