@@ -63,7 +63,7 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
   it('lets a bundled app submit its job to dev', async () => {
     await using dev = project.startDev();
     await project.shell(
-      'npx esbuild functions/sign-up.ts --bundle --minify --platform=node --outfile=build/app.js',
+      'npx esbuild functions/sign-up.ts --bundle --minify --platform=node --external:@aws-sdk/* --outfile=build/app.js',
     );
     await dev.waitForOutput(/^console /m);
 

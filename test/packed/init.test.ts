@@ -69,7 +69,9 @@ describe('the project that lanekeeper init writes, with ES modules and Vitest', 
     await dev.waitForOutput(/"second-order" waits/);
     saveWaitingJob('new');
     await dev.waitForOutput(/^reloaded[\s\S]*^reloaded/m);
-    await project.shell('npx lanekeeper jobs notify greet second-order go --data true');
+    await project.shell(
+      'npx lanekeeper jobs notify greet second-order --name go --id 1 --data true',
+    );
 
     const [line] = await dev.waitForOutput(/^step of .*\n/m);
     expect(line).toBe('step of the old code, end of the new code\n');
