@@ -23,7 +23,7 @@ const columns: readonly Column<JobSummary>[] = [
 export function LineTable({ line: { holders, waiting, unreadable } }: { line: LineView }) {
   const rows = [...holders, ...listItems(waiting)];
   const place: Column<JobSummary> = {
-    title: 'LinkTarget',
+    title: 'Place',
     class: 'tight',
     render: (_, index) => (index < holders.length ? <b>Holder</b> : index - holders.length + 1),
   };
