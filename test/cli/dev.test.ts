@@ -148,7 +148,7 @@ describe('lanekeeper dev --endpoint', () => {
     const released = await runCli(['groups', 'release', name, 'bob'], { cwd });
 
     expect([sent.code, listed.code]).toEqual([0, 0]);
-    expect(released.stdout).toContain('The group bob of orders is not parked');
+    expect(released.stdout).toContain(`The group bob of ${name} is not parked`);
     await cli.waitForOutput(new RegExp(`^${name}  1 done`, 'm'));
   });
 
