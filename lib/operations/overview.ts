@@ -18,13 +18,15 @@ const severities: readonly Alert['severity'][] = ['error', 'warning', 'unknown']
 /** Lists what needs attention and the checks that passed, with the oldest lines, the counts of jobs, and the limits. */
 export async function readOverview(source: Source): Promise<Overview> {
   const queues = checkQueues(source);
+  const events = checkEvents(source);
   const [{ findings, ...jobs }, ...others] = await Promise.all([
     readJobParts(
       source,
       queues.then(({ parked }) => parked),
+      events.then(({ alerts }) => alerts.length > 0),
     ),
     queues,
-    checkEvents(source),
+    events,
     checkSchedules(source),
   ]);
   const all = [...findings, ...others];
@@ -47,6 +49,7 @@ function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
 async function readJobParts(
   source: Source,
   readingParked: Promise<readonly ParkedGroupView[]>,
+  areEventsLate: Promise<boolean>,
 ): Promise<Omit<Overview, keyof Findings> & { readonly findings: readonly Findings[] }> {
   const {
     backend: { store },
@@ -69,11 +72,12 @@ async function readJobParts(
   ]);
   const now = source.backend.clock.now();
   const overdue = checkOverdue(
-    [unchecked, ...names.flatMap(({ active, waking }) => [active, waking])],
+    joinSections([unchecked, ...names.map(({ waking }) => waking)]),
+    joinSections(names.map(({ active }) => active)),
     now,
   );
   return {
-    findings: [checkGroups(fronts, holdups, now), failed, overdue],
+    findings: [checkGroups(fronts, holdups, await areEventsLate, now), failed, overdue],
     groups: mapSection(fronts, (value) => describeGroupLines(source, value, holdups)),
     jobs: names.map(countTotals),
     limits,

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { defineJob, defineQueue, hours, minutes, permanent } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, minutes, permanent, transient } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
 import { countJobs } from '../../lib/operations/jobs/counts.ts';
@@ -13,6 +13,7 @@ import type { JobsQuery, Overview } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readLimits } from '../../lib/operations/lines/limits.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
+import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import { plantEndedJobs, plantLine } from './plant.ts';
@@ -116,6 +117,62 @@ describe('the overview', () => {
     ]);
   });
 
+  it('doesn’t blame the timer for jobs that wait in a paused queue', async () => {
+    const { local, source, submit } = startProject();
+    await applyQueueAction(source, { kind: 'pause', queue: 'payout' });
+    await submit('a');
+    // In a long queue, the timer skips most jobs. An outage has that effect on a single one.
+    local.faults.outage('timer', hours(1));
+    await local.clock.advance(minutes(9));
+
+    expect(listAlerts(await readOverview(source))).toEqual([
+      expect.stringMatching(/^The queue payout is paused/),
+      expect.stringMatching(/^The workers are behind with 1 job/),
+    ]);
+  });
+
+  it('reports a holder that has been retrying for an hour, however short its delays', async () => {
+    const ping = defineJob({
+      name: 'ping',
+      input: v.string(),
+      group: { key: (host) => host },
+      retry: { maxAttempts: 100 },
+      run: () => Promise.reject(transient('busy', 'later', { retryAfter: minutes(3) })),
+    });
+    const { local, source } = startProject({ jobs: [ping] });
+    for (const key of ['a', 'b']) await local.jobs.submit(ping, { key, input: 'host' });
+    await local.clock.advance(minutes(55));
+    expect(listAlerts(await readOverview(source))).toEqual([]);
+    await local.clock.advance(minutes(10));
+
+    expect(listAlerts(await readOverview(source))).toEqual([
+      expect.stringMatching(/^host has not moved for 65 min/),
+    ]);
+  });
+
+  it('says so if it has examined only some of the lines', async () => {
+    const { source, submit } = startProject();
+    for (const seller of 'abcdef')
+      for (const n of [1, 2]) await submit(`${seller}-${n}`, 'confirm', { seller });
+
+    expect((await readOverview(source)).checks).toContainEqual({
+      name: 'Lines',
+      detail: 'examined only the first 5',
+    });
+  });
+
+  it('doesn’t say that no failed job holds a group while the events of such a job are late', async () => {
+    const { local, source, submit } = startProject();
+    local.faults.outage('events', hours(1));
+    await submit('held', 'fail');
+    await local.clock.advance(minutes(5));
+
+    const { alerts, checks } = await readOverview(source);
+
+    expect(alerts.map(({ kind }) => kind)).toContain('events');
+    expect(checks.map(({ name }) => name)).not.toContain('Failed jobs');
+  });
+
   it.each([
     [/^held#/, 'the groups of jobs', 'Failed jobs'],
     [/^blocked#payout/, 'the groups of jobs', undefined],
@@ -212,6 +269,20 @@ describe('the list of jobs', () => {
     expect((await listKeys(source, { tab: 'waiting' })).toSorted()).toEqual(
       requests.map(({ key }) => key).sort(),
     );
+  });
+
+  it('says so if too many jobs are due in one millisecond to list them all', async () => {
+    const { source } = startProject();
+    const group = { name: 'seller', key: 'ada' };
+    await plantLine(source.backend, { name: 'payout', count: 1_600, group });
+    const { store } = source.backend;
+    expect((await readJobs(source, { tab: 'waiting' })).skipsJobs).toBe(false);
+    const query = store.query.bind(store);
+    vi.spyOn(store, 'query').mockImplementation(async function* (table, settings) {
+      for await (const row of query(table, settings)) yield { ...row, dueAt: 1 };
+    });
+
+    expect((await readJobs(source, { tab: 'waiting' })).skipsJobs).toBe(true);
   });
 
   it('names a malformed job beside the others, and never shows an index that it can’t read as empty', async () => {

@@ -30,9 +30,11 @@ export interface NameIndexes {
 /** No index has the code of a failure. So the rows of this many jobs are read, shared among the names that have any. */
 const sampleSize = 10;
 
+/** @param areEventsLate - a failed job joins the partition `held` only once its event is published */
 export function checkGroups(
   fronts: Section<readonly GroupFront[]>,
   { held, parked }: Holdups,
+  areEventsLate: boolean,
   now: Instant,
 ): Findings {
   const alerts = listItems(fronts).flatMap(
@@ -40,8 +42,14 @@ export function checkGroups(
   );
   if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
   if (held.kind === 'failed') return { alerts, checks: [] };
-  if (held.value.length === 0)
-    return { alerts, checks: [{ name: 'Failed jobs', detail: 'none holds a group' }] };
+  const checks = [
+    ...(held.value.length === 0 && !areEventsLate
+      ? [{ name: 'Failed jobs', detail: 'none holds a group' }]
+      : []),
+    ...(fronts.kind === 'cut-off'
+      ? [{ name: 'Lines', detail: `examined only the first ${fronts.value.length}` }]
+      : []),
+  ];
 
   const reported = listItems(fronts).flatMap(({ holders }) => holders.ids);
   const others = found(
@@ -57,7 +65,7 @@ export function checkGroups(
       detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
     });
-  return { alerts, checks: [] };
+  return { alerts, checks };
 }
 
 function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): Alert | undefined {
@@ -152,27 +160,45 @@ function describeCodes(jobs: readonly JobRow[], now: Instant): readonly Text[] {
     });
 }
 
-/** Reports the jobs that the timer should have handled long ago. @param partitions - those of `due` that the timer reads */
+/**
+ * Reports the jobs that the timer or a worker should have handled long ago.
+ *
+ * @param waits - the partitions in which only the timer can be late
+ * @param active - those of queued and running jobs, which the timer leaves alone on purpose while their queue is long
+ */
 export function checkOverdue(
-  partitions: readonly Section<readonly DueEntry[]>[],
+  waits: Section<readonly DueEntry[]>,
+  active: Section<readonly DueEntry[]>,
   now: Instant,
 ): Findings {
+  const all = joinSections([waits, active]);
+  if (all.kind === 'failed')
+    return { alerts: [reportUnreadable('whether jobs are overdue', all.reason)], checks: [] };
   const isOverdue = ({ dueAt }: DueEntry) => elapsed(dueAt, now) >= overdueAfter;
-  const entries = joinSections(partitions);
-  if (entries.kind === 'failed')
-    return { alerts: [reportUnreadable('whether jobs are overdue', entries.reason)], checks: [] };
+  const isTimerLate = listItems(waits).some(isOverdue);
+  const entries = isTimerLate ? waits : active;
   // A shard may be cut off. But it is read from its oldest entry on, so the oldest overdue job is always among these.
-  const overdue = entries.value.filter(isOverdue).sort((a, b) => a.dueAt - b.dueAt);
+  const overdue = listItems(entries)
+    .filter(isOverdue)
+    .sort((a, b) => a.dueAt - b.dueAt);
   const [oldest] = overdue;
   if (oldest === undefined)
     return { alerts: [], checks: [{ name: 'Waits', detail: 'none is overdue' }] };
   const { id, dueAt } = oldest;
-  const alert: Alert = {
-    kind: 'overdue',
-    severity: 'error',
-    title: say`The timer is late for ${formatTotal(found(overdue, entries.kind === 'cut-off'), 'job')}`,
-    detail: say`The first was due ${formatDistance(dueAt, now)}. Check that the timer's rule is enabled, and its log for errors.`,
-    link: { label: 'Open job', to: { kind: 'job', id } },
-  };
+  const total = formatTotal(found(overdue, entries.kind === 'cut-off'), 'job');
+  const common = { kind: 'overdue', link: { label: 'Open job', to: { kind: 'job', id } } } as const;
+  const alert: Alert = isTimerLate
+    ? {
+        ...common,
+        severity: 'error',
+        title: say`The timer is late for ${total}`,
+        detail: say`The first was due ${formatDistance(dueAt, now)}. Check that the timer's rule is enabled, and its log for errors.`,
+      }
+    : {
+        ...common,
+        severity: 'warning',
+        title: say`The workers are behind with ${total}`,
+        detail: say`Look for a paused queue, or too few workers. If the queue is short, check that the timer runs.`,
+      };
   return { alerts: [alert], checks: [] };
 }

@@ -14,7 +14,7 @@ import type { JobTab } from '../text.ts';
 import { entriesPerShard, queryRows } from './indexes.ts';
 import { getJobName, readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
-import type { JobsQuery, JobsView, UnreadableJob } from './views.ts';
+import type { JobsQuery, JobsView } from './views.ts';
 
 /** The partitions of an index that have the jobs of a query. */
 interface Partitions {
@@ -29,6 +29,7 @@ type Position = `${string}/${JobId}`;
 interface Partition {
   readonly positions: readonly Position[];
   readonly last: string | undefined;
+  readonly skipsJobs?: boolean;
 }
 
 const pageSize = 50;
@@ -54,16 +55,17 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
       `this list has no page after ${JSON.stringify(query.after)}. Begin at its first page`,
     );
   try {
-    const { jobs, unreadable, next } = await readPage(source, query);
+    const { jobs, ...page } = await readPage(source, query);
     const now = source.backend.clock.now();
     const summaries = jobs.map((job) => summarizeJob(job, now));
-    return { jobs: found(summaries, next !== undefined), unreadable, order, next };
+    return { jobs: found(summaries, page.next !== undefined), order, ...page };
   } catch (error) {
     return {
       jobs: { kind: 'failed', reason: formatError(error) },
       unreadable: [],
       order,
       next: undefined,
+      skipsJobs: false,
     };
   }
 }
@@ -72,14 +74,14 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
 export async function readPage(
   source: JobSource,
   query: JobsQuery,
-): Promise<{
-  jobs: readonly JobRow[];
-  unreadable: readonly UnreadableJob[];
-  next: string | undefined;
-}> {
+): Promise<Omit<JobsView, 'jobs' | 'order'> & { readonly jobs: readonly JobRow[] }> {
   const { store } = source.backend;
   const { tab = 'all', name, after } = query;
-  const { positions, next } = await readPositions(store, choosePartitions(source, query), after);
+  const { positions, ...paging } = await readPositions(
+    store,
+    choosePartitions(source, query),
+    after,
+  );
   const ids = positions.map((position) => position.slice(position.indexOf('/') + 1) as JobId);
   // The partition `check` and those of groups have jobs of all names. A job that is changing can be in two partitions.
   const wanted = new Set(ids.filter((id) => name === undefined || getJobName(id) === name));
@@ -87,7 +89,7 @@ export async function readPage(
   return {
     jobs: jobs.filter(({ status }) => statuses[tab]?.includes(status) ?? true),
     unreadable,
-    next,
+    ...paging,
   };
 }
 
@@ -138,12 +140,13 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
       .map((row): Position => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);
     const last = positions[count - 1];
-    if (last === undefined || !isByDue || count === maxTies) return { positions, last };
+    if (last === undefined || !isByDue) return { positions, last };
     // DynamoDB returns the jobs that are due in the same millisecond in any order, so we may have only some of the last
     // millisecond's. The page ends before those. If that leaves nothing, we read more.
     const before = last.slice(0, last.indexOf('/') + 1);
     const hasEarlier = positions.some((position) => isAfter(position) && position < before);
-    return hasEarlier ? { positions, last: before } : readPartition(pk, maxTies);
+    if (hasEarlier) return { positions, last: before };
+    return count === maxTies ? { positions, last, skipsJobs: true } : readPartition(pk, maxTies);
   }
   const partitions = await Promise.all(keys.map((pk) => readPartition(pk)));
 
@@ -155,8 +158,12 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
     .filter(isOnPage)
     .sort(compare);
   const positions = candidates.slice(0, pageSize);
-  if (end === undefined && candidates.length <= pageSize) return { positions, next: undefined };
-  return { positions, next: positions.at(-1) ?? skipMillisecond(Number(from)) };
+  const isLast = end === undefined && candidates.length <= pageSize;
+  return {
+    positions,
+    next: isLast ? undefined : (positions.at(-1) ?? skipMillisecond(Number(from))),
+    skipsJobs: partitions.some(({ skipsJobs }) => skipsJobs),
+  };
 }
 
 /** Leaves out the rest of the jobs that are due in this millisecond, because a shard has more than {@link maxTies}. */

@@ -60,6 +60,8 @@ export interface JobsView {
   readonly unreadable: readonly UnreadableJob[];
   readonly order: 'newest' | 'due';
   readonly next: string | undefined;
+  /** So many jobs are due in one millisecond that the pages leave some of them out. */
+  readonly skipsJobs: boolean;
 }
 
 /** Approximate, because they come from indexes. */

@@ -81,8 +81,14 @@ function hasRetriedLong(job: JobRow, now: Instant): boolean {
     // as the event, and the added millisecond leaves that attempt out.
     ...job.events.map(({ time }) => time + 1),
   ];
-  const first = job.attempts?.find(({ endedAt }) => endedAt >= Math.max(...times));
-  const since = Math.min(job.unavailableSince ?? now, first?.endedAt ?? now) as Instant;
+  const { attempts = [], failures, unavailableSince = now } = job;
+  const lastProgress = Math.max(findTurnStart(job), ...times);
+  // The row keeps only the last ten attempts. If more have failed, the first of them came after the last progress.
+  const firstFailure =
+    failures > attempts.length
+      ? lastProgress
+      : attempts.find(({ endedAt }) => endedAt >= lastProgress)?.endedAt;
+  const since = Math.min(unavailableSince, firstFailure ?? now) as Instant;
   return elapsed(since, now) >= hours(1);
 }
 

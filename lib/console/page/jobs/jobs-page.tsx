@@ -46,6 +46,12 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
       >
         {(rows) => <JobTable jobs={rows} selection={selection} onSelect={select} />}
       </ListSection>
+      {view.skipsJobs && (
+        <p class="note">
+          So many jobs are due at the same moment that this tab leaves some out. The tab “All” has
+          each of them.
+        </p>
+      )}
       <footer>
         <BulkButtons
           query={query}

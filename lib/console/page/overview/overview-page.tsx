@@ -46,8 +46,9 @@ export function OverviewPage() {
   );
 }
 
-function summarize({ alerts: { length } }: Overview): string {
-  if (length === 0) return 'Nothing needs attention';
+function summarize({ alerts: { length }, groups }: Overview): string {
+  if (length === 0)
+    return groups.kind === 'read' ? 'Nothing needs attention' : 'Nothing found in the oldest lines';
   return length === 1 ? '1 thing needs attention' : `${length} things need attention`;
 }
 
