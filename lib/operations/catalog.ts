@@ -52,6 +52,11 @@ export function selectJobNames({ jobs }: Catalog, name?: string): readonly strin
   return name === undefined ? jobs.map((job) => job.name) : [name];
 }
 
+/** A catalog without any job says nothing about this one. The command line can work without a catalog. */
+export function isRemoved({ jobs }: Catalog, jobName: string): boolean {
+  return jobs.length > 0 && !jobs.some(({ name }) => name === jobName);
+}
+
 export function listGroupNames({ jobs }: Catalog): readonly string[] {
   return [...new Set(jobs.flatMap(({ group }) => group ?? []))];
 }

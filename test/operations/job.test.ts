@@ -6,6 +6,7 @@ import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { readJobData } from '../../lib/operations/jobs/data.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
 import type { JobDetails } from '../../lib/operations/jobs/views.ts';
+import { readGroup } from '../../lib/operations/lines/groups.ts';
 import {
   denyReads,
   payout,
@@ -126,6 +127,26 @@ describe('the sentence on a job', () => {
       'The config no longer has the job payout, so nothing will run it.',
     );
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
+  });
+
+  it('offers no retry of a failed job that the config no longer has, because nothing would run it', async () => {
+    const { source, submit } = startProject();
+    const id = await submit('a', 'fail');
+    const catalog = { ...source.catalog, jobs: source.catalog.jobs.slice(1) };
+
+    const { offers } = await readJob({ ...source, catalog }, id);
+
+    expect(offers.map(({ label }) => label)).toEqual(['Let the group go on']);
+  });
+
+  it('says on the page of its group too that the config no longer has it', async () => {
+    const { source, submit } = startProject();
+    await submit('a', 'retry');
+    const catalog = { ...source.catalog, jobs: source.catalog.jobs.slice(1) };
+
+    const { causes } = await readGroup({ ...source, catalog }, { name: 'seller', key: 'ada' });
+
+    expect(toWords(causes[1]?.detail)).toMatch(/^The config no longer has the job payout/);
   });
 
   it('says that a line could not be read, and not that it is empty', async () => {

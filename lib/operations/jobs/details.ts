@@ -2,7 +2,7 @@ import type { JobId } from '../../core/ids.ts';
 import { countBytes } from '../../core/json.ts';
 import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
@@ -13,7 +13,7 @@ import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
 import { findLimit, formatKey, formatTotal, linkGroup, linkId, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
-import { describeState, summarizeJob } from './state.ts';
+import { describeRemoval, describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
 import { buildWaterfall, toFacts } from './waterfall.ts';
 
@@ -111,13 +111,6 @@ function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: J
       ? say`, of which ${name} has not ended`
       : say`, of which ${formatNumber(open)} have not ended, such as ${name}`;
   return say` ${name}`;
-}
-
-/** Warns if the config no longer has the job. The command line can run with an empty catalog, which proves no such thing. */
-function describeRemoval({ catalog: { jobs } }: JobSource, job: JobRow): Text | undefined {
-  if (hasEnded(job) || jobs.length === 0 || jobs.some(({ name }) => name === job.kind))
-    return undefined;
-  return say`The config no longer has the job ${job.kind}, so nothing will run it. Add it again, or cancel this job.`;
 }
 
 async function describeJobsBehind(

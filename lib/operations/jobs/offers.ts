@@ -1,5 +1,6 @@
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { hasDependents } from '../../jobs/operator-actions.ts';
+import { isRemoved } from '../catalog.ts';
 import type { JobSource } from '../source.ts';
 import type { Offer, SeenJob } from './requests.ts';
 import { canSkip } from './skip-wait.ts';
@@ -41,6 +42,7 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
 
 /** Lists only the actions that make a failed or waiting job go on. */
 export function listOffersToContinue({ kind, catalog }: JobSource, job: JobRow): readonly Offer[] {
+  if (isRemoved(catalog, job.kind)) return [];
   const seen = toSeenJob(job);
   const retry = (label: string): Offer => ({ kind: 'retry', label, job: seen, force: false });
   if (job.status === 'failed' && job.erasedAt === undefined)

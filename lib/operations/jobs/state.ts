@@ -4,13 +4,16 @@ import { assertNever } from '../../core/assert-never.ts';
 import { type Duration, elapsed, type Instant, minutes } from '../../core/time.ts';
 import {
   getTakeoverThreshold,
+  hasEnded,
   isCancelled,
   type JobRow,
   type RunningJob,
   type WaitingJob,
 } from '../../jobs/job-row.ts';
 import { findRecord } from '../../jobs/steps/records.ts';
+import { isRemoved } from '../catalog.ts';
 import { formatAge, formatDistance } from '../format.ts';
+import type { JobSource } from '../source.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
 import { findGroup, formatTotal, formatWakeUp, linkGroup, linkLimit } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
@@ -76,6 +79,12 @@ export function describeState(job: JobRow, now: Instant): State {
     default:
       return assertNever(job);
   }
+}
+
+/** Replaces the outlook of a job that no worker can run. */
+export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | undefined {
+  if (hasEnded(job) || !isRemoved(catalog, job.kind)) return undefined;
+  return say`The config no longer has the job ${job.kind}, so nothing will run it. Add it again, or cancel this job.`;
 }
 
 function describeQueued({ changedAt }: JobRow, now: Instant): State {

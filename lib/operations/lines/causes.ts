@@ -1,14 +1,13 @@
 // Answers "why does this group not move?": its line, what the holder waits for, what that waits for, and so on.
 
 import { isGroupLine } from '../../core/table-keys.ts';
-import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { formatError } from '../format.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
 import { describeSavedSteps, formatKey, formatTotal, linkId, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
-import { describeState } from '../jobs/state.ts';
+import { describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
@@ -65,14 +64,13 @@ async function followWaits(
   job: JobRow,
   depth: number,
 ): Promise<readonly Cause[]> {
-  const now = source.backend.clock.now();
   const blocker = await findBlocker(source, job).catch(
     (error): Blocker => ({ sentence: say`Could not read who holds it up: ${formatError(error)}.` }),
   );
   // The first cause already offers to cancel the holder.
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
   const cause = {
-    ...describeCause(job, blocker, now),
+    ...describeCause(source, job, blocker),
     offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
   if (depth === maxDepth) return [cause];
@@ -83,16 +81,16 @@ async function followWaits(
 }
 
 function describeCause(
+  source: JobSource,
   job: JobRow,
   blocker: Blocker | undefined,
-  now: Instant,
 ): Omit<Cause, 'offers'> {
-  const { predicate, outlook } = describeState(job, now);
+  const { predicate, outlook } = describeState(job, source.backend.clock.now());
   return {
     kind:
       job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
     title: say`${nameJob(job)} ${predicate}`,
-    detail: joinSentences(blocker?.sentence, outlook),
+    detail: joinSentences(blocker?.sentence, describeRemoval(source, job) ?? outlook),
   };
 }
 
