@@ -248,9 +248,11 @@ function parseOptions({ options }: Command, args: string[]) {
   try {
     return parseArgs({ args, options, allowPositionals: true, allowNegative: true });
   } catch (error) {
-    // The rest of Node's message explains how to pass an argument that starts with a dash.
+    // The rest of Node's message explains at length how to pass an argument that starts with a dash.
     const [firstSentence = ''] = (error as Error).message.split('. ');
-    throw usageError(firstSentence, error);
+    const isArgument = /^Unknown option '-[^-]/.test(firstSentence);
+    const advice = '. Put arguments that begin with a dash last, after --';
+    throw usageError(isArgument ? firstSentence + advice : firstSentence, error);
   }
 }
 

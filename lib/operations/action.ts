@@ -24,10 +24,30 @@ export interface Outcome {
   readonly message: Text;
 }
 
-/** Formats a command that does the same in the terminal. `args` are those that follow `lanekeeper`. */
+/** The options of a command. One that is `true` takes no value, and one that is empty, `false` or missing is left out. */
+type CommandOptions = Readonly<Record<string, string | boolean | undefined>>;
+
+/**
+ * A word that begins with a dash, such as the group `-100123`, would be taken for an option. So such a value is joined to
+ * its option with `=`, and such an argument comes after `--`.
+ *
+ * @param name - such as `jobs retry`
+ */
 export function formatCommand(
   { commandOptions }: Pick<Source, 'commandOptions'>,
-  args: readonly string[],
+  name: string,
+  args: readonly string[] = [],
+  options: CommandOptions = {},
 ): string | undefined {
-  return commandOptions && ['lanekeeper', ...args, ...commandOptions].map(quoteForShell).join(' ');
+  if (commandOptions === undefined) return undefined;
+  const own = Object.entries(options).flatMap(([flag, value]) => {
+    if (!value) return [];
+    if (value === true) return [`--${flag}`];
+    return value.startsWith('-') ? [`--${flag}=${value}`] : [`--${flag}`, value];
+  });
+  const flags = [...own, ...commandOptions];
+  const words = args.some((arg) => arg.startsWith('-'))
+    ? [...flags, '--', ...args]
+    : [...args, ...flags];
+  return ['lanekeeper', name, ...words.map(quoteForShell)].join(' ');
 }

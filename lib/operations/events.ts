@@ -131,7 +131,7 @@ export async function previewResend(source: JobSource): Promise<Preview> {
     button: 'Resend',
     effects: isPossible ? effects : [say`${noBacklog}`],
     isPossible,
-    command: formatCommand(source, ['outbox', 'retry']),
+    command: formatCommand(source, 'outbox retry'),
   };
 }
 

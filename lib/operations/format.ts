@@ -23,9 +23,9 @@ export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Quotes a word of a command that the user is meant to copy. */
+/** Quotes a word of a command that the user is meant to copy. zsh would replace `=ls` with the path of `ls`. */
 export function quoteForShell(word: string): string {
-  return /^[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return /^(?!=)[\w./:=@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 export function formatError(error: unknown): string {

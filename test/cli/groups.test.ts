@@ -114,7 +114,7 @@ describe('lanekeeper groups', () => {
       queue: 'orders.fifo',
       group: 'A',
       messages: 2,
-      version: '0-1',
+      version: expect.stringMatching(/^0-1-/),
       parkedAt,
       code: 'bad',
       reason: 'A1 is bad',

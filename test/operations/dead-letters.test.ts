@@ -53,6 +53,16 @@ describe('a redrive', () => {
     expect([shop.runs, listBodies(shop)]).toEqual([['A1', 'A1'], ['A1']]);
   });
 
+  it('sends back a listed dead letter that is newer than the page', async () => {
+    await using shop = startShop();
+    const action = redriveAll(shop);
+    await shop.work();
+    await shop.fail('mails', 'A1');
+    const id = (await listDeadLetters(shop.source, 'mails')).value[0]?.id;
+
+    expect(await applyQueueAction(shop.source, { ...action, id })).toMatchObject({ kind: 'done' });
+  });
+
   it('causes no duplicate if it is repeated after its delete has failed', async () => {
     await using shop = startShop();
     await shop.fail('mails', 'A1');

@@ -1,5 +1,6 @@
+import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { hours } from '../../lib/index.ts';
+import { defineJob, hours, permanent } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
 import { applyBulkAction, previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
@@ -266,6 +267,46 @@ describe('an action on many jobs', () => {
 
     expect([counts.done, written]).toEqual([3, [ids[1], ids[2], ids[0]]]);
     expect(await see('a')).toMatchObject({ status: 'cancelled', generation: 0 });
+  });
+
+  it('cancels a parent before its child, whose end would let it go on', async () => {
+    const { source, submit, see, settle } = startProject();
+    await submit('busy', 'confirm', { job: transfer });
+    await submit('parent', 'delegate');
+    const jobs = [await see('of-parent', transfer), await see('parent')];
+    const slow = wrapStore(source, { commit: settle });
+
+    await applyBulkAction(slow, { kind: 'cancel', jobs });
+    await settle();
+
+    expect(await see('parent')).toMatchObject({ status: 'cancelled' });
+    expect(await see('of-parent', transfer)).toMatchObject({ status: 'cancelled', generation: 0 });
+  });
+
+  it('retries a parent after its child, whose failure would fail it again', async () => {
+    const child = defineJob({
+      name: 'child',
+      input: v.null(),
+      run: () => Promise.reject(permanent('refused', 'no')),
+    });
+    const parent = defineJob({
+      name: 'parent',
+      input: v.null(),
+      uses: [child],
+      run: (job) => job.call('call', child, { key: 'a', input: null }),
+    });
+    const { local, source, see, settle } = startProject({ jobs: [parent, child] });
+    await local.jobs.submit(parent, { key: 'a', input: null });
+    await settle();
+    const jobs = [await see('a', child), await see('a', parent)];
+    const written: unknown[] = [];
+    const recording = wrapStore(source, {
+      commit: async ([write]) => written.push(write?.key['pk']),
+    });
+
+    await applyBulkAction(recording, { kind: 'retry', jobs });
+
+    expect(written).toEqual(jobs.map(({ id }) => `job#${id}`));
   });
 
   it('leaves out the jobs that it can’t change, and refuses more than 1,000', async () => {

@@ -20,6 +20,7 @@ export const report = defineJob({
 export function startShop() {
   const bad = new Set<string>();
   const runs: string[] = [];
+  const hooks = { onRun: async () => {} };
   const define = (name: string, poison: 'park' | 'dead-letter') =>
     defineQueue({
       name,
@@ -27,6 +28,7 @@ export function startShop() {
       schema: z.string(),
       async handle({ body }) {
         runs.push(body);
+        await hooks.onRun();
         if (bad.has(body)) throw permanent('bad', `secret ${body} is bad`);
       },
     });
@@ -56,7 +58,18 @@ export function startShop() {
     await send(queue, ...bodies);
   }
   const dispose = () => local[Symbol.asyncDispose]();
-  return { local, parts, source, bad, runs, work, send, fail, [Symbol.asyncDispose]: dispose };
+  return {
+    local,
+    parts,
+    source,
+    bad,
+    runs,
+    hooks,
+    work,
+    send,
+    fail,
+    [Symbol.asyncDispose]: dispose,
+  };
 }
 
 export const listTitles = ({ alerts }: Findings) => alerts.map(({ title }) => formatText(title));

@@ -134,6 +134,39 @@ describe('a parked group', () => {
     });
   });
 
+  it('does not lose another first message than the one that the page showed during a release', async () => {
+    await using shop = startShop();
+    await shop.fail('webhooks', 'A1', 'A2');
+    shop.bad.delete('A1');
+    const drop = { kind: 'drop', messages: 'first', reason: 'a test' } as const;
+    const seen: GroupAction[] = [];
+    shop.hooks.onRun = async () => void seen.push(await seeGroup(shop.source, drop));
+    await applyQueueAction(shop.source, await seeGroup(shop.source));
+    await shop.work();
+
+    const outcomes = [];
+    for (const action of seen) outcomes.push((await applyQueueAction(shop.source, action)).kind);
+
+    // The page showed A1 first, and then A2.
+    expect(outcomes).toEqual(['stale', 'done']);
+  });
+
+  it('has a command that works if its id and the reason begin with a dash', async () => {
+    await using shop = startShop();
+    const fields = { kind: 'drop', group: '-100123', reason: '-1' } as const;
+
+    const { command } = await previewQueueAction(shop.source, await seeGroup(shop.source, fields));
+
+    expect(command).toBe('lanekeeper groups drop --reason=-1 --stack shop -- webhooks -100123');
+  });
+
+  it('has a command in which zsh does not expand its id', async () => {
+    await using shop = startShop();
+    const action = await seeGroup(shop.source, { group: '=ls' });
+
+    expect((await previewQueueAction(shop.source, action)).command).toContain("'=ls'");
+  });
+
   it('is not dropped without a reason', async () => {
     await using shop = startShop();
     await shop.fail('webhooks', 'A1');

@@ -1,5 +1,6 @@
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { permanent } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
 import { createEngine } from '../../jobs/early-send.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { checkReason, hasDependents } from '../../jobs/operator-actions.ts';
@@ -84,17 +85,19 @@ async function readTab(
   { tab, name, group }: BulkSelection['of'] & { kind: 'tab' },
 ): Promise<Selected> {
   const jobs = new Map<string, JobRow>();
-  let skipped = 0;
+  let lost = 0;
+  let skipsJobs = false;
   let after: string | undefined;
   for (let pages = 0; pages < maxPages; pages++) {
     const page = await readPage(source, { tab, name, group, after });
     for (const job of page.jobs) jobs.set(job.id, job);
-    skipped += page.unreadable.length;
+    lost += page.unreadable.length;
+    skipsJobs ||= page.skipsJobs;
     after = page.next;
     const count = [...jobs.values()].filter((job) => canChange(kind, job)).length;
     if (after === undefined || count >= maxBulkJobs) break;
   }
-  return { jobs: [...jobs.values()], skipped, hasMore: after !== undefined };
+  return { jobs: [...jobs.values()], lost, hasMore: skipsJobs || after !== undefined };
 }
 
 /** A retry of many jobs ends retry delays, but doesn't start jobs before their `startAt`. */
@@ -133,7 +136,7 @@ function formatLoop(
   kind: BulkAction['kind'],
   jobs: readonly JobRow[],
 ): string | undefined {
-  const command = formatCommand(source, ['jobs', kind, 'ID'])?.replace(' ID', ' "$id"');
+  const command = formatCommand(source, `jobs ${kind}`, ['ID'])?.replace(' ID', ' "$id"');
   const ids = splitIntoRounds(kind, jobs)
     .flat(2)
     .map(({ id }) => id);
@@ -186,27 +189,44 @@ export async function applyBulkAction(
 /**
  * Splits jobs into rounds that run one after the other. A round has sequences, which run at the same time.
  *
- * A retry puts a job at the end of its group, so the jobs of a group are one sequence, oldest first.
+ * A retry puts a job at the end of its group, so the jobs of a group are one sequence, oldest first. A parent comes after
+ * its children, because it would fail again if it found one of them still failed.
  *
  * A cancel begins with the jobs that wait in a line. Otherwise the end of a holder would start the next job, which the
- * operator wants to cancel too.
+ * operator wants to cancel too. For the same reason, a parent comes before its children.
  */
 function splitIntoRounds(
   kind: BulkAction['kind'],
   jobs: readonly JobRow[],
 ): readonly (readonly (readonly JobRow[])[])[] {
-  if (kind === 'cancel') {
-    const rounds = [
-      ({ reason }: JobRow) => reason === 'turn',
-      ({ reason }: JobRow) => reason === 'slot',
-      ({ entry }: JobRow) => entry === undefined,
-    ];
-    return rounds.map((isInRound) => jobs.filter(isInRound).map((job) => [job]));
+  const parents = new Map(jobs.map(({ id, parent }) => [id, parent?.id]));
+  const parentIds = new Set(parents.values());
+  /** Counts the job's ancestors among these jobs. A key that was used again after an expiry can close a circle. */
+  function findDepth({ id }: JobRow): number {
+    const chain = new Set<JobId>();
+    for (let next: JobId | undefined = id; next && parents.has(next) && !chain.has(next); ) {
+      chain.add(next);
+      next = parents.get(next);
+    }
+    return chain.size - 1;
   }
-  const groups = new Map<string, JobRow[]>();
+  function rankCancel(job: JobRow): number {
+    const stage = [job.reason === 'turn', job.reason === 'slot', parentIds.has(job.id)].indexOf(
+      true,
+    );
+    return stage === -1 ? Infinity : findDepth(job) * 3 + stage;
+  }
+  const rankRetry = (job: JobRow) => (parentIds.has(job.id) ? -findDepth(job) : -Infinity);
+
+  const sequences = new Map<string, JobRow[]>();
   for (const job of jobs.toSorted((a, b) => (a.incarnation < b.incarnation ? -1 : 1))) {
-    const key = job.group ?? job.id;
-    groups.set(key, [...(groups.get(key) ?? []), job]);
+    const key = (kind === 'retry' && job.group) || job.id;
+    sequences.set(key, [...(sequences.get(key) ?? []), job]);
   }
-  return [[...groups.values()]];
+  const rounds = new Map<number, JobRow[][]>();
+  for (const sequence of sequences.values()) {
+    const rank = Math.max(...sequence.map(kind === 'retry' ? rankRetry : rankCancel));
+    rounds.set(rank, [...(rounds.get(rank) ?? []), sequence]);
+  }
+  return [...rounds].sort(([a], [b]) => a - b).map(([, round]) => round);
 }

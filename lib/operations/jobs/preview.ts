@@ -50,7 +50,6 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
   const { outcome, effects } = await forecast(source, action, job);
   const isPossible = outcome.kind === 'done';
   const isForced = 'force' in action && action.force === true && job?.status === 'running';
-  const args = listCommandArguments(action, id);
   return {
     id,
     ...nameAction(action, job),
@@ -58,7 +57,7 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
     isPossible,
     effects: isPossible ? effects : [outcome.message],
     confirmation: isForced && source.kind === 'deployment' ? source.name : undefined,
-    command: args && formatCommand(source, args),
+    command: formatJobCommand(source, action, id),
   };
 }
 
@@ -166,42 +165,26 @@ function nameCancel(name: string, job: JobRow | undefined, byForce: string) {
     : { title: `Cancel ${name}${byForce}?`, button: `Cancel the job${byForce}` };
 }
 
-/** Returns the arguments of the command that does the same. A value that begins with a dash needs `=`, or it would be taken for an option. */
-function listCommandArguments(action: JobAction, id: JobId): readonly string[] | undefined {
+function formatJobCommand(source: JobSource, action: JobAction, id: JobId): string | undefined {
   const json = (value: unknown) => JSON.stringify(value ?? null);
-  const option = (name: string, value: string | undefined) => {
-    if (!value) return [];
-    return value.startsWith('-') ? [`--${name}=${value}`] : [`--${name}`, value];
-  };
   switch (action.kind) {
-    case 'submit':
-      return ['jobs', 'submit', action.name, action.key, ...option('input', json(action.input))];
-    case 'notify':
-      return [
-        'jobs',
-        'notify',
-        id,
-        ...option('name', action.name),
-        ...option('id', action.id),
-        ...option('data', json(action.data)),
-      ];
+    case 'submit': {
+      const { name, key, input } = action;
+      return formatCommand(source, 'jobs submit', [name, key], { input: json(input) });
+    }
+    case 'notify': {
+      const options = { name: action.name, id: action.id, data: json(action.data) };
+      return formatCommand(source, 'jobs notify', [id], options);
+    }
     case 'retry':
-    case 'cancel':
-      return [
-        'jobs',
-        action.kind,
-        id,
-        ...(action.force ? ['--force'] : []),
-        ...option('reason', action.reason),
-      ];
-    case 'correct':
-      return [
-        'jobs',
-        'retry',
-        id,
-        ...option('input', json(action.input)),
-        ...option('reason', action.reason),
-      ];
+    case 'cancel': {
+      const { kind, force, reason } = action;
+      return formatCommand(source, `jobs ${kind}`, [id], { force, reason });
+    }
+    case 'correct': {
+      const { input, reason } = action;
+      return formatCommand(source, 'jobs retry', [id], { input: json(input), reason });
+    }
     case 'skip':
       return undefined;
     default:

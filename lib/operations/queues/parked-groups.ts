@@ -99,7 +99,13 @@ export async function readParkedGroup(
   const parked = parseParkedGroup({ ...row, ...defect });
   if (parked === undefined) return undefined;
   const { parkedCount, parkedAt, code, reason } = parked;
-  const version = `${parkedAt}-${stored['epoch']}`;
+  // The epoch changes when a release begins. The first message changes while it runs, and "drop the first" depends on that.
+  const [first] = await queryRows(
+    store,
+    { pk: key.pk, prefix: parkedPrefix, limit: 1 },
+    tables.messages,
+  );
+  const version = `${parkedAt}-${stored['epoch']}-${first?.['sk']}`;
   return { queue: queue.name, group, messages: parkedCount, parkedAt, code, reason, version };
 }
 

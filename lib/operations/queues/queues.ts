@@ -9,7 +9,7 @@ import { findQueue } from './find-queue.ts';
 import { listParkedGroups } from './parked-groups.ts';
 import type { ParkedGroupView, QueueView } from './views.ts';
 
-/** How many parked groups of a queue a page reads. Each costs a read unit. */
+/** How many parked groups of a queue a page reads. Each takes two reads. */
 const parkedLimits = { allQueues: 5, oneQueue: 40 } as const;
 
 /** Reads all queues of the catalog. Each takes two requests to SQS, one to Lambda, and at most one query. */

@@ -36,25 +36,24 @@ export async function previewDeadLetterAction(
           say`This sends ${subject} back to ${queue}, whose handler gets each one again.`,
           say`A redriven message comes after the newer messages of its group.`,
         ];
-  const all = [...(kind === 'purge' ? ['--all'] : []), '--limit', String(maxPerAction)];
+  const options = id ? { id } : { all: kind === 'purge', limit: String(maxPerAction) };
   return {
     title: `${button} ${id ? 'a dead letter' : 'the dead letters'} of ${queue}?`,
     button,
     effects: count > 0 ? effects : [say`The queue ${queue} has no dead letters.`],
     isPossible: count > 0,
     confirmation: kind === 'purge' ? source.name : undefined,
-    command: formatCommand(source, ['dead-letters', kind, queue, ...(id ? ['--id', id] : all)]),
+    command: formatCommand(source, `dead-letters ${kind}`, [queue], options),
   };
 }
 
 export async function applyDeadLetterAction(
   source: Source,
-  { kind, ...selection }: DeadLetterAction,
+  { kind, queue, id, until }: DeadLetterAction,
 ): Promise<Outcome> {
-  const { matched, stop } = await removeDeadLetters(source, kind, {
-    ...selection,
-    limit: maxPerAction,
-  });
+  // A dead letter that the operator has listed can be newer than the page around it.
+  const selection = { queue, limit: maxPerAction, ...(id === undefined ? { until } : { id }) };
+  const { matched, stop } = await removeDeadLetters(source, kind, selection);
   if (matched === 0) {
     const message = say`SQS delivered no such dead letter. It is gone already, or somebody else is listing the queue.`;
     return { kind: 'unchanged', message };

@@ -20,17 +20,14 @@ export async function previewGroupAction(source: Source, action: GroupAction): P
   const button = kind === 'drop' ? 'Drop' : 'Release';
   const subject =
     lookup.kind === 'possible' ? describeMessages(lookup.parked, action) : `group ${group}`;
-  const options = [
-    ...(messages === 'first' ? ['--first'] : []),
-    ...(kind === 'drop' ? ['--reason', reason || 'REASON'] : []),
-  ];
+  const options = { first: messages === 'first', reason: kind === 'drop' && (reason || 'REASON') };
   return {
     title: `${button} ${subject}?`,
     button,
     effects: lookup.kind === 'possible' ? listEffects(lookup.parked, action) : [lookup.message],
     isPossible: lookup.kind === 'possible',
     confirmation: kind === 'drop' ? source.name : undefined,
-    command: formatCommand(source, ['groups', kind, queue, group, ...options]),
+    command: formatCommand(source, `groups ${kind}`, [queue, group], options),
   };
 }
 

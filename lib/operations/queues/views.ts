@@ -24,7 +24,7 @@ export interface ParkedGroupView {
   readonly parkedAt: Instant;
   /** Of the last failure. */
   readonly code: string;
-  /** Changes with each release. An action that carries an older one is refused. */
+  /** Changes with each release, and with the first message. An action that carries an older one is refused. */
   readonly version: string;
 }
 
