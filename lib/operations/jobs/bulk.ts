@@ -85,19 +85,19 @@ async function readTab(
   { tab, name, group }: BulkSelection['of'] & { kind: 'tab' },
 ): Promise<Selected> {
   const jobs = new Map<string, JobRow>();
-  let lost = 0;
+  let skipped = 0;
   let skipsJobs = false;
   let after: string | undefined;
   for (let pages = 0; pages < maxPages; pages++) {
     const page = await readPage(source, { tab, name, group, after });
     for (const job of page.jobs) jobs.set(job.id, job);
-    lost += page.unreadable.length;
+    skipped += page.unreadable.length;
     skipsJobs ||= page.skipsJobs;
     after = page.next;
     const count = [...jobs.values()].filter((job) => canChange(kind, job)).length;
     if (after === undefined || count >= maxBulkJobs) break;
   }
-  return { jobs: [...jobs.values()], lost, hasMore: skipsJobs || after !== undefined };
+  return { jobs: [...jobs.values()], skipped, hasMore: skipsJobs || after !== undefined };
 }
 
 /** A retry of many jobs ends retry delays, but doesn't start jobs before their `startAt`. */
