@@ -71,5 +71,5 @@ export async function watchSources(
 
 function isIgnored(name: string, stats?: Stats): boolean {
   if (name.startsWith('.') || ignoredFolders.includes(name)) return true;
-  return stats?.isDirectory() === false && !/\.(ts|mts|cts|js|mjs|cjs|json)$/.test(name);
+  return stats?.isDirectory() === false && !/\.([cm]?[jt]s|[jt]sx|json)$/.test(name);
 }

@@ -75,6 +75,7 @@ describe('the source watcher', () => {
     ['is written', () => write('config.ts')],
     ['is written in a folder', () => write('sub/a.ts')],
     ['is created', () => write('sub/new.ts')],
+    ['has JSX', () => write('sub/mail.tsx')],
     ['is deleted', () => remove('sub/a.ts')],
     ['is moved', () => move('sub/a.ts', 'a.ts')],
     ['is touched', () => utimesSync(join(folder, 'config.ts'), 1, 1)],
