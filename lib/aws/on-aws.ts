@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { monotonicFactory } from 'ulid';
 import { systemClock } from '../batch/system-clock.ts';
-import { settingFailure } from '../core/failure.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
@@ -85,7 +85,7 @@ class AwsBackend implements Backend {
     );
     return this.#deployedJobs;
   };
-  readonly #settings: AwsSettings;
+  readonly #givenSettings: AwsSettings;
   #deployedJobs: DeployedJobs | undefined;
   #store: DynamoStore | undefined;
   #bucket: S3Bucket | undefined;
@@ -94,7 +94,7 @@ class AwsBackend implements Backend {
   #sqs: Promise<Sqs> | undefined;
 
   constructor(settings: AwsSettings) {
-    this.#settings = settings;
+    this.#givenSettings = settings;
     this.observe = withMetrics(settings.observe ?? logToStdout);
   }
 
@@ -132,6 +132,15 @@ class AwsBackend implements Backend {
   get visibility(): Backend['visibility'] {
     this.#visibility ??= createSqsVisibility(() => this.#getSqs());
     return this.#visibility;
+  }
+
+  /** An app may load its `.env` after its imports have called `onAws()`. It must not reach AWS by that mistake. */
+  get #settings(): AwsSettings {
+    if (!process.env[environmentVariables.dev]) return this.#givenSettings;
+    throw permanent(
+      'setting-malformed',
+      `${environmentVariables.dev} was set after onAws() was called. Load it first, as with node --env-file`,
+    );
   }
 
   #getSqs(): Promise<Sqs> {

@@ -4,7 +4,8 @@ import {
   SendMessageCommand,
 } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { onAws } from '../../lib/aws/index.ts';
 import { systemClock } from '../../lib/batch/system-clock.ts';
 import { addDuration, minutes } from '../../lib/core/time.ts';
 import { encode, readVersion } from '../../lib/dev-client/encoding.ts';
@@ -38,6 +39,18 @@ describe('onAws() with LANEKEEPER_DEV', () => {
       /LANEKEEPER_DEV is set on Lambda/,
     );
   });
+
+  it.each(['store', 'bucket', 'sender'] as const)(
+    'does not use the %s on AWS if the variable is set too late',
+    (part) => {
+      const tooEarly = onAws({ tables: { jobs: 'real' }, bucket: 'real', targets: {} });
+
+      vi.stubEnv('LANEKEEPER_DEV', services.url);
+      onTestFinished(() => void vi.unstubAllEnvs());
+
+      expect(() => tooEarly[part]).toThrow(/^LANEKEEPER_DEV was set after onAws\(\) was called/);
+    },
+  );
 
   it('says that dev has stopped, instead of using the tables on AWS', async () => {
     const stopping = await serveServices();
