@@ -1,7 +1,9 @@
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
+import { connect } from 'node:net';
 import { extname, relative, resolve } from 'node:path';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
-import { type Failure, isFailure, permanent } from '../core/failure.ts';
+import { permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { type DevEvent, formatDevEvent } from '../dev/events.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
@@ -51,6 +53,7 @@ export const dev = defineCommand({
   options: devOptions,
   async run(shell, options) {
     const settings = await parseSettings(shell, options);
+    await refuseSecondStart(shell);
     const emit = (event: DevEvent) => reportEvent(shell, options, event);
 
     const shutdown = new AbortController();
@@ -59,7 +62,7 @@ export const dev = defineCommand({
     await using running = await startDevWithConsole({ ...settings, emit, signal }).catch(
       (error: unknown) => {
         if (signal.aborted) return undefined;
-        throw isFailure(error, 'port-taken') ? explainTakenPort(shell, settings, error) : error;
+        throw error;
       },
     );
     if (running === undefined) return 'succeeded';
@@ -87,16 +90,18 @@ async function parseSettings(shell: Shell, options: DevOptions) {
   // The terminal may have loaded the variables of an earlier start.
   delete env[environmentVariables.dev];
   const last = readLastServer(cwd);
+  const port =
+    options.port === undefined
+      ? last?.port
+      : parseInteger('--port', options.port, { min: 0, max: 65_535 });
   return {
     env,
     config: findConfigFile(options.config, cwd),
     watch: options.watch,
     workers: parseInteger('--workers', options.workers, { max: 100 }),
-    port:
-      options.port === undefined
-        ? last?.port
-        : parseInteger('--port', options.port, { min: 0, max: 65_535 }),
-    token: last?.token,
+    port,
+    // If another program has taken the old port, apps and browser tabs have sent it the old token.
+    token: port === last?.port ? last?.token : undefined,
     emulator: endpoint === undefined ? undefined : await openEmulator(shell, endpoint, prefix),
   };
 }
@@ -130,14 +135,25 @@ function isInstalled(name: string): boolean {
   }
 }
 
-/** The port is that of the last start, so it is most likely taken because that one still runs. */
-function explainTakenPort({ cwd }: Shell, { port }: { port: number | undefined }, error: Failure) {
+/** Even on another port, a second `dev` would replace the files through which apps and commands find the first. */
+async function refuseSecondStart({ cwd }: Shell): Promise<void> {
   const url = findRunningDev(cwd)?.url;
-  if (url === undefined || new URL(url).port !== String(port)) return error;
-  return permanent(
-    'port-taken',
+  // After `dev` was killed, another program may have got its process id.
+  if (url === undefined || !(await isListening(new URL(url)))) return;
+  throw permanent(
+    'dev-running',
     `lanekeeper dev is already running in this folder. Stop it first, or open its console at ${url}`,
   );
+}
+
+function isListening({ hostname, port }: URL): Promise<boolean> {
+  const socket = connect(Number(port), hostname);
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 function reportEvent(shell: Shell, options: DevOptions, event: DevEvent): void {

@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { saveServer, saveVariables } from '../../lib/cli/dev-files.ts';
 import { runCli, spawnCli, splitLines } from '../support/cli.ts';
 import {
   configWithIdleQueues,
@@ -48,7 +49,7 @@ describe('lanekeeper dev', () => {
     const [, url] = await first.waitForOutput(consoleLine);
     const env = readVariables(cwd);
 
-    const twice = await runCli(['dev'], { cwd });
+    const twice = await runCli(['dev', '--port', '0'], { cwd });
     first.child.kill('SIGKILL');
     await first.result;
     const dead = await runCli(['dead-letters', 'list', 'orders'], { cwd, env });
@@ -58,8 +59,19 @@ describe('lanekeeper dev', () => {
     expect(env).toEqual({ LANEKEEPER_DEV: url });
     expect(statSync(join(cwd, '.lanekeeper/dev.env')).mode & 0o777).toBe(0o600);
     expect(readFileSync(join(cwd, '.lanekeeper/.gitignore'), 'utf8')).toBe('*\n');
-    expect(twice.stderr).toMatch(/^port-taken: lanekeeper dev is already running in this folder/);
+    expect(twice.stderr).toMatch(/^dev-running: lanekeeper dev is already running in this folder/);
     expect(dead.stderr).toMatch(/^dev-unreachable: .* Start it with "npx lanekeeper dev"/);
+  });
+
+  it('starts although another program has its last process id, with a new token for a new port', async () => {
+    const cwd = createFolder(configWithIdleQueues('orders'));
+    const token = 'a'.repeat(22);
+    saveServer(cwd, { url: `http://127.0.0.1:1/${token}/`, pid: process.pid });
+    saveVariables(cwd, {});
+
+    await using cli = spawnCli(['dev', '--workers', '1', '--port', '0'], { cwd });
+
+    expect((await cli.waitForOutput(consoleLine))[1]).not.toContain(token);
   });
 
   it('says so if another program has its port', async () => {
