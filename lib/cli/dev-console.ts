@@ -29,7 +29,7 @@ export interface RunningDev extends AsyncDisposable {
  */
 export async function startDevWithConsole(settings: DevConsoleSettings): Promise<RunningDev> {
   const { emulator, port = 0, token = createToken() } = settings;
-  const services = emulator ?? new MemoryServices();
+  const services = emulator ?? new MemoryServices(settings.emit);
   const memory = services instanceof MemoryServices ? services : undefined;
   const server = new DevServer({ ...settings, services });
   const name = basename(dirname(settings.config));

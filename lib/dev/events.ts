@@ -28,6 +28,8 @@ type FunctionEvent =
       readonly kind: 'invocation-failed' | 'load-failed' | 'source-failed';
       readonly reason: string;
     }
+  /** A job that the config doesn't list was submitted, or should continue. */
+  | { readonly kind: 'job-unlisted'; readonly job: string }
   /** A reload or Ctrl-C has interrupted a message. */
   | { readonly kind: 'handed-back' };
 
@@ -57,6 +59,8 @@ export function formatDevEvent(event: DevEvent): string {
       return `${event.name}  can't be loaded: ${event.reason}`;
     case 'source-failed':
       return `${event.name}  can't read its source: ${event.reason}`;
+    case 'job-unlisted':
+      return `${event.name}  job ${event.job} is not in the config, so it waits. Add it to "jobs"`;
     case 'handed-back':
       return `${event.name}  1 handed back for the next worker`;
     case 'reloaded': {

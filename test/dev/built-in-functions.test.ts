@@ -9,7 +9,7 @@ import { waitUntil } from './project.ts';
 import { emptyPlan } from './services.ts';
 
 it('the dev server runs the sweeper and the timer at intervals', async () => {
-  using services = new MemoryServices();
+  using services = new MemoryServices(() => {});
   const deployment = await services.deploy(emptyPlan);
   const { backend } = deployment;
   const { sleep } = systemClock;

@@ -3,6 +3,7 @@ import { SQSClient } from '@aws-sdk/client-sqs';
 import { serve } from '@hono/node-server';
 import { vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
+import type { DevEvent } from '../../lib/dev/events.ts';
 import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
 import { createServiceRoutes } from '../../lib/dev/memory/routes.ts';
 import type { DevPlan } from '../../lib/dev/plan.ts';
@@ -17,7 +18,8 @@ export const emptyPlan: DevPlan = {
 
 /** Serves the services of `lanekeeper dev` without workers, so that all messages stay in their queues. */
 export async function serveServices() {
-  const services = new MemoryServices();
+  const events: DevEvent[] = [];
+  const services = new MemoryServices((event) => events.push(event));
   const { fetch } = createServiceRoutes(services, 'token', () => {
     throw new Error('these tests have no project');
   });
@@ -26,6 +28,7 @@ export async function serveServices() {
   services.url = `http://127.0.0.1:${Object(server.address()).port}/token/`;
   return {
     services,
+    events,
     backend: openBackend(services.url),
     deploy: (plan: Partial<DevPlan>) => services.deploy({ ...emptyPlan, ...plan }),
     async [Symbol.asyncDispose]() {

@@ -84,6 +84,21 @@ describe('the services in memory', () => {
     expect(served.services.listQueues()[0]?.messages()).toMatchObject([{ body: 'before' }]);
   });
 
+  it('keep the commands of a job until the config lists it, and say so once', async () => {
+    await using served = await serveServices();
+    const jobs = createJobs(served.backend);
+    await served.deploy({});
+    for (const key of ['a', 'b']) await jobs.submit(approve, { key, input: { cents: 1 } });
+
+    const name = 'commands-approve.fifo';
+    await served.deploy({
+      queues: [{ role: 'commands', key: 'approve', name, jobs: ['approve'] }],
+    });
+
+    expect(served.services.listQueues()[0]?.messages()).toHaveLength(2);
+    expect(served.events).toEqual([{ kind: 'job-unlisted', name, job: 'approve' }]);
+  });
+
   it('change the keys of a table only while it is empty', async () => {
     await using served = await serveServices();
     await served.deploy({ tables: ['notes'] });

@@ -23,7 +23,7 @@ import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
 import { type ResolvedTable, resolveTable } from '../../ports/table.ts';
 import { consoleObserver } from '../../telemetry/log-lines.ts';
-import { toReason } from '../events.ts';
+import { type DevEvent, toReason } from '../events.ts';
 import { type DevPlan, workerTimes } from '../plan.ts';
 import type { Deployment, Services, StreamReader, Variables } from '../services.ts';
 import { DownloadBucket } from './downloads.ts';
@@ -58,21 +58,30 @@ export class MemoryServices implements Services, Disposable {
   readonly #subscribers: MemoryQueue[] = [];
   readonly #topic = new MemoryTopic(systemClock, this.#subscribers, { keepsMessages: false });
   readonly #shutdown = new AbortController();
+  readonly #emit: (event: DevEvent) => void;
   #plan: DevPlan | undefined;
 
-  constructor() {
+  constructor(emit: (event: DevEvent) => void) {
+    this.#emit = emit;
     const [clock, random] = [systemClock, createSystemRandom()];
     const visibilityTimeout = durations.timerTimeout;
     this.#wakeUps = new MemoryQueue({ clock, random, name: targets.wakeUps, visibilityTimeout });
     this.#allQueues.push(this.#wakeUps);
     this.store = createMemoryStore(this.#stream, []);
     this.bucket = new DownloadBucket(() => this.url);
+    const sender = createMemorySender(this.#sendTargets);
     this.backend = {
       clock,
       random,
       store: this.store,
       bucket: this.bucket,
-      sender: createMemorySender(this.#sendTargets),
+      sender: {
+        ...sender,
+        send: (target, ...args) => {
+          this.#connectUnlistedJob(target);
+          return sender.send(target, ...args);
+        },
+      },
       visibility: createMemoryVisibility(this.#allQueues),
       observe: consoleObserver,
       readDeployedJobs: async () => this.#plan?.deployedJobs ?? {},
@@ -145,6 +154,15 @@ export class MemoryServices implements Services, Disposable {
       for (const job of jobs) this.#sendTargets.set(targets.commands(job), queue);
     }
     for (const queue of this.#allQueues) this.#sendTargets.set(queue.arn, queue);
+  }
+
+  /** Lets the commands of a job that the config lacks wait in its queue, so that it runs as soon as it is listed. */
+  #connectUnlistedJob(target: string): void {
+    const prefix = targets.commands('');
+    if (this.#sendTargets.has(target) || !target.startsWith(prefix)) return;
+    const { queue } = this.#getPair(`${target}.fifo`);
+    this.#sendTargets.set(target, queue);
+    this.#emit({ kind: 'job-unlisted', name: queue.name, job: target.slice(prefix.length) });
   }
 
   #getPair(name: string): QueuePair {
