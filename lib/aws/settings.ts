@@ -176,7 +176,7 @@ function requireVariable(variable: string, env: EnvironmentVariables): string {
   if (value !== undefined && value !== '') return value;
   throw unavailable(
     'setting-missing',
-    `the environment variable ${variable} is not set. Deploy with lanekeeper/infra, or pass the names to onAws`,
+    `the environment variable ${variable} is not set. Deploy with lanekeeper/infra, or pass the names to onAws. To use "lanekeeper dev", load .lanekeeper/dev.env`,
     { facts: { variable } },
   );
 }
