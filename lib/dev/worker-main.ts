@@ -1,6 +1,7 @@
-// The entry point of the processes that worker-process.ts starts. It loads the project's config. If it was given a task,
+// The entry point of the processes that worker-process.ts starts. It loads the project's config. If its input has a task,
 // it then runs the project's handlers.
 import * as module from 'node:module';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../dev-client/encoding.ts';
@@ -11,7 +12,7 @@ import { loadConfig } from './load-config.ts';
 import { createDevPlan } from './plan.ts';
 import type { ServerMessage, WorkerMessage } from './worker-process.ts';
 
-const [configFile = '', task] = process.argv.slice(2);
+const [configFile = ''] = process.argv.slice(2);
 const shutdown = new AbortController();
 
 // Ctrl-C reaches this process too, but the dev server decides when it ends.
@@ -40,13 +41,14 @@ function exitWithParent(): void {
 }
 
 async function load() {
+  const task = await text(process.stdin);
   // Reading the plan is faster without the AWS SDK, which this module loads.
-  const handlers = task === undefined ? undefined : await import('./run-handlers.ts');
+  const handlers = task === '' ? undefined : await import('./run-handlers.ts');
   reportImports();
   const config = await loadConfig(pathToFileURL(configFile));
   const plan = createDevPlan(config);
   const emit = (event: DevEvent) => send({ kind: 'event', event });
-  const settings = { ...JSON.parse(task ?? '{}'), config, plan, signal: shutdown.signal, emit };
+  const settings = { ...JSON.parse(task || '{}'), config, plan, signal: shutdown.signal, emit };
   const runHandlers = await handlers?.prepareHandlers(settings);
   answerChecks(createJobChecks(config.jobs ?? []));
   send({ kind: 'ready', plan });

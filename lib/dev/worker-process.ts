@@ -172,13 +172,15 @@ async function requestCheck<Result>(
 
 function startProcess(settings: ProcessSettings, task?: WorkerTask) {
   const { config, env, signal, emit, onImport, loadTimeout = seconds(60) } = settings;
-  const child = fork(entryPoint, task === undefined ? [config] : [config, JSON.stringify(task)], {
+  const child = fork(entryPoint, [config], {
     // The dev server prints the SDK's warning about an old Node once, so workers needn't repeat it at each reload.
     env: { ...env, AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    stdio: ['pipe', 'pipe', 'pipe', 'ipc'],
     signal,
     killSignal: 'SIGKILL',
   });
+  // The task has the token, so it can't be an argument, which every user of the machine can read.
+  child.stdin?.on('error', () => {}).end(task && JSON.stringify(task));
   forwardOutput(child.stdout, process.stdout);
   forwardOutput(child.stderr, process.stderr);
   const exitReason = new Promise<string>((resolve) => {

@@ -87,6 +87,20 @@ describe('a dev server with a job and a consumer', () => {
   });
 });
 
+describe('the arguments of a worker, which other users can read', () => {
+  it('do not contain the token', async () => {
+    await using project = await startProject(
+      configWithQueues({ own: loggingHandler('process.argv') }),
+    );
+
+    await project.send('own.fifo', 'A1');
+
+    await waitUntil(() => project.readLog().length > 0);
+    expect(project.readLog().join()).toContain('worker-main');
+    expect(project.readLog().join()).not.toContain(new URL(project.url).pathname);
+  });
+});
+
 // These tests mostly wait for timeouts, so they run concurrently.
 describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, () => {
   it('gives a job to another worker when its process is killed', async () => {
