@@ -62,5 +62,7 @@ it('a client needs its variables only at its first call, so that a test can impo
 
   const jobs = createJobs(onAws());
 
-  await expect(jobs.get(job, 'a')).rejects.toThrow('LANEKEEPER_TABLES is not set');
+  await expect(jobs.get(job, 'a')).rejects.toThrow(
+    /LANEKEEPER_TABLES is not set.* load \.lanekeeper\/dev\.env/,
+  );
 });
