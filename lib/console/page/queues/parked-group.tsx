@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { formatCount } from '../../../operations/format.ts';
 import type { ParkedHint } from '../../../operations/jobs/views.ts';
 import type { ParkedGroupView, QueueView } from '../../../operations/queues/views.ts';
+import { listItems } from '../../../operations/section.ts';
 import { code, say, time } from '../../../operations/text.ts';
 import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
@@ -31,25 +32,13 @@ export function ParkedGroups({ parked }: Pick<QueueView, 'parked'>) {
 }
 
 function ParkedGroup({ parked }: { parked: ParkedGroupView }) {
-  const { queue, group, version, messages } = parked;
-  const drop = { kind: 'drop', queue, group, version } as const;
+  const { queue, group, messages } = parked;
   return (
     <Finding
       look={look}
       title={say`${group} holds ${formatCount(messages, 'message')}`}
       detail={say`It was parked at ${time(parked.parkedAt)} with ${code(parked.code)}. Its later messages join them until you release it.`}
-      buttons={
-        <>
-          <ReleaseButton parked={parked} />
-          {messages > 1 && (
-            <QueueButton label="Drop the first" request={{ ...drop, messages: 'first' }} />
-          )}
-          <QueueButton
-            label={messages > 1 ? 'Drop all' : 'Drop'}
-            request={{ ...drop, messages: 'all' }}
-          />
-        </>
-      }
+      buttons={<ParkedButtons parked={parked} />}
     >
       <ParkedMessages queue={queue} group={group} />
     </Finding>
@@ -64,22 +53,28 @@ export function ParkedHintFinding({ hint }: { hint: ParkedHint }) {
       title={hint.title}
       detail={hint.detail}
       isHint
-      buttons={<ReleaseButton parked={hint} />}
+      buttons={<ParkedButtons parked={hint} />}
     >
       <ParkedMessages queue={hint.queue} group={hint.group} failureCode={hint.code} />
     </Finding>
   );
 }
 
-function ReleaseButton({ parked }: { parked: ParkedGroupView }) {
+function ParkedButtons({ parked }: { parked: ParkedGroupView }) {
   const { queue, group, version, messages } = parked;
-  const request = { kind: 'release', queue, group, version, messages: 'all' } as const;
+  const all = { queue, group, version, messages: 'all' } as const;
   return (
-    <QueueButton
-      label={`Release ${formatCount(messages, 'message')}`}
-      request={request}
-      isPrimary
-    />
+    <>
+      <QueueButton
+        label={`Release ${formatCount(messages, 'message')}`}
+        request={{ ...all, kind: 'release' }}
+        isPrimary
+      />
+      {messages > 1 && (
+        <QueueButton label="Drop the first" request={{ ...all, kind: 'drop', messages: 'first' }} />
+      )}
+      <QueueButton label={messages > 1 ? 'Drop all' : 'Drop'} request={{ ...all, kind: 'drop' }} />
+    </>
   );
 }
 
@@ -103,16 +98,21 @@ function ParkedMessages({
     );
   if (answer === undefined) return <ErrorBanner error={error} />;
   const { parked, messages } = answer.data;
+  // The group keeps its failure when the message that failed is dropped. Above the next message, it would blame that one.
+  const items = listItems(messages);
+  const wasDropped = items[0]?.attempts === 0 && items.some(({ state }) => state === 'dropped');
   return (
     <div class="failure">
-      {parked && (
+      {parked && !wasDropped && (
         <FailureMessage failure={{ code: parked.code, message: parked.reason, facts: {} }} />
       )}
       <ListSection section={messages} subject="the messages" empty="It holds no message any more.">
         {(all) =>
-          all.map(({ messageId, state, body, dropReason }) => (
+          all.map(({ messageId, state, attempts, body, dropReason }) => (
             <pre key={`${state} ${messageId}`}>
-              {state === 'dropped' && <small>Dropped ({dropReason}): </small>}
+              <small>
+                {state === 'dropped' ? `Dropped (${dropReason})` : describeAttempts(attempts)}:{' '}
+              </small>
               {body ?? <small>This body is stored in the bucket.</small>}
             </pre>
           ))
@@ -120,4 +120,8 @@ function ParkedMessages({
       </ListSection>
     </div>
   );
+}
+
+function describeAttempts(attempts: number): string {
+  return attempts === 0 ? 'Not tried yet' : `Failed ${formatCount(attempts, 'time')}`;
 }
