@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineQueue, hours, permanent, seconds } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, permanent, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import type { GroupView } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
@@ -77,6 +77,27 @@ describe('the page of a group', () => {
     ]);
     for (const { detail } of group.causes) expect(toWords(detail)).toContain('If you do nothing');
     expect(await getStatus('second')).toBe('succeeded');
+  });
+
+  it('keeps showing the holder of a slot that was just cancelled, and not the next one in its place', async () => {
+    const call = defineJob({
+      name: 'call',
+      input: v.string(),
+      group: { name: 'seller', key: (seller) => seller },
+      limit: { concurrency: 2 },
+      run: (): Promise<void> => local.clock.sleep(seconds(50)),
+    });
+    const { local, settle, readSeller, press } = startProject({ jobs: [call] });
+    for (const key of ['bob', 'cy', 'ada']) {
+      await local.jobs.submit(call, { key, input: key });
+      await settle();
+    }
+
+    await press(findButton(await readSeller(), 'Cancel bob'));
+
+    expect((await readSeller()).causes.at(-1)?.offers).toMatchObject([
+      { label: 'Cancel bob by force' },
+    ]);
   });
 
   it('follows a child into another group, and stops after three links', async () => {

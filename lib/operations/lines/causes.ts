@@ -113,7 +113,10 @@ async function findBlocker(
   if (job.entry === undefined) return undefined;
   const { ids, jobs, unreadable } = await readHolders(store, job.entry.pk, 3);
   // Of the holders that were read, the one that has not changed for longest is most likely to be stuck.
-  const [holder] = jobs.toSorted((a, b) => a.changedAt - b.changedAt);
+  // But a cancel changes its job. If another holder took its place, the same button would then cancel that one too.
+  const holder =
+    jobs.find(({ cancelRequestedAt }) => cancelRequestedAt !== undefined) ??
+    jobs.toSorted((a, b) => a.changedAt - b.changedAt)[0];
   if (holder === undefined) return { sentence: [], unreadable: unreadable[0] };
   if (isGroupLine(job.entry.pk))
     return { sentence: say`${nameJob(holder)} has the turn.`, job: holder };
