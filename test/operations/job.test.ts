@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../lib/index.ts';
 import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { readJobData } from '../../lib/operations/jobs/data.ts';
@@ -73,6 +73,67 @@ describe('the sentence on a job', () => {
       /^It waits for a slot of the limit bank, whose slot is taken by transfer slow\. /,
     );
     expect(child.parent).toBe(id);
+  });
+
+  it('says that a job behind a failed one never starts by itself', async () => {
+    const { submit, read } = startProject();
+    await submit('first', 'fail');
+    await submit('second');
+
+    expect(toWords((await read('second')).sentence)).toContain(
+      'If you do nothing, it waits for ever. Retry or cancel that job.',
+    );
+  });
+
+  it('names the parked group that may have the notification, also for the jobs behind', async () => {
+    const webhooks = defineQueue({
+      name: 'webhooks',
+      schema: v.null(),
+      poison: 'park',
+      handle: () => Promise.reject(permanent('body-invalid', 'no')),
+    });
+    const { local, source, submit, read } = startProject({ queues: [webhooks] });
+    await local.queue(webhooks).send(null, { group: 'ada' });
+    const id = await submit('first', 'confirm');
+    await submit('second');
+
+    for (const key of ['first', 'second'])
+      expect(toWords((await read(key)).sentence)).toContain(
+        'The queue webhooks has parked the group ada with "body-invalid"',
+      );
+    expect(toWords((await readJob(denyReads(source, /webhooks/), id)).sentence)).toContain(
+      'The parked groups could not be read (access denied).',
+    );
+  });
+
+  it('says that others wait for the slot of a running job', async () => {
+    const { submit, read } = startProject();
+    await submit('slow', 'work', { job: transfer });
+    await submit('next', 'succeed', { job: transfer, seller: 'bob' });
+
+    expect(toWords((await read('slow', transfer)).sentence)).toContain(
+      'It has a slot of the limit bank, with 1 job in line.',
+    );
+  });
+
+  it('says where the attempt before the running one ran out of time', async () => {
+    const call = defineJob({
+      name: 'call',
+      input: v.null(),
+      timeout: seconds(20),
+      run: ({ step, signal }): Promise<void> =>
+        step('hang', async () => {
+          await local.clock.sleep(hours(1), signal);
+          signal.throwIfAborted();
+        }),
+    });
+    const { local, read } = startProject({ jobs: [call] });
+    await local.jobs.submit(call, { key: 'a', input: null });
+    await local.clock.advance(seconds(30));
+
+    expect(toWords((await read('a', call)).sentence)).toContain(
+      'in attempt 2, after "deadline" in the step "hang".',
+    );
   });
 
   it('says when a job starts that waits for its rate, or for its start', async () => {

@@ -4,14 +4,25 @@ import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
+import { holdsAfterFailure } from '../lines/group-lines.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
+import { listParkedGroupsNamed } from '../queues/parked-groups.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
+import { code, joinSentences, link, listParts, say, type Text, time } from '../text.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import { findLimit, formatKey, formatTotal, linkGroup, linkId, nameJob } from './phrases.ts';
+import {
+  findGroup,
+  findLimit,
+  formatKey,
+  formatTotal,
+  linkGroup,
+  linkId,
+  linkLimit,
+  nameJob,
+} from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeRemoval, describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
@@ -36,12 +47,16 @@ export async function describeJob(
   settings: ChildrenSettings,
 ): Promise<JobDetails> {
   const { store, clock } = source.backend;
-  const [children, refusedWrites, blockers, behind] = await Promise.all([
+  const [children, refusedWrites, blockers, behind, behindSlot] = await Promise.all([
     readChildren(source, job, settings),
     readRefusedWrites(store, job),
     readBlockers(source, job),
     describeJobsBehind(source, job),
+    describeJobsBehindSlot(source, job),
   ]);
+  // A job that waits for its turn is held up by whatever holds up the job that has the turn.
+  const first = blockers.turnHolder ?? job;
+  const parked = await describeParkedGroups(source, first);
   const now = clock.now();
   const { predicate, outlook } = describeState(job, now);
   const clause = job.reason === 'children' ? describeOpenChildren(children, job) : blockers.clause;
@@ -49,8 +64,13 @@ export async function describeJob(
     job: summarizeJob(job, now),
     sentence: joinSentences(
       say`It ${predicate}${clause}.`,
-      describeRemoval(source, job) ?? outlook,
+      parked,
+      describeRemoval(source, job) ??
+        (first !== job && holdsAfterFailure(first)
+          ? say`If you do nothing, it waits for ever. Retry or cancel that job.`
+          : outlook),
       behind,
+      behindSlot,
     ),
     offers: listOffers(source, job),
     parent: job.parent?.id,
@@ -68,10 +88,9 @@ async function readBlockers({ backend: { store, clock } }: JobSource, { entry }:
   if (entry === undefined) return { ids: [], clause: [] };
   try {
     const holders = await readHolders(store, entry.pk, 3);
-    const clause = isGroupLine(entry.pk)
-      ? describeTurn(holders, clock.now())
-      : describeSlots(holders);
-    return { ids: holders.ids, clause };
+    const { ids, jobs } = holders;
+    if (!isGroupLine(entry.pk)) return { ids, clause: describeSlots(holders) };
+    return { ids, clause: describeTurn(holders, clock.now()), turnHolder: jobs[0] };
   } catch (error) {
     return { ids: [], clause: say`, whose line could not be read (${formatError(error)})` };
   }
@@ -126,6 +145,33 @@ async function describeJobsBehind(
     (error) => `whose line could not be read (${formatError(error)})`,
   );
   return say`Meanwhile it holds the group ${linkGroup(job)}, ${behind}.`;
+}
+
+async function describeJobsBehindSlot(
+  { backend: { store } }: JobSource,
+  job: JobRow,
+): Promise<Text | undefined> {
+  if (job.slot === undefined) return undefined;
+  const slot = say`It has a slot of the limit ${linkLimit(job)}`;
+  return readWaiting(store, job.slot.line, 5).then(
+    (waiting) =>
+      waiting.value.length === 0
+        ? undefined
+        : say`${slot}, with ${formatTotal(waiting, 'job')} in line.`,
+    (error) => say`${slot}, whose line could not be read (${formatError(error)}).`,
+  );
+}
+
+/** The notification for which a job waits may be in a parked message group that has the key of the job's group. */
+async function describeParkedGroups(source: JobSource, job: JobRow): Promise<Text | undefined> {
+  const group = findGroup(job);
+  if (job.waitsFor === undefined || group === undefined) return undefined;
+  return listParkedGroupsNamed(source, group.key).then(
+    ([parked]) =>
+      parked &&
+      say`The queue ${link(parked.queue, { kind: 'queue', name: parked.queue })} has parked the group ${parked.group} with ${code(parked.code)}, and the notification may be in it.`,
+    (error) => say`The parked groups could not be read (${formatError(error)}).`,
+  );
 }
 
 function listFacts(job: JobRow, blockers: readonly JobId[], now: Instant): readonly Fact[] {

@@ -20,8 +20,8 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
   const offers: (Offer | false | undefined)[] = [
     ...toContinue,
-    canNotify && { kind: 'notify', label: 'Send notification', job: seen, names },
     findCancelOffer(job),
+    canNotify && { kind: 'notify', label: 'Send notification', job: seen, names },
     job.status === 'running' &&
       job.cancelRequestedAt === undefined && {
         kind: 'retry',

@@ -110,13 +110,14 @@ function describeRunning(job: RunningJob, now: Instant): State {
       outlook: say`If you do nothing, another worker takes over within a few minutes.`,
     };
   const previous = job.attempts?.at(-1);
-  const isTakeover = previous?.code === 'crashed' && previous.generation === job.generation - 1;
+  const ending = previous?.generation === job.generation - 1 ? previous : undefined;
+  const after = ending && say`, after ${describeAttempt(ending)}`;
   const isCancelling = job.cancelRequestedAt !== undefined;
-  const note = isCancelling ? ', asked to stop' : isTakeover && ', taken over after a crash';
+  const cause = ending?.code === 'crashed' ? ', taken over after a crash' : after;
   return {
     label: 'Running',
-    activity: say`Attempt ${attempt}${note}`,
-    predicate: say`has been running for ${formatAge(elapsed(job.startedAt ?? job.changedAt, now))}, in attempt ${attempt}`,
+    activity: say`Attempt ${attempt}${isCancelling ? ', asked to stop' : cause}`,
+    predicate: say`has been running for ${formatAge(elapsed(job.startedAt ?? job.changedAt, now))}, in attempt ${attempt}${cause}`,
     outlook: isCancelling
       ? say`Its worker was asked to stop, and hears of that within 30 seconds.`
       : say`If you do nothing, it runs until it ends or its time is up.`,
@@ -237,5 +238,12 @@ function describeFailed(job: JobRow): State {
 /** For example "card-declined in the step charge". */
 function describeFailure({ failure, attempts = [] }: JobRow): Text {
   const step = attempts.findLast((attempt) => attempt.code === failure?.code)?.step;
-  return say`${code(failure?.code ?? 'unknown')}${step !== undefined && say` in the step ${code(step)}`}`;
+  return describeAttempt({ code: failure?.code ?? 'unknown', step });
+}
+
+function describeAttempt(attempt: {
+  readonly code: string;
+  readonly step?: string | undefined;
+}): Text {
+  return say`${code(attempt.code)}${attempt.step !== undefined && say` in the step ${code(attempt.step)}`}`;
 }

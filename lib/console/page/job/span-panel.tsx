@@ -52,7 +52,7 @@ function SpanContent({ span, spans }: { span: Span; spans: JobData['spans'] }) {
     return <Unreadable subject="values and failures" reason={spans.reason} />;
   const data = spans.value[span.id];
   if (data === undefined && span.state === 'failed')
-    return <small>The message of this failure is not stored any more.</small>;
+    return <small>No message is stored for this failure.</small>;
   if (data === undefined) return null;
   return (
     <>
