@@ -1,0 +1,87 @@
+// Presses the buttons of a deployment that no other test presses, confirms their dialogs, and looks at the effect.
+
+import { type Duration, minutes, seconds } from 'lanekeeper';
+import { describe, it, onTestFinished } from 'vitest';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import { serve, useBrowser } from './open-console.ts';
+import { sceneAddresses, startScene } from './scene.ts';
+
+const openTab = useBrowser();
+
+/**
+ * The scene ends with running refunds. While a browser is connected, the clock would wait for them in real time.
+ * So a test that advances the clock lets them end first.
+ */
+const untilRefundsEnd = minutes(30);
+
+async function open(address: string, delay = seconds(0)) {
+  const scene = await startScene();
+  await scene.local.clock.advance(delay);
+  onTestFinished(async () => scene[Symbol.asyncDispose]());
+  const url = await serve(scene.writable);
+  const page = await openTab();
+  await page.goto(url + address);
+  const dialog = page.getByRole('dialog');
+  return {
+    page,
+    /** Opens the dialog of a button, fills in its fields by their labels, and confirms it. */
+    async press(button: string, fields: Readonly<Record<string, string>> = {}) {
+      await page.getByRole('button', { name: `${button}…`, exact: true }).click();
+      for (const [label, value] of Object.entries(fields))
+        await dialog.getByLabel(label).fill(value);
+      await dialog.locator('[type=submit][aria-disabled=false]').click();
+      await dialog.waitFor({ state: 'detached' });
+    },
+    async expectAfter(duration: Duration, text: string) {
+      await scene.local.clock.advance(duration);
+      await page.reload();
+      await page.getByRole('main').getByText(text).first().waitFor();
+    },
+  };
+}
+
+const stackName = { 'to confirm': 'payouts-prod' };
+
+describe('on a deployment with --write', () => {
+  it('keeps a redriven message in a paused queue, runs it after the resume, and purges it when it has failed again', async () => {
+    const { press, expectAfter } = await open(sceneAddresses['dead-letters'], untilRefundsEnd);
+
+    await press('Pause');
+    await press('Redrive all');
+    await expectAfter(seconds(30), 'about 1 waiting message');
+    await press('Resume');
+    await expectAfter(seconds(30), 'about 1 message');
+    await press('Purge all', stackName);
+
+    await expectAfter(seconds(30), 'There are no dead letters');
+  });
+
+  it('runs a failed job with its corrected input', async () => {
+    const { press, expectAfter } = await open(
+      `job?id=${createJobId('payout', 'po-21340')}`,
+      untilRefundsEnd,
+    );
+    const input = { sellerId: 'seller-0377', cents: 77, iban: 'DE02' };
+
+    await press('Correct the input', { 'Input, as JSON': JSON.stringify(input) });
+
+    await expectAfter(seconds(30), 'It succeeded');
+  });
+
+  it('cancels a job by force whose worker has not stopped', async () => {
+    const { page, press } = await open(`job?id=${createJobId('refund', 'rf-0420')}`);
+
+    await press('Cancel');
+    await press('Cancel by force', stackName);
+
+    await page.getByText('It was cancelled').waitFor();
+  });
+
+  it('resends late events, and says so if their target still refuses them', async () => {
+    const { page, press } = await open(sceneAddresses.events);
+
+    await press('Resend now');
+
+    await page.getByText(/Published the events of 0 of .*is unavailable/).waitFor();
+  });
+});
