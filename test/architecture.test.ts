@@ -78,6 +78,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
     'infra',
   ],
   '@aws-sdk/': ['aws'],
+  '@smithy/': ['aws'],
   '@opentelemetry/api': ['opentelemetry'],
   'aws-cdk-lib': ['infra'],
   constructs: ['infra'],

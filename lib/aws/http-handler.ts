@@ -1,17 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
+import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { durations } from '../core/resources.ts';
 import type { Duration } from '../core/time.ts';
-import { Connections, type SdkRequest } from './http-request.ts';
 
-/** A response as the SDK expects it. */
-export interface SdkResult {
-  readonly response: {
-    readonly statusCode: number;
-    readonly headers: Record<string, string>;
-    readonly body: IncomingMessage;
-  };
-}
+type Handle = NodeHttpHandler['handle'];
 
 interface Timeouts {
   /** How long a request may make no progress before its response begins. @default 5 seconds */
@@ -36,48 +29,42 @@ const checkInterval = 250;
  *
  * Every request gets a socket at once. `request-pool.ts` limits how many are sent at a time.
  */
-export class HttpHandler {
-  readonly #connections = new Connections();
+export class HttpHandler extends NodeHttpHandler {
   readonly #timeouts: Required<Timeouts>;
   /** The size of all requests that have no response yet. They share the network's bandwidth. */
   #unansweredBytes = 0;
 
   constructor(timeouts: Timeouts = {}) {
+    const agent = { maxSockets: Number.POSITIVE_INFINITY };
+    super({ httpAgent: agent, httpsAgent: agent, socketTimeout: 0 });
     const { requestTimeout } = durations;
     this.#timeouts = { request: requestTimeout, response: requestTimeout, ...timeouts };
   }
 
-  async handle(request: SdkRequest): Promise<SdkResult> {
+  override async handle(...[request, options]: Parameters<Handle>): ReturnType<Handle> {
     const size = Number(request.headers['content-length'] ?? 0);
-    const upload = request.body && size > chunkSize ? streamBody(request.body) : undefined;
-    const { response, abort } = this.#connections.send(request, upload?.stream ?? request.body);
+    const upload = size > chunkSize ? streamBody(request.body) : undefined;
+    const timeout = new AbortController();
     const stopWatching = watchProgress({
       measure: () => upload?.countSentBytes(),
       getTimeout: () => this.#getRequestTimeout(),
-      onTimeout: abort,
+      onTimeout: (error) => timeout.abort(error),
     });
     this.#unansweredBytes += size;
     try {
-      const body = await response;
-      watchResponse(body, this.#timeouts.response);
-      // Only `set-cookie` would be a list.
-      const headers = body.headers as Record<string, string>;
-      return { response: { statusCode: Number(body.statusCode), headers, body } };
+      const result = await super.handle(
+        // The SDK sends the same request object again in a retry, so its body must stay as it is.
+        { ...request, body: upload?.stream ?? request.body } as typeof request,
+        { ...options, abortSignal: timeout.signal },
+      );
+      watchResponse(result.response.body, this.#timeouts.response);
+      return result;
+    } catch (error) {
+      throw timeout.signal.reason ?? error;
     } finally {
       this.#unansweredBytes -= size;
       stopWatching();
     }
-  }
-
-  /** The `destroy` of a client calls this. */
-  destroy(): void {
-    this.#connections.close();
-  }
-
-  /** The SDK's types demand these two, for settings that this handler doesn't have. */
-  updateHttpClientConfig(): void {}
-  httpHandlerConfigs(): object {
-    return {};
   }
 
   #getRequestTimeout(): number {

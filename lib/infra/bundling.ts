@@ -54,10 +54,14 @@ function listExternalRules({
   esbuildArgs = {},
 }: nodejs.BundlingOptions): Rule[] {
   if (nodeModules.includes('lanekeeper')) return [];
-  const patterns = esbuildArgs['--packages'] === 'external' ? ['*'] : externalModules;
-  const isExternal = patterns.some((pattern) =>
-    'lanekeeper/'.startsWith(pattern.endsWith('*') ? pattern.slice(0, -1) : `${pattern}/`),
+  const needed = ['lanekeeper', '@smithy/node-http-handler'].filter(
+    (name) => !nodeModules.includes(name),
   );
-  const message = `bundling leaves out ${patterns.join(', ')}, but the function needs lanekeeper, which Lambda doesn't provide. Bundle it, list it in bundling.nodeModules, or add a layer that has it`;
-  return [{ holds: !isExternal, message }];
+  const patterns = esbuildArgs['--packages'] === 'external' ? ['*'] : externalModules;
+  return needed.map((name) => ({
+    holds: !patterns.some((pattern) =>
+      `${name}/`.startsWith(pattern.endsWith('*') ? pattern.slice(0, -1) : `${pattern}/`),
+    ),
+    message: `bundling leaves out ${patterns.join(', ')}, but the function needs ${name}, which Lambda doesn't provide. Bundle it, list it in bundling.nodeModules, or add a layer that has it`,
+  }));
 }

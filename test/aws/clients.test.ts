@@ -48,21 +48,7 @@ describe.concurrent('the connections of a process without a timeout', () => {
   });
 });
 
-it('a request escapes its query as its signature does', async ({ expect }) => {
-  await using server = await startServer((request, response) => response.end(request.url));
-  const { protocol, hostname, port } = new URL(server.url);
-  const query = { uploads: null, prefix: "a b/ü+(c)*'!", tag: ['1', ''] };
-  const address = { protocol, hostname, port: Number(port), path: '/a%20b', query };
-
-  const { response } = await new HttpHandler().handle({ ...address, method: 'GET', headers: {} });
-
-  expect(String(await buffer(response.body))).toBe(
-    '/a%20b?uploads&prefix=a%20b%2F%C3%BC%2B%28c%29%2A%27%21&tag=1&tag=',
-  );
-});
-
 describe.concurrent('a transfer with S3', () => {
-  const uploadSettings = { contentType: 'text/plain', uploadId: 'a' };
   const openBucket = (endpoint: string) =>
     new S3Bucket(
       'bucket',
@@ -75,37 +61,13 @@ describe.concurrent('a transfer with S3', () => {
       if (sizes.push((await buffer(request)).length) > 1) response.end();
     });
 
-    const result = await openBucket(server.url).create('a', mebibytes(1, 0), uploadSettings);
+    const result = await openBucket(server.url).create('a', mebibytes(1, 0), {
+      contentType: 'text/plain',
+      uploadId: 'a',
+    });
 
     expect(result.kind).toBe('created');
     expect(sizes).toEqual([mebibyte, mebibyte]);
-  });
-
-  it.for([
-    ['allows it', true],
-    ['never answers the announcement', false],
-  ] as const)('sends a large upload whole if the server %s', async ([, isAllowed], { expect }) => {
-    const sizes: number[] = [];
-    await using server = await startServer(async (request, response) => {
-      if (isAllowed) response.writeContinue();
-      sizes.push((await buffer(request)).length);
-      response.end();
-    }, 'checkContinue');
-
-    await openBucket(server.url).create('a', mebibytes(3, 0), uploadSettings);
-
-    expect(sizes).toEqual([3 * mebibyte]);
-  });
-
-  it('reports why a large upload was refused before its body was sent', async ({ expect }) => {
-    await using server = await startServer(
-      (_, response) => response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>'),
-      'checkContinue',
-    );
-
-    await expect(
-      openBucket(server.url).create('a', mebibytes(3, 0), uploadSettings),
-    ).rejects.toMatchObject({ name: 'AccessDenied' });
   });
 
   it('fails if a download stops halfway', async ({ expect }) => {

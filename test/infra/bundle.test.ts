@@ -126,6 +126,7 @@ describe('a function’s bundle', () => {
   });
 
   it.each<[nodejs.BundlingOptions, string]>([
+    [{ externalModules: ['@aws-sdk/*', '@smithy/*'] }, 'needs @smithy/node-http-handler'],
     [{ externalModules: ['lanekeeper'] }, 'needs lanekeeper'],
     [{ esbuildArgs: { '--packages': 'external' } }, 'needs lanekeeper'],
     [{ esbuildArgs: { '--format': 'cjs' } }, 'Use bundling.format'],

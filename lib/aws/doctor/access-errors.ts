@@ -4,8 +4,7 @@ import { type Failure, isFailure, permanent, transient } from '../../core/failur
 import { environmentVariables } from '../../core/resources.ts';
 import { createClientConfig } from '../clients.ts';
 import { getErrorName, parseSdkError } from '../errors.ts';
-import { HttpHandler, type SdkResult } from '../http-handler.ts';
-import type { SdkRequest } from '../http-request.ts';
+import { HttpHandler } from '../http-handler.ts';
 import { type Resource, resourceFailure } from './finding.ts';
 
 /** These failures are about the setup of the SDK, so they are the same for every resource. */
@@ -125,10 +124,12 @@ export interface ClockReading {
 export class DiagnosticHttpHandler extends HttpHandler {
   readonly clockReadings: ClockReading[] = [];
 
-  override async handle(request: SdkRequest): Promise<SdkResult> {
+  override async handle(
+    ...[request, options]: Parameters<HttpHandler['handle']>
+  ): ReturnType<HttpHandler['handle']> {
     const sentAt = systemClock.now();
     try {
-      const result = await super.handle(request);
+      const result = await super.handle(request, options);
       const serverTime = Date.parse(result.response.headers['date'] ?? '');
       if (!Number.isNaN(serverTime))
         this.clockReadings.push({ sentAt, receivedAt: systemClock.now(), serverTime });

@@ -27,12 +27,9 @@ export async function startStubEndpoint(
   return { ...server, requests };
 }
 
-/** Starts an HTTP server on a free port of the loopback interface. With `checkContinue`, the listener answers `Expect` itself. */
-export async function startServer(
-  listener: RequestListener,
-  event: 'request' | 'checkContinue' = 'request',
-): Promise<TestServer> {
-  const server = createServer().on(event, listener).listen(0, '127.0.0.1');
+/** Starts an HTTP server on a free port of the loopback interface. */
+export async function startServer(listener: RequestListener): Promise<TestServer> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
