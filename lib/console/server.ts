@@ -34,6 +34,8 @@ export async function startConsoleServer(
 ): Promise<ConsoleServer> {
   const { token = createToken(), routes } = settings;
   const server = createServer();
+  // The playground's clock stands still while a handler may be waiting for an open socket. This hides the page's own.
+  server.on('connection', (socket) => socket.unref());
   const port = await listen(server, settings.port ?? 0);
 
   const app = new Hono<{ Bindings: HttpBindings }>({ strict: false });
