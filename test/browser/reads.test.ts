@@ -9,15 +9,12 @@ import { serve, useBrowser } from './open-console.ts';
 
 const openTab = useBrowser();
 
-/** Opens a page, and adds up the read units of the first answer of each route that it calls. */
-async function measure(page: Page, url: string, routes: readonly string[]): Promise<number> {
+/** Opens a page, and returns the read units of the first answer of its route. */
+async function measure(page: Page, url: string, route: string): Promise<number> {
   await page.goto('about:blank');
-  const answers = routes.map(async (route) => {
-    const response = await page.waitForResponse(new RegExp(`/api/${route}(\\?|$)`));
-    return (await response.json()) as Answer<unknown>;
-  });
+  const response = page.waitForResponse(new RegExp(`/api/${route}(\\?|$)`));
   await page.goto(url);
-  return (await Promise.all(answers)).reduce((sum, { readUnits = NaN }) => sum + readUnits, 0);
+  return ((await (await response).json()) as Answer<unknown>).readUnits ?? NaN;
 }
 
 describe('with 100,000 jobs in one line, and 100,000 children', () => {
@@ -29,30 +26,35 @@ describe('with 100,000 jobs in one line, and 100,000 children', () => {
     // This store refuses a scan, so the page would say that it could not read something.
     const url = await serve({ getSource: () => wrapStore(source, {}), canWrite: false });
     const page = await openTab();
+    const paths: string[] = [];
+    page.on('request', (request) => paths.push(new URL(request.url()).pathname));
     const names = source.catalog.jobs.length;
-    const budgets: [address: string, routes: readonly string[], units: number][] = [
-      ['overview', ['overview'], 50 + 12 * names],
-      // The counts on its tabs take 16 units for each name, and the tab "Waiting" reads one more index.
-      ['jobs', ['jobs', 'counts'], 50 + 24 * names],
-      ['jobs?tab=waiting', ['jobs', 'counts'], 54 + 24 * names],
-      ['groups', ['groups'], 50 + 8 * names],
-      ['limits', ['limits'], 50 + 8 * names],
-      ['queues', ['queues'], 50 + 8 * names],
-      ['schedules', ['schedules'], 50 + 8 * names],
-      ['events', ['events'], 50 + 8 * names],
-      ['group?name=seller&key=ada', ['group'], 30],
-      [`job?id=${holder}`, ['job'], 30],
-      [`job?id=${parent}`, ['job'], 30],
+    const budgets: [address: string, route: string, units: number][] = [
+      ['overview', 'overview', 50 + 12 * names],
+      ['jobs', 'jobs', 50 + 8 * names],
+      ['jobs?tab=waiting', 'jobs', 50 + 8 * names],
+      ['groups', 'groups', 50 + 8 * names],
+      ['limits', 'limits', 50 + 8 * names],
+      ['queues', 'queues', 50 + 8 * names],
+      ['schedules', 'schedules', 50 + 8 * names],
+      ['events', 'events', 50 + 8 * names],
+      ['group?name=seller&key=ada', 'group', 30],
+      [`job?id=${holder}`, 'job', 30],
+      [`job?id=${parent}`, 'job', 30],
     ];
 
-    for (const [address, routes, units] of budgets) {
-      expect.soft(await measure(page, url + address, routes), address).toBeLessThanOrEqual(units);
+    for (const [address, route, units] of budgets) {
+      expect.soft(await measure(page, url + address, route), address).toBeLessThanOrEqual(units);
       await page.getByText(/^Read .* ago/).waitFor();
       expect(await page.getByRole('main').textContent(), address).not.toMatch(/not read/);
     }
 
     await page.getByRole('button', { name: 'Count them' }).click();
     await page.getByText('99,998 succeeded').waitFor();
+    expect(paths.filter((path) => path.endsWith('/api/counts'))).toEqual([]);
+    await page.goto(`${url}jobs`);
+    await page.getByRole('button', { name: 'Show counts' }).click();
+    await page.getByRole('link', { name: /^Waiting \d+\+$/ }).waitFor();
   }, 300_000);
 });
 

@@ -57,7 +57,7 @@ describe('with thousands of jobs, children and jobs in one line', () => {
       overview: [50 + 16 * names, readOverview],
       jobs: [50 + 8 * names, readJobs],
       'older jobs': [50 + 8 * names, (on) => readJobs(on, { after })],
-      'waiting jobs': [54 + 8 * names, (on) => readJobs(on, { tab: 'waiting' })],
+      'waiting jobs': [50 + 8 * names, (on) => readJobs(on, { tab: 'waiting' })],
       'jobs of a group': [50 + 8 * names, (on) => readJobs(on, { group: 'ada' })],
       counts: [16 * names, countJobs],
       groups: [50 + 8 * names, readGroups],

@@ -32,7 +32,8 @@ interface Partition {
   readonly skipsJobs?: boolean;
 }
 
-const pageSize = 50;
+/** The tabs that come from the index `due` also read its partition `check`, which costs as much as four rows. */
+const pageSizes = { due: 46, other: 50 } as const;
 
 /** With 8 shards, this is enough for about 1,000 jobs that are due in the same millisecond. */
 const maxTies = 160;
@@ -127,6 +128,7 @@ function choosePartitions(
  */
 async function readPositions(store: Store, { index, keys }: Partitions, after: string | undefined) {
   const isByDue = index === dueIndex;
+  const pageSize = isByDue ? pageSizes.due : pageSizes.other;
   const compare = (a: string, b: string) => (isByDue ? 1 : -1) * (Number(a > b) - Number(a < b));
   const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
   const [from] = after?.split('/') ?? [];

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import type { JobsQuery } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
@@ -17,9 +18,11 @@ const tabs = [
 export function JobFilters({ query }: { query: JobsQuery }) {
   const { tab: currentTab = 'all', name, group } = query;
   const { route } = useLocation();
-  const { catalog } = useSource();
+  const { kind, catalog } = useSource();
+  // Counting takes 16 read units for each job name, which is twice as much as the list takes.
+  const [isCounting, setCounting] = useState(kind !== 'deployment');
   // No index counts the jobs of one group.
-  const counts = usePoll(group ? undefined : `counts ${name}`, () =>
+  const counts = usePoll(isCounting && !group ? `counts ${name}` : undefined, () =>
     readBody(api.counts.$get({ query: name ? { name } : {} })),
   ).answer?.data;
   const withFilter = (change: JobsQuery) =>
@@ -37,6 +40,11 @@ export function JobFilters({ query }: { query: JobsQuery }) {
           </a>
         ))}
       </nav>
+      {!isCounting && !group && (
+        <button type="button" class="link" onClick={() => setCounting(true)}>
+          Show counts
+        </button>
+      )}
       <select
         aria-label="Job name"
         value={name ?? ''}
