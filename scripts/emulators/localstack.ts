@@ -14,6 +14,7 @@ export async function startLocalStack(): Promise<Emulator> {
   const dynamodb = await startMiniStack();
   try {
     const gateway = await startGateway(dynamodb.endpoint);
+    await loadDynamoDb(gateway.endpoint);
     return {
       ...gateway,
       assertLoopbackOnly() {
@@ -59,6 +60,19 @@ async function startGateway(dynamodbEndpoint: string): Promise<Emulator> {
       VOLUME_DIR: join(folder, 'volume'),
     }),
   });
+}
+
+/**
+ * LocalStack loads a service at its first request, and answers a second one that arrives meanwhile with "no handler for
+ * operation". Two test files begin by creating a table, so we send the first request ourselves.
+ */
+async function loadDynamoDb(endpoint: string): Promise<void> {
+  const headers = {
+    'content-type': 'application/x-amz-json-1.0',
+    'x-amz-target': 'DynamoDB_20120810.ListTables',
+  };
+  // If this fails, so will the caller's own requests, with a better error.
+  await fetch(endpoint, { method: 'POST', headers, body: '{}' }).catch(() => {});
 }
 
 /** Builds the variables that keep LocalStack on the loopback interface and off the internet. */
