@@ -150,7 +150,7 @@ describe('targets that are stored in the bucket', () => {
 
     expect(result).toMatchObject({
       code: 0,
-      stderr: 'the queue is shared, so this affects count, sum\n',
+      stdout: expect.stringContaining('The queue is shared, so this affects "count" and "sum".'),
     });
   });
 });
