@@ -42,7 +42,7 @@ describe('lanekeeper queues send', () => {
   });
 
   it('refuses a file that is not UTF-8, instead of changing its bytes', async () => {
-    const [picture] = globSync('docs/images/**/*.png');
+    const [picture] = globSync('docs/images/**/*.webp');
 
     expect((await send(`orders @${picture} --group A`)).stderr).toMatch(/could not read .*utf-8/);
   });
