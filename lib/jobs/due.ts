@@ -59,7 +59,7 @@ export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {
   return { ...dueIn('check', job, dueAt), needsRelay: job.status !== 'running' || undefined };
 }
 
-/** Whether the change has left work that the timer must check on: more than a command or a wait for a time. */
+/** Whether the job has ended, has an event to publish or a slot to pass on, or waits for a line, children or a start time under a rate. */
 function needsCheck(job: JobState): boolean {
   if (hasEnded(job) || hasLeftovers(job)) return true;
   if (job.reason === 'rate') return job.wakeAt === undefined;

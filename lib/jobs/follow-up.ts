@@ -43,8 +43,8 @@ export interface FollowUpRun extends Engine {
 /**
  * Does all that a job's row asks for, and marks the row. It is safe at any time, and twice at once.
  *
- * Returns false if some of it has to be tried again. The job then stays due, as it does if this throws. It returns true
- * even if a target didn't accept an event or a command, because the mark sets the time of the next try.
+ * Returns false if work on a line, the parent or the children is unfinished. The job then stays due, as it does if this
+ * throws. If only a target didn't accept an event or a command, it returns true, because the mark schedules the next try.
  *
  * @param job - from a consistent read
  */
@@ -132,8 +132,8 @@ async function commitEndOfWait(
 }
 
 /**
- * Marks the job, unless all that the relay had to do was to send a command or a wake-up. If that message gets lost,
- * the row's `dueAt` already makes the timer send it again.
+ * Records that the follow-up is done. The relay skips this write if it only had to send a command or a wake-up. If that
+ * message gets lost, the row's `dueAt` already makes the timer send it again.
  */
 async function markIfNeeded(
   run: FollowUpRun,
@@ -149,7 +149,7 @@ async function markIfNeeded(
  * Writes the mark: records which events are published and that the slots are passed on, and sets when the job is due
  * next. If the job has changed meanwhile, the write is refused, which is harmless (see `buildMark`).
  *
- * @param isQueueDown - whether the job's command met an outage. Like an event's outage, that brings the next try closer
+ * @param isQueueDown - whether the job's queue was unavailable. The next try then comes within 5 minutes instead of an hour
  */
 export async function markFollowedUp(
   run: Engine,

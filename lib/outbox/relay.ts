@@ -22,7 +22,7 @@ const timeForLongWork = seconds(5);
  * Creates the Lambda handler for the stream of the jobs table. It follows up each change of a job: it publishes the
  * job's events, passes on its turn or slot, and sends its command.
  *
- * The relay only makes this fast. Whatever it can't do, the job's row keeps asking for, and the timer does it within
+ * The relay only makes this fast. Unfinished work stays recorded in the job's row, and the timer does it within
  * minutes. So the relay reports an error and goes on, and no job or target can hold up the others.
  *
  * @throws Failure `target-missing` at start if the backend has no target for events or wake-ups

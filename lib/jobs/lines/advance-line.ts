@@ -119,6 +119,7 @@ async function passOnOrFree(
   slot: Release,
 ): Promise<'line-is-full' | 'line-has-room' | 'refused'> {
   // A deployment may have lowered the limit, say from 10 to 5. Slots 5 to 9 are then freed instead of passed on.
+  // Only a limit has several candidates. A group has at most one, the job with its lowest ticket.
   const next = slot.number < concurrency ? chooseAtRandom(engine, candidates) : undefined;
   if (next === undefined) return (await freeSlot(engine, slot)) ? 'line-has-room' : 'refused';
   const { line, number } = slot;
@@ -174,7 +175,8 @@ async function grantSlot(
  * Keeps the order of jobs that were submitted in one transaction, whose rows become visible one by one:
  * 1. Jobs A and B are submitted together. So far only the entry of B is visible.
  * 2. We read the line, and take B for its first job.
- * 3. B's grant also checks that A's entry is absent. It can't commit while A's transaction is under way, or after it.
+ * 3. B's grant also checks that A's entry is absent. So it is refused while A's transaction is under way, and then
+ *    for as long as A's entry exists.
  *
  * `commitWithSubmissions` has noted A's ticket in B's field `follows`. If A itself hands the turn to B,
  * we skip the checks, because A's grant has already checked the entries before A.

@@ -102,7 +102,7 @@ function parseLine({ key, concurrency }: Line, rows: readonly Row[], now: Instan
 }
 
 /**
- * Returns the highest ticket whose entry a query may trust. A query is no snapshot, so without this limit:
+ * Returns the highest ticket whose entry a query may trust. Rows can appear while a query runs, so without this cutoff:
  * 1. The query passes the place of ticket 1, which is still empty.
  * 2. Job A is submitted with ticket 1. After that, job B is submitted with ticket 2.
  * 3. The query goes on and finds only B, which would overtake A.
