@@ -1,12 +1,9 @@
 import { checkConfig, configFailure, listDefinitions, listTables } from '../config/check-config.ts';
 import type { Config } from '../config/config.ts';
-import { targets } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
-import { toQueueName } from '../definitions/definition.ts';
 import { describeJobs } from '../jobs/deployment.ts';
-import { groupByQueue } from '../jobs/shared-queues.ts';
 import { describeCatalog } from '../operations/catalog.ts';
-import type { Catalog } from '../operations/source.ts';
+import type { Catalog, CatalogQueue } from '../operations/source.ts';
 import type { DeployedJobs } from '../ports/backend.ts';
 import type { TableReference } from '../ports/table.ts';
 
@@ -45,22 +42,24 @@ export function createDevPlan(config: Config): DevPlan {
   const definitions = listDefinitions(config);
   if (definitions.length === 0)
     throw configFailure('the config needs at least one job, consumer or queue');
-  const { jobs = [], consumers = [], queues = [] } = config;
-  const commandQueues = [...groupByQueue(jobs)].map(([key, ownJobs]) => ({
-    role: 'commands' as const,
-    key,
-    name: `${targets.commands(key)}.fifo`,
-    jobs: ownJobs.map(({ name }) => name),
-  }));
-  const otherQueues = [...consumers, ...queues].map((definition) => ({
-    role: definition.kind === 'consumer' ? ('consumer' as const) : ('own' as const),
-    key: definition.name,
-    name: toQueueName(definition),
-  }));
+  const catalog = describeCatalog(config);
+  const listQueues = (kind: CatalogQueue['kind'], role: QueueSpec['role']): QueueSpec[] =>
+    catalog.queues
+      .filter((queue) => queue.kind === kind)
+      .map(({ name, address, jobs }) => ({
+        role,
+        key: name,
+        name: address,
+        ...(kind === 'job' && { jobs }),
+      }));
   return {
-    catalog: describeCatalog(config),
-    deployedJobs: describeJobs(jobs),
-    queues: [...commandQueues, ...otherQueues],
+    catalog,
+    deployedJobs: describeJobs(config.jobs ?? []),
+    queues: [
+      ...listQueues('job', 'commands'),
+      ...listQueues('consumer', 'consumer'),
+      ...listQueues('queue', 'own'),
+    ],
     tables: listTables(definitions),
   };
 }
