@@ -163,7 +163,10 @@ export interface JobFields extends JobState {
   readonly isolatedGeneration?: number;
   /** When the job first met an outage. The longer ago, the longer its delays. Progress, `retryLater` and an operator's retry reset it. */
   readonly firstOutageAt?: Instant;
-  /** The same without the outages of lanekeeper's own requests, which must not use up `retry.maxUnavailable`. */
+  /**
+   * When the job first met an outage of another system. Say S3 refuses our own requests for a day, and then the job's
+   * partner answers 503. If we measured from `firstOutageAt`, `retry.maxUnavailable` would be over at once.
+   */
   readonly unavailableSince?: Instant;
   /** Why the job, or its last attempt, failed. */
   readonly failure?: FailureText;
