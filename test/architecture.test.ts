@@ -18,6 +18,7 @@ const layers = [
   'outbox',
   'timer',
   'consumers',
+  'postgres',
   'config',
   'index.ts',
   'backend',

@@ -1,0 +1,170 @@
+// No adapter imports its driver. Each names the methods that it calls, and TypeScript infers `Tx` from the user's client.
+import { listErrors } from '../core/error-chain.ts';
+
+/**
+ * Connects lanekeeper to a PostgreSQL client whose transactions have the type `Tx`. Write one yourself if your client has
+ * no `from…` function.
+ */
+export interface PostgresAdapter<Tx> {
+  /** The client itself, whose statements commit one by one. lanekeeper only passes it to `call`. */
+  readonly client: Tx;
+  /** Runs `work` in a transaction. Commits if it resolves, and rolls back if it rejects. */
+  transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
+  /**
+   * Runs `select lanekeeper.NAME($1::text)` with `request` as the parameter, and returns the text that it selects.
+   * Everything is text because drivers disagree about arrays, JSON and `void`.
+   */
+  call(tx: Tx, name: string, request: string): Promise<string>;
+}
+
+/** Adapts a `Pool` of node-postgres (`pg`). `tx` is a `PoolClient`. */
+export function fromPg<
+  Tx extends {
+    query(text: string, values?: string[]): Promise<{ rows: unknown[] }>;
+    on(event: 'error', listener: (error: Error) => void): unknown;
+    off(event: 'error', listener: (error: Error) => void): unknown;
+    release(destroy: boolean): void;
+  },
+>(pool: { connect(): Promise<Tx>; connect(callback: never): void }): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(pool),
+    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    async transaction(work) {
+      const tx = await pool.connect();
+      // If the server ends the connection between two statements, an error without a listener would end the process.
+      const ignore = () => {};
+      tx.on('error', ignore);
+      let isBroken = false;
+      try {
+        await tx.query('begin');
+        const result = await work(tx);
+        await tx.query('commit');
+        return result;
+      } catch (error) {
+        // After a failover, the connection leads to the former primary, which refuses every write with 25006.
+        isBroken = await tx.query('rollback').then(
+          () => listErrors(error).some(({ code }) => code === '25006'),
+          () => true,
+        );
+        throw error;
+      } finally {
+        if (!isBroken) tx.off('error', ignore);
+        tx.release(isBroken);
+      }
+    },
+  };
+}
+
+/** Adapts the `sql` of Postgres.js (`postgres`). `tx` is a `TransactionSql`. */
+export function fromPostgresJs<
+  Tx extends { unsafe(text: string, values: string[]): PromiseLike<unknown> },
+>(sql: {
+  begin(work: (tx: Tx) => Promise<unknown>): Promise<unknown>;
+  begin(options: string, work: never): unknown;
+}): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(sql),
+    call: async (tx, name, request) => readText(await tx.unsafe(writeSelect(name), [request])),
+    transaction: <T>(work: (tx: Tx) => Promise<T>) => sql.begin(work) as Promise<T>,
+  };
+}
+
+/**
+ * Adapts a `PrismaClient`, also an extended one. `tx` is the client of an interactive transaction.
+ *
+ * `options` are those of `$transaction`. Prisma ends a transaction after 5 seconds, so raise `timeout` for slower handlers.
+ */
+export function fromPrisma<
+  Tx extends { $queryRawUnsafe(text: string, value: string): PromiseLike<unknown> },
+  Options,
+>(
+  prisma: { $transaction<T>(work: (tx: Tx) => Promise<T>, options?: Options): Promise<T> },
+  options?: NoInfer<Options>,
+): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(prisma),
+    call: async (tx, name, request) =>
+      readText(await tx.$queryRawUnsafe(writeSelect(name), request)),
+    transaction: (work) => prisma.$transaction(work, options),
+  };
+}
+
+/** Adapts a database of Drizzle, over any driver that has transactions. `sql` is the export of `drizzle-orm`. */
+export function fromDrizzle<Query, Tx extends { execute(query: Query): PromiseLike<unknown> }>(
+  db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> },
+  sql: { (parts: TemplateStringsArray, ...values: unknown[]): Query; raw(text: string): unknown },
+): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(db),
+    call: async (tx, name, request) =>
+      readText(await tx.execute(sql`select lanekeeper.${sql.raw(name)}(${request}::text)`)),
+    transaction: (work) => db.transaction(work),
+  };
+}
+
+/** Adapts a `Kysely` with a dialect for PostgreSQL. `tx` is a `Transaction`. */
+export function fromKysely<Tx>(db: {
+  transaction(): { execute<T>(work: (tx: Tx) => Promise<T>): Promise<T> };
+}): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(db),
+    async call(tx, name, request) {
+      // A plugin such as ParseJSONResultsPlugin would change the text.
+      const query = (tx as KyselyMethods)
+        .withoutPlugins()
+        .selectNoFrom(({ fn, val }) => fn(`lanekeeper.${name}`, [val(request)]).as('result'));
+      return readText(await query.execute());
+    },
+    transaction: (work) => db.transaction().execute(work),
+  };
+}
+
+/** Adapts an initialized `DataSource` of TypeORM. `tx` is an `EntityManager`. */
+export function fromTypeOrm<
+  Tx extends { query(text: string, values: string[]): Promise<unknown> },
+>(source: {
+  transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
+  transaction(isolationLevel: never, work: never): unknown;
+}): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(source),
+    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    transaction: (work) => source.transaction(work),
+  };
+}
+
+/** Adapts a `PGlite`, the PostgreSQL that runs inside a test's process. `tx` is its `Transaction`. */
+export function fromPglite<
+  Tx extends { query(text: string, values: string[]): Promise<unknown> },
+>(db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> }): PostgresAdapter<Tx> {
+  return {
+    client: asTransaction(db),
+    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    transaction: (work) => db.transaction(work),
+  };
+}
+
+interface KyselyMethods {
+  withoutPlugins(): KyselyMethods;
+  selectNoFrom(
+    select: (builder: {
+      fn(name: string, values: unknown[]): { as(alias: string): unknown };
+      val(value: string): unknown;
+    }) => unknown,
+  ): { execute(): Promise<unknown> };
+}
+
+/** Every client has the method with which `call` runs a statement in its transactions. */
+function asTransaction<Tx>(client: object): Tx {
+  return client as Tx;
+}
+
+function writeSelect(name: string): string {
+  return `select lanekeeper.${name}($1::text)`;
+}
+
+/** Some drivers return the rows, and others an object with `rows`. Some can be set to rename columns. */
+function readText(result: unknown): string {
+  const [row] = Object(result).rows ?? result;
+  return String(Object.values(row)[0]);
+}

@@ -1,0 +1,60 @@
+import type { PGlite, Transaction as PgliteTransaction } from '@electric-sql/pglite';
+import type { Prisma, PrismaClient } from '@prisma/client';
+import { sql } from 'drizzle-orm';
+import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
+import { integer, pgTable } from 'drizzle-orm/pg-core';
+import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
+import type { Kysely, Transaction } from 'kysely';
+import type { Client, Pool, PoolClient } from 'pg';
+import type { Sql, TransactionSql } from 'postgres';
+import type { DataSource, EntityManager } from 'typeorm';
+import { expectTypeOf, it } from 'vitest';
+import {
+  fromDrizzle,
+  fromKysely,
+  fromPg,
+  fromPglite,
+  fromPostgresJs,
+  fromPrisma,
+  fromTypeOrm,
+  type PostgresAdapter,
+} from '../../lib/postgres/adapters.ts';
+
+declare function open<Client>(): Client;
+declare function begin<Tx>(adapter: PostgresAdapter<Tx>): Tx;
+
+it("gives tx the type of the client's own transactions", () => {
+  type Tables = { orders: { cents: number } };
+
+  expectTypeOf(begin(fromPg(open<Pool>()))).toEqualTypeOf<PoolClient>();
+  expectTypeOf(begin(fromPostgresJs(open<Sql>()))).toEqualTypeOf<TransactionSql>();
+  expectTypeOf(begin(fromPrisma(open<PrismaClient>()))).toExtend<Prisma.TransactionClient>();
+  expectTypeOf(begin(fromKysely(open<Kysely<Tables>>()))).toEqualTypeOf<Transaction<Tables>>();
+  expectTypeOf(begin(fromTypeOrm(open<DataSource>()))).toEqualTypeOf<EntityManager>();
+  expectTypeOf(begin(fromPglite(open<PGlite>()))).toEqualTypeOf<PgliteTransaction>();
+});
+
+it("keeps Drizzle's schema", async () => {
+  const schema = { orders: pgTable('orders', { cents: integer().notNull() }) };
+  const overPg = begin(fromDrizzle(open<NodePgDatabase<typeof schema>>(), sql));
+  const overPostgresJs = begin(fromDrizzle(open<PostgresJsDatabase<typeof schema>>(), sql));
+
+  expectTypeOf(await overPg.query.orders.findMany()).toEqualTypeOf<{ cents: number }[]>();
+  expectTypeOf(await overPostgresJs.query.orders.findMany()).toEqualTypeOf<{ cents: number }[]>();
+});
+
+it("keeps Prisma's extensions, and checks the options of its transactions", async () => {
+  const prisma = open<PrismaClient>().$extends({
+    result: { order: { euros: { needs: { cents: true }, compute: ({ cents }) => cents / 100 } } },
+  });
+  const tx = begin(fromPrisma(prisma, { timeout: 20_000, isolationLevel: 'Serializable' }));
+
+  expectTypeOf((await tx.order.findFirstOrThrow()).euros).toEqualTypeOf<number>();
+  // @ts-expect-error Prisma has no such option.
+  fromPrisma(prisma, { timeOut: 20_000 });
+});
+
+it('refuses a single connection of pg, which concurrent transactions would share', () => {
+  // @ts-expect-error A `Client` is no `Pool`.
+  fromPg(open<Client>());
+});
