@@ -35,6 +35,10 @@ const otherSteps: readonly Step[] = [
   { command: 'npm run docs:site' },
   { command: 'npm run unused' },
   vitestStep('test:slow', 'reports/slow.json'),
+  {
+    command: 'npx vitest run --project postgres --outputFile=reports/postgres.json',
+    reports: ['reports/postgres.json'],
+  },
   // This step builds the package, and the next two check that build.
   vitestStep('test:packed', 'reports/packed.json'),
   { command: 'npm run pack:check --ignore-scripts' },

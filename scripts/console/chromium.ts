@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { installDebianPackages } from '../debian.ts';
 
 const usualPaths = [
   '/usr/bin/chromium',
@@ -15,8 +15,7 @@ const usualPaths = [
  * If there is no browser and the script runs as root on Debian, it installs Chromium and a font.
  */
 export function findOrInstallChromium(): string {
-  const canInstall = process.getuid?.() === 0 && existsSync('/usr/bin/apt-get');
-  if (findChromium() === undefined && canInstall) installChromium();
+  if (findChromium() === undefined) installDebianPackages('chromium', 'fonts-liberation');
   const path = findChromium();
   if (path !== undefined) return path;
   throw new Error('Chromium was not found. Install it, or set CHROMIUM to the path of Chrome');
@@ -24,13 +23,4 @@ export function findOrInstallChromium(): string {
 
 function findChromium(): string | undefined {
   return [process.env['CHROMIUM'] ?? '', ...usualPaths].find((path) => existsSync(path));
-}
-
-function installChromium(): void {
-  console.log('Installing Chromium…');
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  const runApt = (...args: readonly string[]) =>
-    execFileSync('apt-get', ['-qq', ...args], { stdio: ['ignore', 'ignore', 'inherit'], env });
-  runApt('update');
-  runApt('install', '-y', '--no-install-recommends', 'chromium', 'fonts-liberation');
 }
