@@ -1,4 +1,4 @@
-// `npm run bench:fairness`: how long do 10 jobs of one customer take right after 1,000 jobs of another?
+// `npm run bench -- fairness`: how long do 10 jobs of one customer take right after 1,000 jobs of another?
 //
 // It runs in simulated time, so the machine doesn't matter. The workers have the defaults of `lanekeeper/infra`, and
 // each of their requests takes 5 to 15 ms.

@@ -1,4 +1,4 @@
-// `npm run bench:memory`: measures how much memory a job needs to write a large result.
+// `npm run bench -- memory`: measures how much memory a job needs to write a large result.
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Context } from 'aws-lambda';
 import { type Backend, createJobs, defineJob } from 'lanekeeper';

@@ -1,4 +1,4 @@
-// `npm run bench:waiting`: lets 10,000 jobs wait for a day in memory, and prints all requests of that day.
+// `npm run bench -- waiting`: lets 10,000 jobs wait for a day in memory, and prints all requests of that day.
 //
 // The local environment leaves out invocations that have no work. So this script invokes the built-in functions
 // itself, as often as their rules do on AWS.

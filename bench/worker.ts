@@ -1,4 +1,4 @@
-// `npm run bench:worker`: compares `startWorker` with sqs-consumer on one emulator, each with ten messages at a time.
+// `npm run bench -- worker`: compares `startWorker` with sqs-consumer on one emulator, each with ten messages at a time.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateQueueCommand, SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';

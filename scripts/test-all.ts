@@ -16,32 +16,32 @@ interface StepResult {
   readonly failures: readonly string[];
 }
 
-const vitestStep = (script: string, report: string): Step => ({
-  command: `npm run ${script} -- --outputFile=${report}`,
-  reports: [report],
+const vitestStep = (suite: string): Step => ({
+  command: `npm run test:suite -- ${suite} --outputFile=reports/${suite}.json`,
+  reports: [`reports/${suite}.json`],
 });
 
 /** These steps wait for emulators and processes much of the time, so they run in parallel with the others. */
 const emulatorSteps: readonly Step[] = [
-  { command: 'npm run test:host', reports: ['reports/localstack.json', 'reports/deployed.json'] },
-  vitestStep('test:emulator', 'reports/emulator.json'),
+  {
+    command: 'npm run test:suite -- localstack',
+    reports: ['reports/localstack.json', 'reports/deployed.json'],
+  },
+  vitestStep('emulator'),
 ];
 
 const otherSteps: readonly Step[] = [
   { command: 'npm run lint' },
   { command: 'npm test', reports: ['reports/tests.json'] },
   { command: 'npm run types' },
-  { command: 'npm run lint:workflows' },
-  { command: 'npm run docs:site' },
-  { command: 'npm run unused' },
-  vitestStep('test:slow', 'reports/slow.json'),
-  {
-    command: 'npx vitest run --project postgres --outputFile=reports/postgres.json',
-    reports: ['reports/postgres.json'],
-  },
+  { command: 'npm run check -- workflows' },
+  { command: 'npm run docs -- site' },
+  { command: 'npm run check -- unused' },
+  vitestStep('slow'),
+  vitestStep('postgres'),
   // This step builds the package, and the next two check that build.
-  vitestStep('test:packed', 'reports/packed.json'),
-  { command: 'npm run pack:check --ignore-scripts' },
+  vitestStep('packed'),
+  { command: 'npm run check -- package' },
   // Scripts run on Node 24, but the package must also load on the Node that runs npm, which may be older.
   {
     command: `"$npm_node_execpath" --input-type=module -e "import 'lanekeeper'; import 'lanekeeper/aws'; import 'lanekeeper/local'"`,
@@ -51,9 +51,11 @@ const otherSteps: readonly Step[] = [
     command: `npm run --silent demo -- --json > reports/demo.json && node -e "assert(require('./reports/demo.json').jobs.length >= 12)"`,
   },
   { command: 'npm run simulate -- --once' },
-  vitestStep('test:browser', 'reports/browser.json'),
-  vitestStep('test:site', 'reports/site.json'),
-  { command: 'npm run test:kill -- --jobs 24 --groups 6 --kills 5 --shutdowns 2 --freezes 1' },
+  vitestStep('browser'),
+  vitestStep('site'),
+  {
+    command: 'npm run test:suite -- kill --jobs 24 --groups 6 --kills 5 --shutdowns 2 --freezes 1',
+  },
 ];
 
 mkdirSync('reports', { recursive: true });

@@ -1,4 +1,4 @@
-// `npm run bench`: compares how lanekeeper and other libraries process a batch of ten messages.
+// `npm run bench -- batch`: compares how lanekeeper and other libraries process a batch of ten messages.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Repetitions, roundTo, showProgress } from '../measure.ts';
 import type { Work } from '../peers/work.ts';

@@ -1,4 +1,4 @@
-// `npm run bench:cold [rounds]`: measures the size of functions and the duration of a cold start.
+// `npm run bench -- cold [rounds]`: measures the size of functions and the duration of a cold start.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { showProgress } from '../measure.ts';
 import { measureColdStarts } from './first-invocation.ts';

@@ -60,7 +60,7 @@ function createWithLanekeeper(environment: Environment): Contestant {
     jobs: { report: 'defaults' },
     observe: () => {},
   });
-  // Both contestants leave their commands to the relay. `bench:latency` measures early sends.
+  // Both contestants leave their commands to the relay. bench/latency measures early sends.
   const jobs = createJobs(onAws({ tables, bucket, targets: {}, observe: () => {} }));
   return {
     async submit(name) {

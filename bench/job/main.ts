@@ -1,4 +1,4 @@
-// `npm run bench:job`: compares a lanekeeper job with a hand-written one, in cost and under faults.
+// `npm run bench -- job`: compares a lanekeeper job with a hand-written one, in cost and under faults.
 import { setup } from '../../test/aws/emulator.ts';
 import { showProgress } from '../measure.ts';
 import { compareCost } from './cost.ts';

@@ -1,4 +1,4 @@
-// `npm run bench:latency [rounds]`: the time from a submission to its handler and its consumer, stage by stage.
+// `npm run bench -- latency [rounds]`: the time from a submission to its handler and its consumer, stage by stage.
 // It also measures how long a group takes to go on, how late a job wakes up, and how soon a consumer gets an event.
 import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';

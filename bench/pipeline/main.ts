@@ -1,4 +1,4 @@
-// `npm run bench:pipeline [-- JOBS]`: measures the relay's throughput, and how time and memory grow with the jobs.
+// `npm run bench -- pipeline [JOBS]`: measures the relay's throughput, and how time and memory grow with the jobs.
 import { availableParallelism, totalmem } from 'node:os';
 import { showProgress } from '../measure.ts';
 import { measureGrowth } from './handlers.ts';

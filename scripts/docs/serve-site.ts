@@ -9,7 +9,7 @@ export const siteFolder = 'site/.vitepress/dist';
 
 /** Serves the built site on a free port of the loopback address. */
 export async function serveSite(): Promise<{ readonly url: string; close(): void }> {
-  if (!existsSync(siteFolder)) throw new Error('The site is not built. Run "npm run docs:site"');
+  if (!existsSync(siteFolder)) throw new Error('The site is not built. Run "npm run docs -- site"');
   const { fetch } = new Hono().use(serveStatic({ root: siteFolder }));
   const server = serve({ fetch, hostname: '127.0.0.1', port: 0 });
   await once(server, 'listening');

@@ -1,13 +1,13 @@
 // Usage: host-test.ts [adapters] [sample]
-// Starts LocalStack without Docker and runs the named suites against it, one after another.
+// Starts LocalStack without Docker and runs the named suites against it, one after another. The default is both.
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { exitWithError } from '../process.ts';
 import { startLocalStack } from './localstack.ts';
 import { runAdapterTests, runSampleTests } from './suites.ts';
 
-const suites = process.argv.slice(2);
-if (suites.length === 0 || suites.some((name) => name !== 'adapters' && name !== 'sample'))
+const suites = process.argv.length > 2 ? process.argv.slice(2) : ['adapters', 'sample'];
+if (suites.some((name) => name !== 'adapters' && name !== 'sample'))
   exitWithError(`The suites must be "adapters", "sample" or both, but were "${suites.join(' ')}".`);
 
 // A signal aborts the suites instead of ending this process, which must still stop LocalStack.

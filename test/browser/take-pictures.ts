@@ -1,4 +1,4 @@
-// A part of `npm run pictures`: takes the screenshots of the console in docs/images.
+// A part of `npm run docs -- pictures`: takes the screenshots of the console in docs/images.
 
 import { chromium } from 'playwright-core';
 import { createShopPlayground } from '../../demo/shop/playground.ts';

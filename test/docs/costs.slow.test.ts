@@ -45,7 +45,7 @@ describe('docs/reference/costs.md', () => {
     expect(prose).toContain(`$${alone?.toFixed(2)} alone, $${busy?.toFixed(2)} busy`);
   });
 
-  it('has the tables that "npm run docs:costs" calculates from the templates', () => {
+  it('has the tables that "npm run docs -- costs" calculates from the templates', () => {
     vi.stubEnv('CDK_VALIDATION', 'false');
     onTestFinished(() => void vi.unstubAllEnvs());
 

@@ -64,7 +64,7 @@ const recoveries: readonly TelemetryEvent['kind'][] = [
 ];
 
 describe('the table of telemetry events', () => {
-  it('matches the code (update it with npm run docs:telemetry)', async () => {
+  it('matches the code (update it with npm run docs -- telemetry)', async () => {
     const text = readFileSync(page, 'utf8');
     const [before = '', rest = ''] = text.split('<!-- telemetry -->');
     const [, after = ''] = rest.split('<!-- /telemetry -->');

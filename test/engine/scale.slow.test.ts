@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { print, range, request, startMetered, task } from './helpers.ts';
 
-/** `npm run test:scale` runs these tests with 100,000 jobs, which takes minutes. */
+/** `npm run test:suite -- scale` runs these tests with 100,000 jobs, which takes minutes. */
 const size = Number(process.env['LANEKEEPER_SCALE'] ?? 3_000);
 
 const plain = defineJob({ name: 'plain', input: task, run: async () => {} });

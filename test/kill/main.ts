@@ -1,4 +1,4 @@
-// `npm run test:kill`: runs exports in three worker processes, kills, stops and freezes them at random moments, and checks
+// `npm run test:suite -- kill`: runs exports in three worker processes, kills, stops and freezes them at random moments, and checks
 // that every guarantee still holds. The flags set the size of the run, and `--minutes` its time limit.
 // It exits with 1 if a guarantee was violated, and with 2 if it ran out of time.
 

@@ -5,8 +5,8 @@ import { JobModel } from './job-model.ts';
 import { RowTable } from './row-table.ts';
 import { scopes, together } from './scopes.ts';
 
-const usage = `npm run explore              visits every state of each model, which takes some minutes
-npm run explore -- --guards  shows for each guard how an invariant is violated without it`;
+const usage = `npm run test:suite -- model           visits every state of each model, which takes some minutes
+npm run test:suite -- model --guards  shows for each guard how an invariant is violated without it`;
 
 const { values } = parseArgs({
   options: { guards: { type: 'boolean' }, help: { type: 'boolean' } },

@@ -143,7 +143,7 @@ export const scopes = {
   deployments: { ...base, attempts: 2, workerActions: ['wait'], codeVersions: [1, 2] },
 } as const satisfies Record<string, Scope>;
 
-/** `owners` and `operators` in one scope. It takes minutes, so only `npm run explore` runs it. */
+/** `owners` and `operators` in one scope. It takes minutes, so only `npm run test:suite -- model` runs it. */
 export const together: Scope = {
   ...scopes.owners,
   operatorActions: scopes.operators.operatorActions,

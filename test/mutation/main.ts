@@ -1,4 +1,4 @@
-// `npm run mutate [folder…]` mutates folders of lib/ with Stryker, and then removes each condition of their writes in
+// `npm run test:suite -- mutation [folder…]` mutates folders of lib/ with Stryker, and then removes each condition of their writes in
 // turn. A test must fail each time. The results go into the table in docs/contributing/proofs.md.
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { scripts as scriptsWithChoices } from '../../scripts/choices.ts';
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
@@ -46,7 +47,10 @@ describe('the entry points', () => {
   });
 
   it('are resolved with no other condition in any npm script', () => {
-    const scripts = Object.values(manifest.scripts).filter((line) =>
+    const chosen = Object.values(scriptsWithChoices).flatMap(({ choices }) =>
+      Object.values(choices).map(({ command }) => command),
+    );
+    const scripts = [...Object.values(manifest.scripts), ...chosen].filter((line) =>
       line.includes('--conditions='),
     );
 

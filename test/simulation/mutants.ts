@@ -18,7 +18,7 @@ interface Edit {
 
 export type Mutants = Readonly<Record<string, readonly Edit[]>>;
 
-/** Deliberate bugs that the simulation must catch. `npm run simulate:mutants` tries each of them. */
+/** Deliberate bugs that the simulation must catch. `npm run simulate -- mutants` tries each of them. */
 export const mutants: Mutants = {
   // An attempt ends its job without checking the generation and the version.
   'unfenced-completion': [

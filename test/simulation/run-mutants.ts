@@ -1,4 +1,4 @@
-// `npm run simulate:mutants [name…]` loads lib/ with each bug of mutants.ts in turn. The simulation must catch it.
+// `npm run simulate -- mutants [name…]` loads lib/ with each bug of mutants.ts in turn. The simulation must catch it.
 import { on } from 'node:events';
 import pLimit from 'p-limit';
 import { createPlan } from '../../lib/local/simulation/plan.ts';

@@ -26,7 +26,7 @@ function exists({ pathname, hash }: URL): boolean {
 
 describe('a link within the site', () => {
   it('points to an existing file and anchor', () => {
-    expect(pages.size, 'pages built by "npm run docs:site"').toBeGreaterThan(100);
+    expect(pages.size, 'pages built by "npm run docs -- site"').toBeGreaterThan(100);
     expect([...pages].flatMap(([page, html]) => findDeadLinks(page, html))).toEqual([]);
   });
 

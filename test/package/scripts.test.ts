@@ -1,0 +1,63 @@
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { scripts } from '../../scripts/choices.ts';
+
+const scriptNames = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
+
+const choose = (...args: string[]) =>
+  spawnSync(process.execPath, ['scripts/choose.ts', ...args], { encoding: 'utf8' });
+
+describe('the npm scripts', () => {
+  it('are at most 25', () => {
+    expect(scriptNames.length).toBeLessThanOrEqual(25);
+  });
+
+  it('exist, with their choice, wherever a page, a comment or a message names one', () => {
+    const paths = globSync(
+      [
+        '*.{md,ts}',
+        '.ci/run',
+        '.github/**/*.{md,yml}',
+        '{bench,demo,docs,examples,scripts,test}/**/*.{md,ts,yml}',
+      ],
+      { exclude: ['**/node_modules', 'docs/reference/api'] },
+    );
+    const mentions = paths.flatMap((path) =>
+      [
+        ...readFileSync(path, 'utf8').matchAll(
+          /npm run (?:--silent )?(\w[\w:-]*)(?: -- ([a-z][\w-]*))?/g,
+        ),
+      ].map(([text, name = '', choice]) => ({ path, text, name, choice })),
+    );
+
+    expect(mentions.length).toBeGreaterThan(50);
+    expect(mentions.filter(({ name, choice }) => !canRun(name, choice))).toEqual([]);
+  });
+});
+
+describe('a script with choices', () => {
+  it.each([
+    ['missing', [], /^Usage: npm run bench -- CHOICE/],
+    ['unknown', ['warm'], /^There is no choice "warm"/],
+  ])('prints them and fails if the choice is %s', (_, args, firstLine) => {
+    const { status, stderr } = choose('bench', ...args);
+
+    expect(status).toBe(1);
+    expect(stderr).toMatch(firstLine);
+    expect(stderr).toMatch(/^ {2}cold +the size of functions/m);
+  });
+
+  it('passes flags to its default choice, and exits as that does', () => {
+    const { status, stderr } = choose('simulate', '--seeds', 'a few');
+
+    expect(stderr).toContain('got "a few"');
+    expect(status).toBe(2);
+  });
+});
+
+function canRun(name: string, choice: string | undefined): boolean {
+  const script = scripts[name];
+  if (script === undefined) return scriptNames.includes(name);
+  return choice === undefined || choice in script.choices;
+}
