@@ -7,7 +7,7 @@ import type { Context } from 'aws-lambda';
 import { days, defineJob, hours, minutes } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import * as v from 'valibot';
-import { sweepHandler } from '../lib/jobs/sweeper.ts';
+import { sweepHandler } from '../lib/jobs/maintenance/sweeper.ts';
 import { timerHandler } from '../lib/timer/timer-handler.ts';
 
 const jobCount = Number(process.argv[2] ?? 10_000);

@@ -14,7 +14,6 @@ export type {
   DoneWithWritesAnswer,
   RetryLaterAnswer,
 } from './batch/answers.ts';
-export type { HandlerContext } from './batch/handler-context.ts';
 export type { Handler, SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
 export { type Config, defineConfig } from './config/config.ts';
@@ -31,12 +30,15 @@ export type { Schema } from './core/schema.ts';
 export type { TelemetryEvent } from './core/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
 export type { Consumer, Definition, Queue } from './definitions/definition.ts';
+export type { HandlerContext } from './invocation/handler-context.ts';
 export type { Children } from './jobs/children/api.ts';
 export {
   createJobs,
   type JobClient,
-} from './jobs/client.ts';
-export { declareJob, type JobDeclaration } from './jobs/declare-job.ts';
+} from './jobs/client/client.ts';
+export type { JobView } from './jobs/client/job-view.ts';
+export type { ResultFile } from './jobs/client/result-file.ts';
+export { declareJob, type JobDeclaration } from './jobs/define/declare-job.ts';
 export {
   type Attempt,
   defineJob,
@@ -44,13 +46,11 @@ export {
   type JobIdentity,
   type JobRequest,
   type JobSettings,
-} from './jobs/define-job.ts';
-export type { EventOf, JobEvent } from './jobs/job-event.ts';
+} from './jobs/define/define-job.ts';
+export type { EventOf, JobEvent } from './jobs/define/job-event.ts';
+export type { ScheduleSettings } from './jobs/define/schedule-settings.ts';
 export type { WaitReason } from './jobs/job-row.ts';
-export type { JobView } from './jobs/job-view.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
-export type { ResultFile } from './jobs/result-file.ts';
-export type { ScheduleSettings } from './jobs/schedule-settings.ts';
 export type { ReceivedNotification, StepContext } from './jobs/steps/api.ts';
 export type { Backend, Observer } from './ports/backend.ts';
 export { defineQueue } from './queue/define-queue.ts';

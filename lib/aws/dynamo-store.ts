@@ -10,9 +10,9 @@ import {
   TransactWriteItemsCommand,
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb';
-import { systemClock } from '../batch/system-clock.ts';
 import { isFailure, permanent, unavailable } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
+import { systemClock } from '../invocation/system-clock.ts';
 import { checkWrites } from '../ports/check-writes.ts';
 import type { Random } from '../ports/clock.ts';
 import {

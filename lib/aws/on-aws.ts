@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { monotonicFactory } from 'ulid';
-import { systemClock } from '../batch/system-clock.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { seconds } from '../core/time.ts';
+import { systemClock } from '../invocation/system-clock.ts';
 import type { Backend, DeployedJobs, Observer } from '../ports/backend.ts';
 import type { Clock, Random } from '../ports/clock.ts';
 import { jsonLinesObserver } from '../telemetry/log-lines.ts';

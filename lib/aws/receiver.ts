@@ -8,11 +8,11 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import type { SQSMessageAttribute, SQSRecord } from 'aws-lambda';
-import { systemClock } from '../batch/system-clock.ts';
 import { isFailure, permanent, transient } from '../core/failure.ts';
 import { mapValues } from '../core/json.ts';
 import { durations } from '../core/resources.ts';
 import { add, addDuration, type Duration, elapsed, min, seconds, zero } from '../core/time.ts';
+import { systemClock } from '../invocation/system-clock.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { EntryResult, ReceiveRequest, Receiver } from '../ports/receiver.ts';
 import type { VisibilityChange } from '../ports/visibility.ts';

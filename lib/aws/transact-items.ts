@@ -2,7 +2,7 @@ import type { TransactWriteItem } from '@aws-sdk/client-dynamodb';
 import { permanent } from '../core/failure.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Write } from '../ports/store.ts';
-import { arrangeSubmissions } from '../queue/submissions.ts';
+import { arrangeSubmissions } from '../store/submissions.ts';
 import { prepareWrites } from '../tables/prepare-writes.ts';
 import type { Usable } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';

@@ -1,10 +1,10 @@
+import { type ClassifyError, classifyError } from '../core/classify/classify-error.ts';
 import { listErrors } from '../core/error-chain.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
 import { redactMessage } from '../core/failure-text.ts';
 import { tryParseJson } from '../core/json.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
 import type { SettingNames } from '../core/setting-names.ts';
-import { type ClassifyError, classifyError } from './classify-error.ts';
 
 /**
  * How the text of a message becomes its body: with either `schema` or `parse`. An invalid body fails its message

@@ -5,8 +5,8 @@ import type { SQSRecord } from 'aws-lambda';
 import { type FunctionLimits, sqsMaximum } from '../core/queue-limits.ts';
 import { durations } from '../core/resources.ts';
 import { add, type Duration, max, multiply, seconds } from '../core/time.ts';
+import type { WorkerLink } from '../invocation/worker-link.ts';
 import { readReceiveCount } from './sqs-messages.ts';
-import type { WorkerLink } from './worker-link.ts';
 
 /** A worker reads the limit from its queue, and a function gets it from its construct. Otherwise it is assumed. */
 export function findMaxReceiveCount(

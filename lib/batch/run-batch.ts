@@ -1,4 +1,5 @@
 import type { Context } from 'aws-lambda';
+import { classifyError } from '../core/classify/classify-error.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import { type Failure, permanent, transient } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
@@ -14,8 +15,6 @@ import {
   multiply,
   subtractDuration,
 } from '../core/time.ts';
-import type { Clock } from '../ports/clock.ts';
-import { classifyError } from './classify-error.ts';
 import {
   type ClosableContext,
   createMessageContext,
@@ -24,12 +23,13 @@ import {
   LambdaInvocationScope,
   type MessageContext,
   timeoutFailure,
-} from './handler-context.ts';
+} from '../invocation/handler-context.ts';
+import { Pace } from '../invocation/pace.ts';
+import { findClock } from '../invocation/system-clock.ts';
+import { findWorkerLink } from '../invocation/worker-link.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { BatchPolicy } from './options.ts';
-import { Pace } from './pace.ts';
-import { findClock } from './system-clock.ts';
 import { emitMessageOutcome, type MessageInfo, traceMessage } from './telemetry.ts';
-import { findWorkerLink } from './worker-link.ts';
 
 /** The messages of one invocation, and how to process them. `M` is an SQS message or a stream record. */
 export interface Batch<M> {

@@ -1,6 +1,6 @@
 import { settingFailure } from '../core/failure.ts';
+import { hasTimeLeft, type MessageContext } from '../invocation/handler-context.ts';
 import { type BatchResult, requireBatchResults } from './answers.ts';
-import { hasTimeLeft, type MessageContext } from './handler-context.ts';
 
 /** A parsed message, and how `handleBatch` ended for it. */
 export interface HandledMessage<Parsed> {

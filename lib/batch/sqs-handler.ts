@@ -1,15 +1,15 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { type Failure, permanent } from '../core/failure.ts';
+import type { MessageContext } from '../invocation/handler-context.ts';
+import { findWorkerLink } from '../invocation/worker-link.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Visibility } from '../ports/visibility.ts';
-import type { MessageContext } from './handler-context.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
 import { type Outcome, runBatch } from './run-batch.ts';
 import { isFifoRecord, type Message, parseSqsEvent, queueName } from './sqs-messages.ts';
 import { traceInvocation } from './telemetry.ts';
 import { createGroupDelayer, createWorkerDelayer } from './visibility.ts';
-import { findWorkerLink } from './worker-link.ts';
 
 /** A function that Lambda can call, and that middy can wrap. */
 export type Handler<Event, Response> = (event: Event, context: Context) => Promise<Response>;

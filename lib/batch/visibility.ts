@@ -1,11 +1,11 @@
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { durations } from '../core/resources.ts';
 import { add, type Duration, min, zero } from '../core/time.ts';
+import type { WorkerLink } from '../invocation/worker-link.ts';
 import type { Visibility, VisibilityChange } from '../ports/visibility.ts';
 import { spaceOutFollowers } from './receives.ts';
 import type { StoppedGroup } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';
-import type { WorkerLink } from './worker-link.ts';
 
 /** `ChangeMessageVisibilityBatch` takes up to 10 messages. */
 const maxChangesPerRequest = 10;

@@ -1,6 +1,6 @@
 import type { JobId } from '../core/ids.ts';
-import { type EraseResult, eraseJob } from '../jobs/erase.ts';
-import { previewChange } from '../jobs/operator-actions.ts';
+import { previewChange } from '../jobs/client/operator-actions.ts';
+import { type EraseResult, eraseJob } from '../jobs/maintenance/erase.ts';
 import type { Outcome } from '../operations/action.ts';
 import { formatCount } from '../operations/format.ts';
 import { applyJobAction } from '../operations/jobs/actions.ts';

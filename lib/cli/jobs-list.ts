@@ -1,7 +1,7 @@
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
+import { type JobFilter, listJobs } from '../jobs/client/list.ts';
 import type { JobRow } from '../jobs/job-row.ts';
-import { type JobFilter, listJobs } from '../jobs/list.ts';
 import { formatAge, formatCount } from '../operations/format.ts';
 import { getLineName } from '../operations/jobs/phrases.ts';
 import { describeState } from '../operations/jobs/state.ts';

@@ -1,7 +1,7 @@
 import { isFailure } from '../core/failure.ts';
 import type { Instant } from '../core/time.ts';
+import { checkReason } from '../jobs/client/operator-actions.ts';
 import type { JobRow } from '../jobs/job-row.ts';
-import { checkReason } from '../jobs/operator-actions.ts';
 import type { Outcome } from '../operations/action.ts';
 import { formatCount, formatError } from '../operations/format.ts';
 import { canChange } from '../operations/jobs/bulk.ts';

@@ -1,7 +1,7 @@
 import type { JobId } from '../core/ids.ts';
 import { elapsed, formatIsoTime } from '../core/time.ts';
+import { listNeededKeys, parseCandidateKey } from '../jobs/attempt/result-objects.ts';
 import { createJobId, type JobRow } from '../jobs/job-row.ts';
-import { listNeededKeys, parseCandidateKey } from '../jobs/result-objects.ts';
 import { getIncarnationPrefix } from '../jobs/row-format.ts';
 import { formatAge } from '../operations/format.ts';
 import { readJobData } from '../operations/jobs/data.ts';

@@ -1,8 +1,8 @@
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
-import { createEngine } from '../jobs/early-send.ts';
-import { type Decision, updateJob } from '../jobs/engine.ts';
+import { createEngine } from '../jobs/client/early-send.ts';
+import { type Decision, updateJob } from '../jobs/follow-up/engine.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import { buildTransition } from '../jobs/job-writes.ts';
 import {

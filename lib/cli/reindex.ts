@@ -1,4 +1,4 @@
-import { reindexJobs } from '../jobs/reindex.ts';
+import { reindexJobs } from '../jobs/maintenance/reindex.ts';
 import { formatCount } from '../operations/format.ts';
 import { defineCommand, dryRunOption } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';

@@ -1,10 +1,10 @@
 import { type Failure, permanent } from '../core/failure.ts';
 import { busConsumerName, canaryJobName, targets } from '../core/resources.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { describeJobs } from '../jobs/deployment.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { describeJobs } from '../jobs/define/deployment.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
 import { listKeyAttributes, type ResolvedTable } from '../ports/table.ts';
 import { isTable } from '../tables/define-table.ts';
 import type { Usable } from '../tables/uses.ts';

@@ -1,6 +1,6 @@
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
-import type { DefinedJob } from '../jobs/declare-job.ts';
+import type { DefinedJob } from '../jobs/define/declare-job.ts';
 
 /** The parts of a project, as `lanekeeper.config.ts` lists them. Only tools read it, deployed functions don't. */
 export interface Config {

@@ -2,9 +2,9 @@
 
 import { tryParseJson } from '../core/json.ts';
 import type { Instant } from '../core/time.ts';
-import type { MemoryQueue } from '../local/fifo-queue.ts';
-import type { MemoryStore } from '../local/memory-store.ts';
-import type { StoredMessage } from '../local/queue-messages.ts';
+import type { MemoryStore } from '../local/dynamodb/memory-store.ts';
+import type { MemoryQueue } from '../local/sqs/fifo-queue.ts';
+import type { StoredMessage } from '../local/sqs/queue-messages.ts';
 import type { Row } from '../ports/store.ts';
 import {
   isRecordKey,

@@ -11,7 +11,7 @@ import {
   definitionSettingNames,
   resolveDefinition,
 } from '../definitions/definition.ts';
-import type { JobEvent } from '../jobs/job-event.ts';
+import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { Backend } from '../ports/backend.ts';
 import { inboxIdOfEvent } from '../queue/inbox.ts';
 import {

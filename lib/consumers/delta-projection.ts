@@ -17,7 +17,7 @@ import {
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
-import { tryCommit } from '../queue/commit.ts';
+import { tryCommit } from '../store/commit.ts';
 import type { KeyOf, Table } from '../tables/define-table.ts';
 import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
 import type { Usable } from '../tables/uses.ts';

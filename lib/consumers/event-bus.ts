@@ -2,8 +2,8 @@ import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
 import type { Backend } from '../ports/backend.ts';
-import { outageError } from '../queue/commit.ts';
 import { fifoHandler } from '../queue/fifo-handler.ts';
+import { outageError } from '../store/commit.ts';
 
 /**
  * Creates the consumer that forwards every event to an EventBridge bus, unchanged and at least once.

@@ -1,6 +1,6 @@
-import { systemClock } from '../batch/system-clock.ts';
 import type { Duration } from '../core/time.ts';
-import type { JobEvent } from '../jobs/job-event.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Write } from '../ports/store.ts';
 import type { TableReference } from '../ports/table.ts';

@@ -1,10 +1,10 @@
 import { type CheckedAnswer, plainDone } from '../batch/answers.ts';
-import { classifyError } from '../batch/classify-error.ts';
 import type { Message } from '../batch/sqs-messages.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
 import type { Envelope } from '../core/cloud-event.ts';
 import { isFailure, permanent } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
-import type { JobEvent } from '../jobs/job-event.ts';
+import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { BatchHandler } from '../queue/handle-batch.ts';
 import type { DeliveryPolicy } from '../queue/options.ts';
 import type { MessageHandler, NotProcessed } from '../queue/process-message.ts';

@@ -4,7 +4,7 @@ import type { Envelope } from '../core/cloud-event.ts';
 import { type Failure, permanent, settingFailure } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
-import type { JobEvent } from '../jobs/job-event.ts';
+import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
   findKeyMismatch,

@@ -7,7 +7,7 @@ import { type Instant, timeToLive } from '../core/time.ts';
 import { checkValue } from '../core/values.ts';
 import type { Condition, Fields, JsonableWrite, Row, Write } from '../ports/store.ts';
 import { type PrimaryKey, resolveTable, type TableReference } from '../ports/table.ts';
-import { tryCommit } from '../queue/commit.ts';
+import { tryCommit } from '../store/commit.ts';
 import type { KeyOf } from '../tables/define-table.ts';
 import type { EventFrom, EventSelection } from './event-source.ts';
 import {

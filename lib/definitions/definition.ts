@@ -7,7 +7,7 @@ import {
 } from '../core/function-settings.ts';
 import { isName } from '../core/ids.ts';
 import type { SettingNames } from '../core/setting-names.ts';
-import type { DefinedJob } from '../jobs/declare-job.ts';
+import type { DefinedJob } from '../jobs/define/declare-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
   isBuiltInTable,

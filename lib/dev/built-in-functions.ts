@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { Context } from 'aws-lambda';
-import { systemClock } from '../batch/system-clock.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../core/time.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { sweepHandler } from '../jobs/sweeper.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../outbox/relay.ts';
 import type { Backend } from '../ports/backend.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';

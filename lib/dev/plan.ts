@@ -1,7 +1,7 @@
 import { checkConfig, configFailure, listDefinitions, listTables } from '../config/check-config.ts';
 import type { Config } from '../config/config.ts';
 import { seconds } from '../core/time.ts';
-import { describeJobs } from '../jobs/deployment.ts';
+import { describeJobs } from '../jobs/define/deployment.ts';
 import { describeCatalog } from '../operations/catalog.ts';
 import type { Catalog, CatalogQueue } from '../operations/source.ts';
 import type { DeployedJobs } from '../ports/backend.ts';

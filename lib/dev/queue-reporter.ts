@@ -1,11 +1,11 @@
 import type { SQSRecord } from 'aws-lambda';
-import { systemClock } from '../batch/system-clock.ts';
-import { findWorkerLink } from '../batch/worker-link.ts';
 import type { Failure } from '../core/failure.ts';
 import { createFailureText } from '../core/failure-text.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { type Duration, elapsed } from '../core/time.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import { findWorkerLink } from '../invocation/worker-link.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
 import { findFailedMessageIds } from '../worker/lambda-protocol.ts';
 import type { QueueHandler } from '../worker/worker.ts';

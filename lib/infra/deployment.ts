@@ -22,20 +22,20 @@ import {
 import { formatEnvironment, listMappings } from '../plan/environment.ts';
 import type { Plan, PlannedFunction } from '../plan/plan.ts';
 import { allowIndexes, type Statement } from '../plan/statements.ts';
-import { Addresses } from './addresses.ts';
-import { Canary } from './canary.ts';
-import { createFifoTopic, subscribe } from './consumers.ts';
-import { createRelay, createTimer, type Reader } from './engine.ts';
-import { LambdaQueue } from './lambda-queue.ts';
-import { getConstructName } from './metrics.ts';
-import { getMonitoringSettings, isMonitored } from './monitoring.ts';
-import { addSchedule, createBuiltInFunction } from './node-function.ts';
+import { grantStatements, type Resources } from './access/resources.ts';
+import { Addresses } from './lambda/addresses.ts';
+import { createRelay, createTimer, type Reader } from './lambda/engine.ts';
+import { addSchedule, createBuiltInFunction } from './lambda/node-function.ts';
+import { Settings } from './lambda/settings.ts';
+import { Canary } from './monitoring/canary.ts';
+import { getConstructName } from './monitoring/metrics.ts';
+import { getMonitoringSettings, isMonitored } from './monitoring/monitoring.ts';
 import type { HandlerTable, LanekeeperProps } from './props.ts';
-import { grantStatements, type Resources } from './resources.ts';
-import { Settings } from './settings.ts';
-import { createJobsTable, createResultBucket, createTableWithTtl } from './storage.ts';
-import { provideTable } from './user-tables.ts';
-import { createWorker, type Worker } from './workers.ts';
+import { createFifoTopic, subscribe } from './queues/consumers.ts';
+import { LambdaQueue } from './queues/lambda-queue.ts';
+import { createWorker, type Worker } from './queues/workers.ts';
+import { createJobsTable, createResultBucket, createTableWithTtl } from './storage/storage.ts';
+import { provideTable } from './storage/user-tables.ts';
 
 /** The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and permissions. */
 export class Deployment {

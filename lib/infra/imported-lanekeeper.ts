@@ -18,11 +18,11 @@ import {
   checkJobNames,
   grantSubmit,
   type ILanekeeper,
-} from './callers.ts';
-import { checkAttributes } from './check-props.ts';
-import { addRules, listLocationRules } from './existing-resources.ts';
-import { grantEncryption } from './grants.ts';
-import { resolveAlias } from './keys.ts';
+} from './access/callers.ts';
+import { grantEncryption } from './access/grants.ts';
+import { resolveAlias } from './access/keys.ts';
+import { checkAttributes } from './checks/check-props.ts';
+import { addRules, listLocationRules } from './checks/existing-resources.ts';
 import type { LanekeeperAttributes } from './props.ts';
 
 /** Stands for a `Lanekeeper` that another app deploys. It creates no resources. */

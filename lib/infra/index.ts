@@ -4,8 +4,8 @@
  */
 
 export { type MetricName, metricNames } from '../core/telemetry-event.ts';
-export type { ILanekeeper } from './callers.ts';
-export type { FunctionOptions } from './function-options.ts';
+export type { ILanekeeper } from './access/callers.ts';
+export type { FunctionOptions } from './lambda/function-options.ts';
 export { Lanekeeper } from './lanekeeper.ts';
 export type { LanekeeperAttributes, LanekeeperProps, QueueFunctionProps } from './props.ts';
 export { QueueFunction } from './queue-function.ts';

@@ -21,26 +21,26 @@ import {
   checkJobNames,
   grantSubmit,
   type ILanekeeper,
-} from './callers.ts';
-import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './check-props.ts';
+} from './access/callers.ts';
+import { combineGrants, grantTaskProtection } from './access/grants.ts';
+import { grantFormerKeys } from './access/keys.ts';
+import { restrictSenders } from './access/trusted-senders.ts';
+import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
+import { checkExistingResources, registerResources } from './checks/existing-resources.ts';
 import { Deployment } from './deployment.ts';
-import { checkExistingResources, registerResources } from './existing-resources.ts';
-import { combineGrants, grantTaskProtection } from './grants.ts';
 import {
   createLookupParameter,
   ImportedLanekeeper,
   lookUpLanekeeper,
 } from './imported-lanekeeper.ts';
-import { grantFormerKeys } from './keys.ts';
-import type { LambdaQueue } from './lambda-queue.ts';
-import { formatDimensions, getTotal } from './metrics.ts';
-import { addMonitoring, getMonitoringSettings, isMonitored } from './monitoring.ts';
+import { formatDimensions, getTotal } from './monitoring/metrics.ts';
+import { addMonitoring, getMonitoringSettings, isMonitored } from './monitoring/monitoring.ts';
 import { addResourcesOutput } from './output.ts';
 import { readConstructProject } from './project.ts';
 import type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
-import { restrictDeletes } from './storage.ts';
-import { restrictSenders } from './trusted-senders.ts';
-import type { Worker } from './workers.ts';
+import type { LambdaQueue } from './queues/lambda-queue.ts';
+import type { Worker } from './queues/workers.ts';
+import { restrictDeletes } from './storage/storage.ts';
 
 /**
  * Deploys a config: a queue and a function for each job, queue and consumer, the tables that they use, and what they

@@ -11,18 +11,18 @@ import { mapValues } from '../core/json.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
 import { allowHandling, allowMessageState } from '../plan/queue-access.ts';
 import { allowUserTable } from '../plan/statements.ts';
-import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './alarms.ts';
-import { checkQueueFunctionProps } from './check-props.ts';
-import { addRules, listKeyRules, listLocationRules } from './existing-resources.ts';
-import { grantFormerKeys } from './keys.ts';
-import { LambdaQueue } from './lambda-queue.ts';
-import { formatDimensions, getConstructName } from './metrics.ts';
-import { explainMissingAlarms, isMonitored } from './monitoring.ts';
+import { grantFormerKeys } from './access/keys.ts';
+import { grantStatements } from './access/resources.ts';
+import { checkQueueFunctionProps } from './checks/check-props.ts';
+import { addRules, listKeyRules, listLocationRules } from './checks/existing-resources.ts';
+import { checkQueueSenders } from './checks/queue-senders.ts';
+import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './monitoring/alarms.ts';
+import { formatDimensions, getConstructName } from './monitoring/metrics.ts';
+import { explainMissingAlarms, isMonitored } from './monitoring/monitoring.ts';
 import { addResourcesOutput } from './output.ts';
 import type { QueueFunctionProps } from './props.ts';
-import { checkQueueSenders } from './queue-senders.ts';
-import { grantStatements } from './resources.ts';
-import { createResultBucket, createTableWithTtl } from './storage.ts';
+import { LambdaQueue } from './queues/lambda-queue.ts';
+import { createResultBucket, createTableWithTtl } from './storage/storage.ts';
 
 /**
  * Creates a queue, its dead-letter queue and one function, for a `fifoHandler`. It reads no config. The queues are FIFO

@@ -24,8 +24,8 @@ import {
   minutes,
   timeToLive,
 } from '../core/time.ts';
+import { listNeededKeys } from './attempt/result-objects.ts';
 import { getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';
-import { listNeededKeys } from './result-objects.ts';
 import { listAwaitedChildren } from './steps/records.ts';
 import type { ChangedFields } from './transitions.ts';
 

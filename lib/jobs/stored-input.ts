@@ -9,10 +9,10 @@ import { addDuration } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import { type Bucket, readText } from '../ports/bucket.ts';
 import type { Row, Write } from '../ports/store.ts';
-import { tryCommit } from '../queue/commit.ts';
+import { tryCommit } from '../store/commit.ts';
+import { encodeChunks } from './attempt/result-objects.ts';
 import { dueIn } from './due.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
-import { encodeChunks } from './result-objects.ts';
 
 export type InputFields = Pick<JobRow, 'input' | 'inputKey'>;
 

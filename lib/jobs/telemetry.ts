@@ -1,13 +1,13 @@
-import { classifyOwnError } from '../batch/classify-own-error.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { describeMessage } from '../batch/telemetry.ts';
+import { classifyOwnError } from '../core/classify/classify-own-error.ts';
 import { type Failure, permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { JobFields, TelemetryEvents } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
-import type { ClaimResult } from './claim.ts';
-import type { Ending } from './end-attempt.ts';
+import type { ClaimResult } from './attempt/claim.ts';
+import type { Ending } from './attempt/end-attempt.ts';
 import type { JobRow } from './job-row.ts';
 
 /** Reports a new job. */

@@ -1,15 +1,15 @@
 import { inspect } from 'node:util';
 import type { DynamoDBStreamEvent, SQSEvent } from 'aws-lambda';
 import type { Handler } from '../batch/sqs-handler.ts';
-import { systemClock } from '../batch/system-clock.ts';
 import { checkConfig, listDefinitions, listTables } from '../config/check-config.ts';
 import { settingFailure } from '../core/failure.ts';
 import { durations, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { type Duration, fromDate, type Instant } from '../core/time.ts';
-import { describeJobs } from '../jobs/deployment.ts';
-import { groupByQueue } from '../jobs/shared-queues.ts';
-import { sweepHandler } from '../jobs/sweeper.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import { describeJobs } from '../jobs/define/deployment.ts';
+import { groupByQueue } from '../jobs/define/shared-queues.ts';
+import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
 import { canaryJob } from '../outbox/canary.ts';
 import { needsRelay, relayHandler } from '../outbox/relay.ts';
 import { type Backend, type DeployedJobs, overrideBackend } from '../ports/backend.ts';
@@ -18,36 +18,41 @@ import type { TableReference } from '../ports/table.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
-import { ChangeStream } from './change-stream.ts';
-import { ContainerService } from './container-service.ts';
-import { FaultGate } from './fault-gate.ts';
-import { FaultInjector, type KnownNames, type Service, type TriggeredFault } from './faults.ts';
-import { MemoryQueue } from './fifo-queue.ts';
-import { type CreateHandler, LambdaFunction } from './lambda-function.ts';
+import { ContainerService } from './compute/container-service.ts';
+import { type CreateHandler, LambdaFunction } from './compute/lambda-function.ts';
+import { QueueMapping } from './compute/queue-mapping.ts';
+import { detectRecursiveLoops } from './compute/recursive-loops.ts';
+import { createSandboxBackend } from './compute/sandbox.ts';
+import { StreamMapping } from './compute/stream-mapping.ts';
+import { ChangeStream } from './dynamodb/change-stream.ts';
+import { createMemoryStore, type MemoryStore } from './dynamodb/memory-store.ts';
+import { FaultGate } from './faults/fault-gate.ts';
+import {
+  FaultInjector,
+  type KnownNames,
+  type Service,
+  type TriggeredFault,
+} from './faults/faults.ts';
 import { MemoryBucket } from './memory-bucket.ts';
-import { createMemoryStore, type MemoryStore } from './memory-store.ts';
 import {
   defaultTimeout,
   defineQueues,
   type QueueDefinition,
   toFunctionName,
 } from './queue-definitions.ts';
-import { QueueMapping } from './queue-mapping.ts';
 import { type Effect, type MemoryBackend, recordEffects, recordTelemetry } from './recorder.ts';
-import { detectRecursiveLoops } from './recursive-loops.ts';
-import { createSandboxBackend } from './sandbox.ts';
 import { SeededRandom } from './seeded-random.ts';
+import { MemoryQueue } from './sqs/fifo-queue.ts';
 import {
   createMemorySender,
   createMemoryVisibility,
   MemoryTopic,
   type SendTarget,
-} from './sender.ts';
+} from './sqs/sender.ts';
 import type { LocalSettings } from './start-local.ts';
-import { StreamMapping } from './stream-mapping.ts';
-import { createTestClock } from './test-clock.ts';
-import type { ActivityCounter } from './time-driver.ts';
-import { VirtualClock } from './virtual-clock.ts';
+import { createTestClock } from './time/test-clock.ts';
+import type { ActivityCounter } from './time/time-driver.ts';
+import { VirtualClock } from './time/virtual-clock.ts';
 
 /** Internal options for the simulation and the console. */
 export interface SimulationHooks {

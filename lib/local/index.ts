@@ -5,8 +5,8 @@
  */
 
 export type { HandlerFactory } from '../batch/sqs-handler.ts';
-export type { Faults, FaultTarget } from './faults.ts';
+export { crashWorker } from './compute/sandbox.ts';
+export type { Faults, FaultTarget } from './faults/faults.ts';
 export type { LocalQueue } from './local-queue.ts';
-export { crashWorker } from './sandbox.ts';
 export { type SimulateSettings, type SimulationResult, simulate } from './simulation/simulate.ts';
 export { type LocalEnvironment, type LocalSettings, startLocal } from './start-local.ts';

@@ -1,12 +1,12 @@
 import { permanent } from '../core/failure.ts';
-import { createJobs, type JobClient } from '../jobs/client.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
+import { createJobs, type JobClient } from '../jobs/client/client.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { LocalParts } from './assemble.ts';
-import { isInSandbox } from './test-clock.ts';
-import type { TimeDriver } from './time-driver.ts';
+import { isInSandbox } from './time/test-clock.ts';
+import type { TimeDriver } from './time/time-driver.ts';
 
 /** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
 export function createLocalJobs(

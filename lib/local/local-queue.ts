@@ -7,7 +7,7 @@ import { type Consumer, type Queue, toQueueName } from '../definitions/definitio
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import { type ReleaseRequest, storeReleaseRequest } from '../queue/release-request.ts';
 import type { LocalParts } from './assemble.ts';
-import { toMessageInput } from './queue-messages.ts';
+import { toMessageInput } from './sqs/queue-messages.ts';
 
 /** Lets a test send to one of your own queues and inspect it. */
 export interface LocalQueue<In = unknown> {

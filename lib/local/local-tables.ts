@@ -1,7 +1,7 @@
 import { permanent } from '../core/failure.ts';
 import type { Backend } from '../ports/backend.ts';
-import { outageError } from '../queue/commit.ts';
-import { commitWithSubmissions } from '../queue/submissions.ts';
+import { outageError } from '../store/commit.ts';
+import { commitWithSubmissions } from '../store/submissions.ts';
 import { describeRefusal, prepareWrites } from '../tables/prepare-writes.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
 import type { Usable } from '../tables/uses.ts';

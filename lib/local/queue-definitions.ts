@@ -6,15 +6,15 @@ import { canaryJobName, durations, targets } from '../core/resources.ts';
 import { type Duration, max, minutes, multiply } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { toQueueName } from '../definitions/definition.ts';
-import { type Job, wrapRun } from '../jobs/define-job.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
+import { type Job, wrapRun } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
 import { canaryHandler } from '../outbox/canary.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { SharedParts } from './assemble.ts';
-import { MemoryQueue } from './fifo-queue.ts';
-import type { CreateHandler } from './lambda-function.ts';
+import type { CreateHandler } from './compute/lambda-function.ts';
 import { recordSteps } from './recorder.ts';
+import { MemoryQueue } from './sqs/fifo-queue.ts';
 
 /** A queue, and the handler and timeout of the function that will read it. */
 export interface QueueDefinition {

@@ -1,14 +1,14 @@
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
-import type { Attempt } from '../jobs/define-job.ts';
+import type { Attempt } from '../jobs/define/define-job.ts';
 import type { StepContext, Steps } from '../jobs/steps/api.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import type { Bucket, CreateResult } from '../ports/bucket.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { OutgoingMessage, SendResult } from '../ports/sender.ts';
 import type { CommitResult, Row, Store, Write } from '../ports/store.ts';
-import type { MemoryStore } from './memory-store.ts';
-import type { CommitHooks } from './open-transaction.ts';
+import type { MemoryStore } from './dynamodb/memory-store.ts';
+import type { CommitHooks } from './dynamodb/open-transaction.ts';
 
 /** A call as the service handled it, even if the response was lost. `actor` is a sandbox's name, or `outside`. */
 export type Effect = { readonly time: Instant; readonly actor: string } & EffectDetails;

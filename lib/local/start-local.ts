@@ -8,24 +8,24 @@ import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, type Duration, hours, milliseconds } from '../core/time.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
-import type { JobClient } from '../jobs/client.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { createJobEvent, type EventOf } from '../jobs/job-event.ts';
+import type { JobClient } from '../jobs/client/client.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { createJobEvent, type EventOf } from '../jobs/define/job-event.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Row } from '../ports/store.ts';
 import type { PrimaryKey, TableReference } from '../ports/table.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
-import type { Faults, TriggeredFault } from './faults.ts';
+import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
+import { findScheduleDueTime, startRules } from './compute/rules.ts';
+import type { Faults, TriggeredFault } from './faults/faults.ts';
 import { createLocalJobs } from './local-jobs.ts';
 import { type LocalQueue, openLocalQueue } from './local-queue.ts';
 import { createLocalTables, type LocalTables } from './local-tables.ts';
-import { isRecursiveLoop, recursiveLoopAdvice } from './recursive-loops.ts';
-import { findScheduleDueTime, startRules } from './rules.ts';
-import { createTestClock } from './test-clock.ts';
-import { TimeDriver } from './time-driver.ts';
-import { VirtualClock } from './virtual-clock.ts';
+import { createTestClock } from './time/test-clock.ts';
+import { TimeDriver } from './time/time-driver.ts';
+import { VirtualClock } from './time/virtual-clock.ts';
 
 /** Options of {@link startLocal}: a config, and how it runs. `wrap` and `entries` have no effect here. */
 export interface LocalSettings<Queues extends string, ClockKind> extends Config {

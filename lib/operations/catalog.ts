@@ -2,10 +2,10 @@ import type { Config } from '../config/config.ts';
 import { targets } from '../core/resources.ts';
 import type { Duration } from '../core/time.ts';
 import { toQueueName } from '../definitions/definition.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { listLineNames } from '../jobs/deployment.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { groupByQueue } from '../jobs/shared-queues.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { listLineNames } from '../jobs/define/deployment.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { groupByQueue } from '../jobs/define/shared-queues.ts';
 import type { Catalog, CatalogJob, CatalogLimit, CatalogQueue } from './source.ts';
 
 /** Describes a config whose queues are in memory, where they have no prefix of a deployment. */

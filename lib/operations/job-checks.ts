@@ -1,7 +1,7 @@
 import { permanent } from '../core/failure.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { checkRequest } from '../jobs/job-request.ts';
+import { checkRequest } from '../jobs/client/job-request.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
 import { prepareNotification } from '../jobs/steps/notifications.ts';
 import type { JobChecks } from './source.ts';
 

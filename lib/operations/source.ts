@@ -1,5 +1,5 @@
 import type { Duration } from '../core/time.ts';
-import type { CheckedRequest } from '../jobs/job-request.ts';
+import type { CheckedRequest } from '../jobs/client/job-request.ts';
 import type { Notification } from '../jobs/steps/notifications.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { QueueAdmin } from '../ports/queue-admin.ts';

@@ -1,5 +1,4 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
-import type { MessageContext } from '../batch/handler-context.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { createSqsHandler, type Handler, type ProcessMessage } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
@@ -8,20 +7,21 @@ import type { JobId } from '../core/ids.ts';
 import { canaryJobName, tables } from '../core/resources.ts';
 import { canaryKey } from '../core/table-keys.ts';
 import { elapsed, formatIsoTime, type Instant, parseIsoTime } from '../core/time.ts';
-import { defineJob, type Job } from '../jobs/define-job.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
+import type { MessageContext } from '../invocation/handler-context.ts';
 import {
   createCommandProcessor,
   type JobHandlerPolicy,
   resolveJobHandlerPolicy,
-} from '../jobs/job-handler.ts';
-import { checkRequest } from '../jobs/job-request.ts';
+} from '../jobs/attempt/job-handler.ts';
+import { checkRequest } from '../jobs/client/job-request.ts';
+import { createDraft, submitJob } from '../jobs/client/submit.ts';
+import { defineJob, type Job } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
 import { jobRowKey } from '../jobs/job-row.ts';
-import { createDraft, submitJob } from '../jobs/submit.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Write } from '../ports/store.ts';
 import { handleInfrastructureError } from '../queue/backoff.ts';
-import { tryCommit } from '../queue/commit.ts';
+import { tryCommit } from '../store/commit.ts';
 
 /** An empty job that shows whether jobs and their events get through. Its key is the time when it was sent. */
 export const canaryJob: Job = defineJob({

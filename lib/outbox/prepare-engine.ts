@@ -1,10 +1,10 @@
 import type { Context } from 'aws-lambda';
-import { LambdaInvocationScope } from '../batch/handler-context.ts';
 import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
-import { readDeployedJobs } from '../jobs/deployment.ts';
-import type { Engine } from '../jobs/engine.ts';
+import { LambdaInvocationScope } from '../invocation/handler-context.ts';
+import { readDeployedJobs } from '../jobs/define/deployment.ts';
+import type { Engine } from '../jobs/follow-up/engine.ts';
 import type { Backend } from '../ports/backend.ts';
 import { Publisher } from './publisher.ts';
 

@@ -1,7 +1,7 @@
 import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { addDuration, type Instant, seconds } from '../core/time.ts';
-import { batchSends, failAll, type Send } from '../jobs/send-batches.ts';
+import { batchSends, failAll, type Send } from '../jobs/follow-up/send-batches.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../ports/sender.ts';
 

@@ -12,10 +12,10 @@ import {
 } from '../config/check-config.ts';
 import { type Config, defineConfig } from '../config/config.ts';
 import { max } from '../core/time.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { describeJobs, listLineNames } from '../jobs/deployment.ts';
-import { getDefinition } from '../jobs/get-definition.ts';
-import { getQueueName, groupByQueue } from '../jobs/shared-queues.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { describeJobs, listLineNames } from '../jobs/define/deployment.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
 import { createCatalogJobs } from '../operations/catalog.ts';
 import type { ConfigDescription, WorkerDescription } from './project.ts';
 

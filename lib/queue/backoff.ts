@@ -1,6 +1,6 @@
-import { type Classification, classifyOwnError } from '../batch/classify-own-error.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, queueName, readReceiveCount } from '../batch/sqs-messages.ts';
+import { type Classification, classifyOwnError } from '../core/classify/classify-own-error.ts';
 import type { Failure } from '../core/failure.ts';
 import { durations, tables } from '../core/resources.ts';
 import {
@@ -20,7 +20,7 @@ import {
 import type { Backend } from '../ports/backend.ts';
 import type { Random } from '../ports/clock.ts';
 import type { Key, Row, Write } from '../ports/store.ts';
-import { commitWithRetry, tryCommit } from './commit.ts';
+import { commitWithRetry, tryCommit } from '../store/commit.ts';
 import type { DeliveryPolicy, RetryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
 

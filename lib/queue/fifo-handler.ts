@@ -1,6 +1,4 @@
 import { decidePlainOutcome } from '../batch/answers.ts';
-import type { ClassifyError } from '../batch/classify-error.ts';
-import { type HandlerContext, hasTimeLeft } from '../batch/handler-context.ts';
 import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
 import {
   type BodyParser,
@@ -12,9 +10,11 @@ import {
 import { checkHandleFunction } from '../batch/shared-call.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { findClock } from '../batch/system-clock.ts';
+import type { ClassifyError } from '../core/classify/classify-error.ts';
 import { settingFailure } from '../core/failure.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import { type HandlerContext, hasTimeLeft } from '../invocation/handler-context.ts';
+import { findClock } from '../invocation/system-clock.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import { checkUses, type Permissions, type Usable } from '../tables/uses.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';

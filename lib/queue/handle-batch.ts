@@ -9,17 +9,17 @@ import {
   requireBatchResults,
   retryLater,
 } from '../batch/answers.ts';
-import { classifyError } from '../batch/classify-error.ts';
-import { hasTimeLeft, type MessageContext } from '../batch/handler-context.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type HandledMessage, SharedCall } from '../batch/shared-call.ts';
 import type { ProcessMessage } from '../batch/sqs-handler.ts';
 import { isFifoRecord, type Message, readReceiveCount } from '../batch/sqs-messages.ts';
-import { findClock } from '../batch/system-clock.ts';
 import { describeMessage, ignoreObserverErrors } from '../batch/telemetry.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
 import { Failure } from '../core/failure.ts';
 import { durations } from '../core/resources.ts';
 import { min, seconds } from '../core/time.ts';
+import { hasTimeLeft, type MessageContext } from '../invocation/handler-context.ts';
+import { findClock } from '../invocation/system-clock.ts';
 import type { Observer } from '../ports/backend.ts';
 import { findInboxId, isDuplicate } from './inbox.ts';
 import type { DeliveryPolicy } from './options.ts';

@@ -1,5 +1,5 @@
-import { findOwnFailure } from '../batch/classify-own-error.ts';
 import { type Message, queueName } from '../batch/sqs-messages.ts';
+import { findOwnFailure } from '../core/classify/classify-own-error.ts';
 import { type Failure, transient } from '../core/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
@@ -11,11 +11,11 @@ import {
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
+import { tryCommit } from '../store/commit.ts';
+import { commitWithSubmissions } from '../store/submissions.ts';
 import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
-import { tryCommit } from './commit.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
-import { commitWithSubmissions } from './submissions.ts';
 
 /** Looks the message up in the inbox, the record of processed messages. Without an inbox, none is a duplicate. */
 export async function isDuplicate(

@@ -2,14 +2,14 @@
 // process ends with it, so a crash doesn't show who caused it. Work that keeps being in crashes is a *suspect*: a job
 // after its second crash, and a message after its first recorded one. A suspect runs alone, so a crash is then its own.
 //
-// This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/claim.ts those of jobs.
+// This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/attempt/claim.ts those of jobs.
 
-import type { MessageContext } from '../batch/handler-context.ts';
 import { isLastReceive, spaceOutFollowers } from '../batch/receives.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { durations } from '../core/resources.ts';
 import { type Duration, multiply, zero } from '../core/time.ts';
+import type { MessageContext } from '../invocation/handler-context.ts';
 import type { Random } from '../ports/clock.ts';
 import type { Visibility } from '../ports/visibility.ts';
 import { deferredOutcome, shortestDelay } from './backoff.ts';

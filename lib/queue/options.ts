@@ -1,6 +1,6 @@
-import type { ClassifyError } from '../batch/classify-error.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { ignoreObserverErrors } from '../batch/telemetry.ts';
+import type { ClassifyError } from '../core/classify/classify-error.ts';
 import { isFailure, permanent, settingFailure } from '../core/failure.ts';
 import {
   assertRules,

@@ -5,8 +5,8 @@ import { countBytes } from '../core/json.ts';
 import { durations, maxParkedMessages, sizeLimits, tables } from '../core/resources.ts';
 import { add, type Instant, minutes } from '../core/time.ts';
 import type { Condition, Key, Row, Store, Write } from '../ports/store.ts';
+import { outageError, tryCommit } from '../store/commit.ts';
 import { deferredOutcome, supersededOutcome } from './backoff.ts';
-import { outageError, tryCommit } from './commit.ts';
 import type { Delivery } from './process-message.ts';
 
 /**

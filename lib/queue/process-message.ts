@@ -1,20 +1,20 @@
 import type { CheckedAnswer } from '../batch/answers.ts';
-import { classifyError } from '../batch/classify-error.ts';
-import { findOwnFailure, isOwnOutage } from '../batch/classify-own-error.ts';
+import { isLastReceive, lengthenDelay } from '../batch/receives.ts';
+import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
+import type { ProcessMessage } from '../batch/sqs-handler.ts';
+import type { Message } from '../batch/sqs-messages.ts';
+import { assertNever } from '../core/assert-never.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
+import { findOwnFailure, isOwnOutage } from '../core/classify/classify-own-error.ts';
+import { type Failure, isFailure, permanent } from '../core/failure.ts';
+import type { Instant } from '../core/time.ts';
 import {
   findHandBackReason,
   hasTimeLeft,
   type MessageContext,
   runWithDeadline,
   timeoutFailure,
-} from '../batch/handler-context.ts';
-import { isLastReceive, lengthenDelay } from '../batch/receives.ts';
-import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
-import type { ProcessMessage } from '../batch/sqs-handler.ts';
-import type { Message } from '../batch/sqs-messages.ts';
-import { assertNever } from '../core/assert-never.ts';
-import { type Failure, isFailure, permanent } from '../core/failure.ts';
-import type { Instant } from '../core/time.ts';
+} from '../invocation/handler-context.ts';
 import {
   countFailure,
   deferredOutcome,

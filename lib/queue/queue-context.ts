@@ -1,4 +1,3 @@
-import { AnswerTracker } from '../batch/answer-tracker.ts';
 import {
   type BatchPromise,
   type DoneWithWritesAnswer,
@@ -10,12 +9,13 @@ import {
   requireAnswer,
   retryLater,
 } from '../batch/answers.ts';
-import type { HandlerContext } from '../batch/handler-context.ts';
-import { Requests } from '../batch/requests.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { copyArgument } from '../core/copy-argument.ts';
-import type { JobClient } from '../jobs/client.ts';
-import type { Job, JobDefinition } from '../jobs/define-job.ts';
+import { AnswerTracker } from '../invocation/answer-tracker.ts';
+import type { HandlerContext } from '../invocation/handler-context.ts';
+import { Requests } from '../invocation/requests.ts';
+import type { JobClient } from '../jobs/client/client.ts';
+import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
 import { type Permissions, requireUse } from '../tables/uses.ts';

@@ -1,15 +1,16 @@
-import { classifyError } from '../batch/classify-error.ts';
-import { isOwnOutage } from '../batch/classify-own-error.ts';
-import { findHandBackReason, hasTimeLeft, timeoutFailure } from '../batch/handler-context.ts';
-import { Pace } from '../batch/pace.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, parseSqsRecord, readReceiveCount } from '../batch/sqs-messages.ts';
 import { describeMessage, emitMessageOutcome } from '../batch/telemetry.ts';
 import { assertNever } from '../core/assert-never.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
+import { isOwnOutage } from '../core/classify/classify-own-error.ts';
 import { type Failure, isFailure, permanent, transient } from '../core/failure.ts';
 import { minutes } from '../core/time.ts';
+import { findHandBackReason, hasTimeLeft, timeoutFailure } from '../invocation/handler-context.ts';
+import { Pace } from '../invocation/pace.ts';
 import { readText } from '../ports/bucket.ts';
 import type { Write } from '../ports/store.ts';
+import { tryCommit } from '../store/commit.ts';
 import {
   deferredOutcome,
   findUncountedDelay,
@@ -17,7 +18,6 @@ import {
   shortestDelay,
   supersededOutcome,
 } from './backoff.ts';
-import { tryCommit } from './commit.ts';
 import { type Completion, commitMessage } from './inbox.ts';
 import {
   describeRow,

@@ -10,7 +10,7 @@ import { timeToLive } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OutgoingMessage } from '../ports/sender.ts';
 import type { Key, Store, Write } from '../ports/store.ts';
-import { tryCommit } from './commit.ts';
+import { tryCommit } from '../store/commit.ts';
 import {
   type GroupLocation,
   groupKey,

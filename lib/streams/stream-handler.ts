@@ -5,19 +5,23 @@ import {
   type HandlerPromise,
   requireBatchResults,
 } from '../batch/answers.ts';
-import { classifyError } from '../batch/classify-error.ts';
-import { type HandlerContext, hasTimeLeft, type MessageContext } from '../batch/handler-context.ts';
 import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../batch/options.ts';
 import { type BodyParser, bodyParserNames, checkBodyParser } from '../batch/parse-body.ts';
 import { type Outcome, runBatch } from '../batch/run-batch.ts';
 import { checkHandleFunction, SharedCall } from '../batch/shared-call.ts';
 import type { Handler } from '../batch/sqs-handler.ts';
 import { refusePipeEvent } from '../batch/sqs-messages.ts';
-import { findClock } from '../batch/system-clock.ts';
 import { describeMessage, type MessageInfo, traceInvocation } from '../batch/telemetry.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { Schema } from '../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
+import {
+  type HandlerContext,
+  hasTimeLeft,
+  type MessageContext,
+} from '../invocation/handler-context.ts';
+import { findClock } from '../invocation/system-clock.ts';
 import type { Observer } from '../ports/backend.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
 import {

@@ -3,7 +3,7 @@
  * the function all follow that one list, so code that passes a test is not refused on AWS.
  */
 import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import type { Job } from '../jobs/define-job.ts';
+import type { Job } from '../jobs/define/define-job.ts';
 import { isTable, type Table } from './define-table.ts';
 
 /** What `uses` can list. */

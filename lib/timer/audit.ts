@@ -7,7 +7,7 @@ import type { EntryKey } from '../core/table-keys.ts';
 import { type Instant, subtractDuration } from '../core/time.ts';
 import { repairChildren } from '../jobs/children/repair-children.ts';
 import { listDueKeys } from '../jobs/due.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
 import { parseJobId } from '../jobs/job-row.ts';
 import { repairLine } from '../jobs/lines/repair-line.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';

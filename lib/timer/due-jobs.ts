@@ -12,16 +12,16 @@ import {
   zero,
 } from '../core/time.ts';
 import { type DuePartition, findNextTry, listDueKeys } from '../jobs/due.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
+import type { Send } from '../jobs/follow-up/send-batches.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
 import { buildPostponement } from '../jobs/job-writes.ts';
 import { repairLine } from '../jobs/lines/repair-line.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
-import type { Send } from '../jobs/send-batches.ts';
 import { emitStuckJob, reportFailedFollowUp } from '../jobs/telemetry.ts';
 import type { Sender } from '../ports/sender.ts';
 import type { Row } from '../ports/store.ts';
-import { tryCommit } from '../queue/commit.ts';
+import { tryCommit } from '../store/commit.ts';
 import { reportFailure } from './timer-run.ts';
 
 /** The 8 shards of a busy partition stay within the 50 sockets of an AWS SDK client. */

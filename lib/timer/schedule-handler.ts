@@ -1,11 +1,11 @@
-import { LambdaInvocationScope } from '../batch/handler-context.ts';
 import type { Handler } from '../batch/sqs-handler.ts';
 import { traceInvocation } from '../batch/telemetry.ts';
 import { durations } from '../core/resources.ts';
 import { addDuration, type Duration } from '../core/time.ts';
-import type { Job } from '../jobs/define-job.ts';
-import { describeJobs } from '../jobs/deployment.ts';
-import { createEngine } from '../jobs/early-send.ts';
+import { LambdaInvocationScope } from '../invocation/handler-context.ts';
+import { createEngine } from '../jobs/client/early-send.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { describeJobs } from '../jobs/define/deployment.ts';
 import type { Backend } from '../ports/backend.ts';
 import { listSchedules } from './schedule.ts';
 import { submitTicks } from './submit-ticks.ts';

@@ -1,14 +1,14 @@
 import type { SQSEvent } from 'aws-lambda';
-import { isNearDeadline } from '../batch/handler-context.ts';
 import type { Handler } from '../batch/sqs-handler.ts';
 import { ignoreObserverErrors, traceInvocation } from '../batch/telemetry.ts';
 import { durations, tables } from '../core/resources.ts';
 import { add, elapsed, seconds } from '../core/time.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up.ts';
+import { isNearDeadline } from '../invocation/handler-context.ts';
+import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
+import { parseWakeUp, type WakeUp } from '../jobs/follow-up/messages.ts';
 import { jobRowKey } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
-import { parseWakeUp, type WakeUp } from '../jobs/messages.ts';
 import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import { prepareEngine } from '../outbox/prepare-engine.ts';
 import type { Backend } from '../ports/backend.ts';

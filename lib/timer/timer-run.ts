@@ -1,10 +1,10 @@
 import type { Context } from 'aws-lambda';
-import { classifyError } from '../batch/classify-error.ts';
-import { isNearDeadline } from '../batch/handler-context.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { durations } from '../core/resources.ts';
 import { add, elapsed, type Instant } from '../core/time.ts';
-import type { Engine } from '../jobs/engine.ts';
+import { isNearDeadline } from '../invocation/handler-context.ts';
+import type { Engine } from '../jobs/follow-up/engine.ts';
 import type { Backend } from '../ports/backend.ts';
 
 /** One invocation of the function for schedules. */

@@ -1,5 +1,5 @@
-import { classifyOwnError } from '../batch/classify-own-error.ts';
 import { isFifoRecord, parseSqsRecord, readReceiveCount } from '../batch/sqs-messages.ts';
+import { classifyOwnError } from '../core/classify/classify-own-error.ts';
 import { isFailure } from '../core/failure.ts';
 import type { TelemetryEvents } from '../core/telemetry-event.ts';
 import { addDuration, multiply } from '../core/time.ts';

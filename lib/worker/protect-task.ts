@@ -1,4 +1,4 @@
-import { classifyOwnError } from '../batch/classify-own-error.ts';
+import { classifyOwnError } from '../core/classify/classify-own-error.ts';
 import {
   addDuration,
   type Duration,

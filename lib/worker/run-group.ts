@@ -1,14 +1,14 @@
-import { classifyError } from '../batch/classify-error.ts';
-import { timeoutFailure } from '../batch/handler-context.ts';
 import { spaceOutFollowers } from '../batch/receives.ts';
 import { isFifoRecord, parseSqsRecord, queueNameFromArn } from '../batch/sqs-messages.ts';
-import { withClock } from '../batch/system-clock.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
-import { type WorkerLink, withWorkerLink } from '../batch/worker-link.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
 import { Failure, permanent } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
 import { add, addDuration, type Duration, elapsed, type Instant, zero } from '../core/time.ts';
+import { timeoutFailure } from '../invocation/handler-context.ts';
+import { withClock } from '../invocation/system-clock.ts';
+import { type WorkerLink, withWorkerLink } from '../invocation/worker-link.ts';
 import type { HeldMessage } from './held-message.ts';
 import { createLambdaContext, findFailedMessageIds } from './lambda-protocol.ts';
 import type { Poller } from './poll-queue.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { classifyError } from '../../lib/batch/classify-error.ts';
+import { classifyError } from '../../lib/core/classify/classify-error.ts';
 import type { Backend } from '../../lib/ports/backend.ts';
 import { readText } from '../../lib/ports/bucket.ts';
 import { startServer } from './support/stub-endpoint.ts';

@@ -5,9 +5,9 @@ import { SendMessageCommand, SetQueueAttributesCommand } from '@aws-sdk/client-s
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createReceiverClient, openReceiver } from '../../lib/aws/receiver.ts';
 import { setTaskProtection } from '../../lib/aws/task-protection.ts';
-import { findWorkerLink } from '../../lib/batch/worker-link.ts';
 import { zero } from '../../lib/core/time.ts';
 import { defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
+import { findWorkerLink } from '../../lib/invocation/worker-link.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import type { QueueHandler } from '../../lib/worker/worker.ts';
 import { receiverContract } from '../contract/receiver.contract.ts';

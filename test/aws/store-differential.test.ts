@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../lib/core/resources.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { anyStoreCall, performCall, skipUnconfirmedRuns } from '../contract/store-calls.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs, defineJob, fifoHandler, seconds, streamHandler } from '../../lib/index.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
 import { withMargin } from '../support/margin.ts';

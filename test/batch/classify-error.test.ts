@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { classifyError } from '../../lib/batch/classify-error.ts';
-import { classifyOwnError } from '../../lib/batch/classify-own-error.ts';
+import { classifyError } from '../../lib/core/classify/classify-error.ts';
+import { classifyOwnError } from '../../lib/core/classify/classify-own-error.ts';
 import { permanent, transient, unavailable } from '../../lib/core/failure.ts';
 import { seconds } from '../../lib/core/time.ts';
 

@@ -13,7 +13,7 @@ import {
   minutes,
   seconds,
 } from '../../lib/index.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
 import {
   createContext,

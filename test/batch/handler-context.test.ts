@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { type Instant, seconds } from '../../lib/core/time.ts';
 import {
   createMessageContext,
   LambdaInvocationScope,
   withTimeout,
-} from '../../lib/batch/handler-context.ts';
-import { type Instant, seconds } from '../../lib/core/time.ts';
+} from '../../lib/invocation/handler-context.ts';
 import type { Clock } from '../../lib/ports/clock.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, vi } from 'vitest';
-import { systemClock } from '../../lib/batch/system-clock.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { clockContract } from '../contract/clock.contract.ts';
 
 beforeEach(() => {

@@ -5,7 +5,7 @@ import {
   explainCursorConflict,
   parseCursorSequence,
 } from '../../lib/consumers/delta-projection.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { resolveTable } from '../../lib/ports/table.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { incarnation, queuedJob, testTime } from '../support/job-rows.ts';

@@ -5,7 +5,7 @@ import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { defineConsumer, minutes } from '../../lib/index.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {
   copyJob,

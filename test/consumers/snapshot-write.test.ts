@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildSnapshotWrite, explainRowConflict } from '../../lib/consumers/snapshot-projection.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { queuedJob, testTime } from '../support/job-rows.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Condition, Row, Write } from '../../lib/ports/store.ts';
 
 /** A conditional write, and the rows to try it on. `undefined` stands for a missing row. */

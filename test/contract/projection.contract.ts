@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { applyProjection } from '../../lib/consumers/process-event.ts';
 import { getProjectionDefinition } from '../../lib/consumers/projection.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { deltaProjection, snapshotProjection } from '../../lib/index.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { copyJob, createCopyJobRow, getEnvelopes, storeJobs } from '../support/copy-job.ts';
 import type { StoreFixture } from './store.contract.ts';

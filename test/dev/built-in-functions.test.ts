@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds, min } from '../../lib/core/time.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import type { DevEvent } from '../../lib/dev/events.ts';
 import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { type Observer, overrideBackend } from '../../lib/ports/backend.ts';
 import { waitUntil } from './project.ts';
 import { emptyPlan } from './services.ts';

@@ -6,10 +6,10 @@ import {
 import * as v from 'valibot';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { addDuration, minutes } from '../../lib/core/time.ts';
 import { encode, readVersion } from '../../lib/dev-client/encoding.ts';
 import { createJobs, defineJob } from '../../lib/index.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { collect } from '../contract/store.contract.ts';
 import { drainQueue } from '../local/queues.ts';
 import { createSqsClient, openBackend, serveServices } from './services.ts';

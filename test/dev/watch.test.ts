@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { addDuration, minutes } from '../../lib/core/time.ts';
 import { watchSources } from '../../lib/dev/watch.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 
 let folder = '';

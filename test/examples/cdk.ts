@@ -2,7 +2,7 @@ import { aws_sns as sns } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { mapValues } from '../../lib/core/json.ts';
 import { Lanekeeper, QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
-import { createFunction } from '../../lib/infra/node-function.ts';
+import { createFunction } from '../../lib/infra/lambda/node-function.ts';
 import { readProject } from '../../lib/plan/read-project.ts';
 import { createStack, entry, toTemplate } from '../infra/stacks.ts';
 import { type Fact, listFacts } from './facts.ts';

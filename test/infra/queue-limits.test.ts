@@ -1,7 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { days, minutes, seconds } from '../../lib/index.ts';
-import { type QueueLimitSettings, resolveQueueLimits } from '../../lib/infra/queue-limits.ts';
+import {
+  type QueueLimitSettings,
+  resolveQueueLimits,
+} from '../../lib/infra/queues/queue-limits.ts';
 
 const resolve = (settings: Partial<QueueLimitSettings> = {}) =>
   resolveQueueLimits({ label: 'job "copy"', ...settings });

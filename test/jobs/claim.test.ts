@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hours } from '../../lib/index.ts';
-import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/claim.ts';
+import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/attempt/claim.ts';
 import type { JobRow } from '../../lib/jobs/job-row.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';

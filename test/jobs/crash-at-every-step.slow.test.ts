@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { FaultPoint } from '../../lib/local/fault-points.ts';
+import type { FaultPoint } from '../../lib/local/faults/fault-points.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import {
   createLargeInput,

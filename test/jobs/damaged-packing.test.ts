@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobs, days, defineJob } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { runRelay } from '../support/count-job.ts';

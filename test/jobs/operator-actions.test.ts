@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { createJobs } from '../../lib/index.ts';
+import {
+  decideOperatorAction,
+  type OperatorAction,
+} from '../../lib/jobs/client/operator-actions.ts';
 import { createJobId, type JobRow, jobRowKey, type WaitReason } from '../../lib/jobs/job-row.ts';
-import { decideOperatorAction, type OperatorAction } from '../../lib/jobs/operator-actions.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
 import { queuedJob, runningJob, testTime } from '../support/job-rows.ts';

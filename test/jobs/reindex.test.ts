@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { type Duration, days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { reindexJobs } from '../../lib/jobs/reindex.ts';
+import { reindexJobs } from '../../lib/jobs/maintenance/reindex.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import type { Change, Key, Row } from '../../lib/ports/store.ts';

@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
 import {
   candidateKey,
   checkCandidateName,
@@ -8,7 +7,8 @@ import {
   isOrphan,
   parseCandidateKey,
   uploadCandidate,
-} from '../../lib/jobs/result-objects.ts';
+} from '../../lib/jobs/attempt/result-objects.ts';
+import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
 import { inputPrefix } from '../../lib/jobs/stored-input.ts';
 import type { CreateResult } from '../../lib/ports/bucket.ts';
 import { createTestBackend } from '../support/backend.ts';

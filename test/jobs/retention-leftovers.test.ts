@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { days, defineJob, hours, permanent } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import type { Row } from '../../lib/ports/store.ts';

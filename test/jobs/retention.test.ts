@@ -10,13 +10,13 @@ import {
   permanent,
   seconds,
 } from '../../lib/index.ts';
-import { describeJobs } from '../../lib/jobs/deployment.ts';
+import { describeJobs } from '../../lib/jobs/define/deployment.ts';
 import { dueIn } from '../../lib/jobs/due.ts';
-import { eraseJob } from '../../lib/jobs/erase.ts';
 import { buildRefusalWrite } from '../../lib/jobs/history.ts';
 import { createJobId, type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/job-row.ts';
-import { buildExpiryWrite } from '../../lib/jobs/retention.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
+import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { readRefusedWrites } from '../../lib/operations/jobs/history.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { createJobs, defineJob, hours, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
 import { runRelay } from '../support/count-job.ts';
 import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';

@@ -11,8 +11,8 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import { encodeChunks } from '../../lib/jobs/result-objects.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { encodeChunks } from '../../lib/jobs/attempt/result-objects.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import {
   createContext,
   createSqsEvent,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { done } from '../../lib/batch/answers.ts';
 import { createJobs, days, minutes } from '../../lib/index.ts';
-import { StoredFile } from '../../lib/jobs/result-file.ts';
+import { StoredFile } from '../../lib/jobs/client/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { prepareSubmission } from '../support/tables.ts';
 import {

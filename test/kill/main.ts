@@ -12,7 +12,7 @@ import { createEmulatorServices } from '../../lib/dev/emulator/emulator-services
 import { createDevPlan } from '../../lib/dev/plan.ts';
 import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { sweepHandler } from '../../lib/jobs/sweeper.ts';
+import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { showProgress } from '../../scripts/process.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { days, hours, milliseconds } from '../../lib/core/time.ts';
-import { ChangeStream } from '../../lib/local/change-stream.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { streamContract } from '../contract/stream.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceClock } from './clocks.ts';

@@ -1,6 +1,6 @@
 import type { Duration } from '../../lib/core/time.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import type { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import type { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 
 /** Advances the clock, and lets pending promises run after each alarm. */
 export async function advanceClock(clock: VirtualClock, duration: Duration): Promise<void> {

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, hours } from '../../lib/index.ts';
-import type { FaultPoint } from '../../lib/local/fault-points.ts';
+import type { FaultPoint } from '../../lib/local/faults/fault-points.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contentionFailure } from '../../lib/ports/store.ts';
-import { commitWithRetry } from '../../lib/queue/commit.ts';
+import { commitWithRetry } from '../../lib/store/commit.ts';
 import { effects, sendAll, startOrders } from '../queue/parking-queue.ts';
 
 const mailJob = defineJob({

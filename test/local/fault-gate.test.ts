@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FaultGate } from '../../lib/local/fault-gate.ts';
-import { FaultInjector } from '../../lib/local/faults.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { FaultGate } from '../../lib/local/faults/fault-gate.ts';
+import { FaultInjector } from '../../lib/local/faults/faults.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 import { flushPromises } from './clocks.ts';
 

@@ -3,15 +3,15 @@ import type { GroupId } from '../../lib/core/ids.ts';
 import { tables } from '../../lib/core/resources.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { minutes, seconds, zero } from '../../lib/core/time.ts';
-import { FaultGate } from '../../lib/local/fault-gate.ts';
+import { createSandboxBackend } from '../../lib/local/compute/sandbox.ts';
+import { FaultGate } from '../../lib/local/faults/fault-gate.ts';
 import {
   type FaultPoint,
   findCommitPoints,
   findUploadPoints,
-} from '../../lib/local/fault-points.ts';
-import { FaultInjector, type FaultTarget, type Service } from '../../lib/local/faults.ts';
-import { createSandboxBackend } from '../../lib/local/sandbox.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+} from '../../lib/local/faults/fault-points.ts';
+import { FaultInjector, type FaultTarget, type Service } from '../../lib/local/faults/faults.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import type { Backend } from '../../lib/ports/backend.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';

@@ -1,8 +1,11 @@
 import type { Handler } from '../../lib/batch/sqs-handler.ts';
 import { minutes } from '../../lib/core/time.ts';
-import { FaultInjector } from '../../lib/local/faults.ts';
-import { LambdaFunction, type LambdaFunctionSettings } from '../../lib/local/lambda-function.ts';
-import { TimeDriver } from '../../lib/local/time-driver.ts';
+import {
+  LambdaFunction,
+  type LambdaFunctionSettings,
+} from '../../lib/local/compute/lambda-function.ts';
+import { FaultInjector } from '../../lib/local/faults/faults.ts';
+import { TimeDriver } from '../../lib/local/time/time-driver.ts';
 import type { Backend } from '../../lib/ports/backend.ts';
 import { createTestBackend } from '../support/backend.ts';
 

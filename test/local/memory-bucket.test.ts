@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { minutes } from '../../lib/core/time.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 
 const metadata = { contentType: 'text/plain', uploadId: 'A' };

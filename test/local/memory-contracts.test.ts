@@ -1,12 +1,12 @@
 import { jobIndexes } from '../../lib/core/resources.ts';
 import { minutes } from '../../lib/core/time.ts';
-import { MemoryQueue } from '../../lib/local/fifo-queue.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { createMemoryVisibility } from '../../lib/local/sender.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
+import { createMemoryVisibility } from '../../lib/local/sqs/sender.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { bucketContract } from '../contract/bucket.contract.ts';
 import { limitsContract } from '../contract/limits.contract.ts';
 import { projectionContract } from '../contract/projection.contract.ts';

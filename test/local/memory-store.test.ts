@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../lib/core/resources.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Key, Row, Write } from '../../lib/ports/store.ts';
 import { collect } from '../contract/store.contract.ts';
 

@@ -2,12 +2,12 @@ import type { SQSEvent, SQSRecord } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hours, minutes, seconds } from '../../lib/core/time.ts';
-import { FaultInjector } from '../../lib/local/faults.ts';
-import { MemoryQueue } from '../../lib/local/fifo-queue.ts';
-import { QueueMapping, type QueueMappingSettings } from '../../lib/local/queue-mapping.ts';
+import { QueueMapping, type QueueMappingSettings } from '../../lib/local/compute/queue-mapping.ts';
+import { FaultInjector } from '../../lib/local/faults/faults.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { TimeDriver } from '../../lib/local/time-driver.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
+import { TimeDriver } from '../../lib/local/time/time-driver.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 
 /** Creates a queue and a mapping to a function that records its batches and takes one second. */

@@ -1,9 +1,9 @@
 import type { SQSRecord } from 'aws-lambda';
 import type { Duration } from '../../lib/core/time.ts';
 import { addDuration, minutes } from '../../lib/core/time.ts';
-import { MemoryQueue, type MemoryQueueSettings } from '../../lib/local/fifo-queue.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { MemoryQueue, type MemoryQueueSettings } from '../../lib/local/sqs/fifo-queue.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 
 /** Creates a queue with a visibility timeout of one minute and its own clock. */

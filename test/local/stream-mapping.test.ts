@@ -2,10 +2,13 @@ import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import type { Duration } from '../../lib/core/time.ts';
 import { addDuration, hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
-import { ChangeStream } from '../../lib/local/change-stream.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
-import { StreamMapping, type StreamMappingSettings } from '../../lib/local/stream-mapping.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import {
+  StreamMapping,
+  type StreamMappingSettings,
+} from '../../lib/local/compute/stream-mapping.ts';
+import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceClock, flushPromises } from './clocks.ts';
 

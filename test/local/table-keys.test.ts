@@ -9,8 +9,8 @@ import {
   deltaProjection,
   snapshotProjection,
 } from '../../lib/index.ts';
+import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createMemoryStore } from '../../lib/local/memory-store.ts';
 import { isRecordKey } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { createTestBackend } from '../support/backend.ts';

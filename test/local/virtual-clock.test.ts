@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seconds } from '../../lib/core/time.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { clockContract } from '../contract/clock.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceClock } from './clocks.ts';

@@ -1,25 +1,25 @@
 import { addDuration } from '../../lib/core/time.ts';
 import { hours, type Instant, minutes, permanent } from '../../lib/index.ts';
-import { buildClaimWrite, type ClaimResult, decideClaim } from '../../lib/jobs/claim.ts';
-import type { ClaimRequest } from '../../lib/jobs/claim-request.ts';
+import { buildClaimWrite, type ClaimResult, decideClaim } from '../../lib/jobs/attempt/claim.ts';
+import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
 import {
   applyCancelRequest,
   applyNewNotification,
   type Ending,
-} from '../../lib/jobs/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/ending-write.ts';
-import type { JobRow, RunningJob } from '../../lib/jobs/job-row.ts';
-import { buildRenewalWrite, interpretRenewal } from '../../lib/jobs/lease.ts';
-import { buildProgressWrite } from '../../lib/jobs/progress.ts';
+} from '../../lib/jobs/attempt/end-attempt.ts';
+import { buildEnding } from '../../lib/jobs/attempt/ending-write.ts';
+import { buildRenewalWrite, interpretRenewal } from '../../lib/jobs/attempt/lease.ts';
+import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
 import {
   candidateKey,
   endingLeavesOrphans,
   listNeededKeys,
-} from '../../lib/jobs/result-objects.ts';
+} from '../../lib/jobs/attempt/result-objects.ts';
+import { interpretCommit, type WriteResult } from '../../lib/jobs/attempt/write-results.ts';
+import type { JobRow, RunningJob } from '../../lib/jobs/job-row.ts';
 import { findRecord } from '../../lib/jobs/steps/records.ts';
 import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
 import { createWaitingEnding, decideWaitOutcome, hasOutcome } from '../../lib/jobs/steps/waits.ts';
-import { interpretCommit, type WriteResult } from '../../lib/jobs/write-results.ts';
 import type { CommitResult, Row, Write } from '../../lib/ports/store.ts';
 import { claimRequest, testTime } from '../support/job-rows.ts';
 import { listViolations } from './explore.ts';
@@ -280,7 +280,7 @@ function nameClaimWrite(write: Write): string {
   return newStatus === 'cancelled' ? 'a claim that cancels a crashed job' : 'a takeover';
 }
 
-/** The attempt keeps its own row, as it does in lib/jobs/lease.ts. */
+/** The attempt keeps its own row, as it does in lib/jobs/attempt/lease.ts. */
 function handleRenewalResponse(attempt: Running, response: StoreResponse): Reaction {
   const { kind } = interpretRenewal(attempt.job, response);
   const { status, attemptId } = response.row ?? {};

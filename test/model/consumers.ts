@@ -2,7 +2,7 @@ import { buildCursorWrite } from '../../lib/consumers/delta-projection.ts';
 import { buildSnapshotWrite } from '../../lib/consumers/snapshot-projection.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import type { JobRow } from '../../lib/jobs/job-row.ts';
-import { applyWrite, evaluateCondition } from '../../lib/local/apply-write.ts';
+import { applyWrite, evaluateCondition } from '../../lib/local/dynamodb/apply-write.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
 import { resolveTable } from '../../lib/ports/table.ts';
 import { testTime } from '../support/job-rows.ts';

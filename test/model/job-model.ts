@@ -1,6 +1,10 @@
 import { hours } from '../../lib/index.ts';
+import {
+  isOrphan,
+  listNeededKeys,
+  parseCandidateKey,
+} from '../../lib/jobs/attempt/result-objects.ts';
 import { hasEnded } from '../../lib/jobs/job-row.ts';
-import { isOrphan, listNeededKeys, parseCandidateKey } from '../../lib/jobs/result-objects.ts';
 import { testTime } from '../support/job-rows.ts';
 import {
   type Attempt,

@@ -1,13 +1,16 @@
 import { durations } from '../../lib/core/resources.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { days, type Instant, isFailure } from '../../lib/index.ts';
+import {
+  decideOperatorAction,
+  type OperatorAction,
+} from '../../lib/jobs/client/operator-actions.ts';
 import { hasLeftovers } from '../../lib/jobs/due.ts';
-import type { Decision } from '../../lib/jobs/engine.ts';
+import type { Decision } from '../../lib/jobs/follow-up/engine.ts';
 import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
 import { buildMark, buildTransition } from '../../lib/jobs/job-writes.ts';
-import { decideOperatorAction, type OperatorAction } from '../../lib/jobs/operator-actions.ts';
+import { countSweep } from '../../lib/jobs/maintenance/sweeper.ts';
 import { decideNotification, type Notification } from '../../lib/jobs/steps/notifications.ts';
-import { countSweep } from '../../lib/jobs/sweeper.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { draftJob, testTime } from '../support/job-rows.ts';

@@ -4,7 +4,7 @@ import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { defineConsumer } from '../../lib/index.ts';
-import type { MemoryStore } from '../../lib/local/memory-store.ts';
+import type { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Store } from '../../lib/ports/store.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import {

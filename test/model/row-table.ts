@@ -1,10 +1,10 @@
 import { canonicalJson } from '../../lib/core/canonical-json.ts';
 import { durations } from '../../lib/core/resources.ts';
 import { days } from '../../lib/index.ts';
+import { isOrphan, listNeededKeys } from '../../lib/jobs/attempt/result-objects.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../lib/jobs/job-row.ts';
-import { isOrphan, listNeededKeys } from '../../lib/jobs/result-objects.ts';
 import { isUserRecordField } from '../../lib/jobs/steps/records.ts';
-import { applyWrite, evaluateCondition } from '../../lib/local/apply-write.ts';
+import { applyWrite, evaluateCondition } from '../../lib/local/dynamodb/apply-write.ts';
 import type { Condition, Row, Write } from '../../lib/ports/store.ts';
 import { testTime, toRow } from '../support/job-rows.ts';
 import {

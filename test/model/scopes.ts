@@ -1,4 +1,4 @@
-import type { OperatorAction } from '../../lib/jobs/operator-actions.ts';
+import type { OperatorAction } from '../../lib/jobs/client/operator-actions.ts';
 import type { Notification } from '../../lib/jobs/steps/notifications.ts';
 import type { WorkerAction } from './attempt.ts';
 

@@ -3,7 +3,6 @@ import type { ReadableSpan } from '@opentelemetry/sdk-trace-node';
 import type { SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import {
   createJobs,
@@ -12,6 +11,7 @@ import {
   fifoHandler,
   type Observer,
 } from '../../lib/index.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { type TracingSettings, tracingObserver } from '../../lib/opentelemetry/index.ts';

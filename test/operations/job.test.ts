@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { readJobData } from '../../lib/operations/jobs/data.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
 import type { JobDetails } from '../../lib/operations/jobs/views.ts';

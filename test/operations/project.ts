@@ -12,7 +12,7 @@ import {
 } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../lib/operations/job-checks.ts';

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { seconds } from '../../lib/core/time.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/memory-queue-admin.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { startEnvironment } from '../../lib/local/start-local.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
 import type { Findings } from '../../lib/operations/findings.ts';

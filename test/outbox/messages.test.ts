@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { sha256 } from '../../lib/core/ids.ts';
-import { createCommand, createEventMessage, getEventTarget } from '../../lib/jobs/messages.ts';
+import {
+  createCommand,
+  createEventMessage,
+  getEventTarget,
+} from '../../lib/jobs/follow-up/messages.ts';
 import { queuedJob, testTime } from '../support/job-rows.ts';
 
 const event: StoredEvent = {

@@ -4,7 +4,7 @@ import { transient } from '../../lib/core/failure.ts';
 import { tables } from '../../lib/core/resources.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { hours, minutes, seconds, zero } from '../../lib/core/time.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Random } from '../../lib/ports/clock.ts';
 import {
   buildCountFailureWrite,

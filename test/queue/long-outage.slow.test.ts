@@ -10,8 +10,8 @@ import {
   seconds,
   unavailable,
 } from '../../lib/index.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
 import { createBodies, readGroupRow, sendAll } from './parking-queue.ts';
 
 const parse = (text: string) => String(JSON.parse(text));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Backend, fifoHandler, minutes, seconds } from '../../lib/index.ts';
-import type { Service } from '../../lib/local/faults.ts';
+import type { Service } from '../../lib/local/faults/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';

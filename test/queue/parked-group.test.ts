@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { permanent } from '../../lib/core/failure.ts';
 import { tables } from '../../lib/core/resources.ts';
 import type { Instant } from '../../lib/core/time.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
 import type { ParkedMessage } from '../../lib/queue/parked-group.ts';
 import {

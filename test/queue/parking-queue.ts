@@ -1,6 +1,6 @@
 import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { type LocalEnvironment, type LocalSettings, startLocal } from '../../lib/local/index.ts';
-import { outageError } from '../../lib/queue/commit.ts';
+import { outageError } from '../../lib/store/commit.ts';
 import { own } from '../support/tables.ts';
 
 interface Behaviour {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import {
   contextWithoutDeadline,

@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { done } from '../../lib/batch/answers.ts';
 import { type Backend, defineJob, fifoHandler, type JobRequest } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/erase.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 

@@ -1,6 +1,6 @@
 import type { Mutants } from './mutants.ts';
 
-const lease = 'lib/jobs/lease.ts';
+const lease = 'lib/jobs/attempt/lease.ts';
 const runGroup = 'lib/worker/run-group.ts';
 
 /** Deliberate bugs in `lanekeeper/worker` and in the renewal of leases. */
@@ -46,7 +46,7 @@ export const containerMutants: Mutants = {
   // Deployments use up a job's `maxAttempts`.
   'shutdown-counts-as-failure': [
     {
-      file: 'lib/jobs/end-attempt.ts',
+      file: 'lib/jobs/attempt/end-attempt.ts',
       find: 'findHandBackReason(attempt.context) ?? ',
       replace: '',
     },

@@ -34,7 +34,7 @@ const canaryFile = 'test/outbox/canary.test.ts';
 /** The cases that the simulation does not reach, each with a test that does. */
 export const coveredByTests: Readonly<Record<string, TestReference>> = {
   // The scenario has no tracing.
-  'result jobs/client submission': tracingTest,
+  'result jobs/client/client submission': tracingTest,
   'result batch/telemetry invocation': tracingTest,
   'result batch/telemetry message': tracingTest,
 
@@ -52,12 +52,12 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
 
   // It has only one deployment.
   'guard code-version': rollbackTest,
-  'result jobs/claim newer-code': rollbackTest,
-  'result jobs/claim newer-schema': [
+  'result jobs/attempt/claim newer-code': rollbackTest,
+  'result jobs/attempt/claim newer-schema': [
     'test/jobs/job-handler.test.ts',
     'defers a command if a newer deployment wrote the job’s row, at generation %i',
   ],
-  'result jobs/write-results newer-schema': [
+  'result jobs/attempt/write-results newer-schema': [
     'test/jobs/transition.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
@@ -75,7 +75,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
   ],
-  'result jobs/correct-input retry': [
+  'result jobs/client/correct-input retry': [
     'test/jobs/correct-input.test.ts',
     'confirms only one of two corrections in the same millisecond',
   ],
@@ -95,7 +95,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/queue/standard-batch.test.ts',
     'finds the message that makes a call throw',
   ],
-  'result batch/classify-error failure': [
+  'result core/classify/classify-error failure': [
     'test/batch/classify-error.test.ts',
     'is a failure even if reading it throws',
   ],
@@ -132,7 +132,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/progress.test.ts',
     'are skipped with one warning if they are %s',
   ],
-  'result jobs/claim malformed': [
+  'result jobs/attempt/claim malformed': [
     'test/jobs/uncounted-attempts.test.ts',
     'is dead-lettered if its row has %j, and its group goes on',
   ],
@@ -160,7 +160,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'guard batch-exists': [edgeCaseFile, 'is not created again by a child that reports to its batch'],
   'guard entry-exists': repairTest,
   'result jobs/telemetry line-repaired': repairTest,
-  'result jobs/reindex committed': ['test/jobs/reindex.test.ts', 'only counts in a dry run'],
+  'result jobs/maintenance/reindex committed': [
+    'test/jobs/reindex.test.ts',
+    'only counts in a dry run',
+  ],
 
   // The events of a job are published in order, so only a replay or a redrive makes one stale or leaves a gap.
   'result consumers/delta-projection gap': blockedGapTest,
@@ -183,19 +186,19 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/engine/groups.test.ts',
     'go on when a holder whose kind was removed from a shared queue is cancelled',
   ],
-  'result jobs/sweeper jobs-overdue': [
+  'result jobs/maintenance/sweeper jobs-overdue': [
     edgeCaseFile,
     'is reported if the sweeper has not managed it for a day',
   ],
-  'result jobs/sweeper sweep-failed': [
+  'result jobs/maintenance/sweeper sweep-failed': [
     'test/jobs/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
   ],
-  'result jobs/claim contended': [
+  'result jobs/attempt/claim contended': [
     'test/jobs/claim.test.ts',
     'gives up after eight tries if the row changes before each of them',
   ],
-  'result jobs/end-attempt unconfirmed': [
+  'result jobs/attempt/end-attempt unconfirmed': [
     'test/jobs/job-edge-cases.test.ts',
     'counts no failure if all responses are lost, and the redelivered command finds the job ended',
   ],

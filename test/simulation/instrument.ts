@@ -5,14 +5,25 @@ import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
 
-const folders = ['batch', 'streams', 'queue', 'jobs', 'timer', 'outbox', 'consumers'];
+const folders = [
+  'core/classify',
+  'invocation',
+  'store',
+  'batch',
+  'streams',
+  'queue',
+  'jobs',
+  'timer',
+  'outbox',
+  'consumers',
+];
 
 const conditionKinds = ['absent', 'present', 'equals', 'less', 'greater', 'any'];
 const writeKinds = ['put', 'update', 'delete', 'check'];
 
 /**
  * Rewrites modules as they load, so that they count each result that they create. Returns the live counters, with
- * names such as `result jobs/claim claimed`.
+ * names such as `result jobs/attempt/claim claimed`.
  */
 export function instrumentResults(): Map<string, number> {
   const counts = new Map<string, number>();

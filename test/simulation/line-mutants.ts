@@ -30,7 +30,7 @@ export const lineMutants: Mutants = {
 
   // A worker passes the turn on before its job's event is published.
   'turn-passed-before-event': [
-    { file: 'lib/jobs/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
+    { file: 'lib/jobs/attempt/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
   ],
 
   // A group with `onFailure: 'hold'` goes on after a failure.

@@ -22,7 +22,11 @@ export type Mutants = Readonly<Record<string, readonly Edit[]>>;
 export const mutants: Mutants = {
   // An attempt ends its job without checking the generation and the version.
   'unfenced-completion': [
-    { file: 'lib/jobs/ending-write.ts', find: 'generationIs(job.generation), ', replace: '' },
+    {
+      file: 'lib/jobs/attempt/ending-write.ts',
+      find: 'generationIs(job.generation), ',
+      replace: '',
+    },
     {
       file: 'lib/jobs/job-writes.ts',
       find: 'const when = [...unchangedConditions(job), ',
@@ -33,7 +37,7 @@ export const mutants: Mutants = {
   // A progress note counts as a change of state.
   'progress-raises-version': [
     {
-      file: 'lib/jobs/progress.ts',
+      file: 'lib/jobs/attempt/progress.ts',
       find: 'set: { progress: JSON.stringify(note), noteNumber }',
       replace: 'set: { progress: JSON.stringify(note), noteNumber }, add: { version: 1 }',
     },
@@ -42,7 +46,7 @@ export const mutants: Mutants = {
   // A job's new state and its event are committed separately.
   'event-in-second-write': [
     {
-      file: 'lib/jobs/end-attempt.ts',
+      file: 'lib/jobs/attempt/end-attempt.ts',
       find: 'commitWithSubmissions([...transition.writes, ...userWrites], send);',
       replace: `
         commitWithSubmissions([{ ...transition.writes[0], append: undefined }, ...userWrites], send).then(async (commit) => {
@@ -56,7 +60,7 @@ export const mutants: Mutants = {
   // After a lost response, a worker takes its own claim for another worker's.
   'own-claim-not-recognized': [
     {
-      file: 'lib/jobs/claim.ts',
+      file: 'lib/jobs/attempt/claim.ts',
       find: "job.status === 'running' && isOwnWrite",
       replace: "job.status === 'running' && isOwnWrite && response.kind === 'committed'",
     },
@@ -65,7 +69,7 @@ export const mutants: Mutants = {
   // The lease ends while the attempt may still be running.
   'lease-too-short': [
     {
-      file: 'lib/jobs/claim-request.ts',
+      file: 'lib/jobs/attempt/claim-request.ts',
       find: 'leaseUntil: addDuration(now, lease)',
       replace: 'leaseUntil: addDuration(now, lease - duration)',
     },
@@ -74,7 +78,7 @@ export const mutants: Mutants = {
   // An outage of AWS uses up a job's `maxAttempts`.
   'outage-counts-as-failure': [
     {
-      file: 'lib/jobs/end-attempt.ts',
+      file: 'lib/jobs/attempt/end-attempt.ts',
       find: "cause: 'outage', failure",
       replace: "cause: 'failure', failure",
     },
@@ -213,7 +217,11 @@ export const mutants: Mutants = {
 
   // An event counts as published although the topic didn't accept it.
   'unsent-event-marked': [
-    { file: 'lib/jobs/publish-events.ts', find: "result.kind !== 'sent'", replace: 'false' },
+    {
+      file: 'lib/jobs/follow-up/publish-events.ts',
+      find: "result.kind !== 'sent'",
+      replace: 'false',
+    },
   ],
 
   // Only the stream knows that a job has ended.
@@ -237,7 +245,7 @@ export const mutants: Mutants = {
   // SQS delivers every command twice.
   'early-send-with-own-id': [
     {
-      file: 'lib/jobs/early-send.ts',
+      file: 'lib/jobs/client/early-send.ts',
       find: 'isEarly: true as const',
       replace: "isEarly: true, id: message.id + 'early'",
     },

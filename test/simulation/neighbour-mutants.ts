@@ -9,18 +9,18 @@ export const neighbourMutants: Mutants = {
 
   // A message starts as long as any time is left.
   'work-starts-without-time': [
-    { file: 'lib/batch/pace.ts', find: 'this.#longest <= remaining', replace: 'true' },
+    { file: 'lib/invocation/pace.ts', find: 'this.#longest <= remaining', replace: 'true' },
   ],
 
   // Every crash counts against every job in the process, and all of them run together again.
   'crash-counts-for-neighbours': [
     {
-      file: 'lib/jobs/claim.ts',
+      file: 'lib/jobs/attempt/claim.ts',
       find: 'job.isolatedGeneration === job.generation',
       replace: 'true',
     },
     {
-      file: 'lib/jobs/claim.ts',
+      file: 'lib/jobs/attempt/claim.ts',
       find: "job.status === 'running' && job.crashes > 0",
       replace: 'false',
     },

@@ -1,6 +1,6 @@
 import type { Mutants } from './mutants.ts';
 
-const retention = 'lib/jobs/retention.ts';
+const retention = 'lib/jobs/maintenance/retention.ts';
 
 /** Deliberate bugs in the expiry and deletion of jobs. */
 export const retentionMutants: Mutants = {

@@ -15,7 +15,7 @@ describe('the coverage check', () => {
       'response send outage',
       'guard generation',
       'guard slot-holder',
-      'result jobs/claim claimed',
+      'result jobs/attempt/claim claimed',
     ];
     const reached = cases.filter((name) => !unreached.includes(name) && !(name in coveredByTests));
     const counts = Object.fromEntries(reached.map((name) => [name, 1]));

@@ -56,7 +56,7 @@ export const stepMutants: Mutants = {
   // A saved step does not keep its files from the sweeper.
   'file-of-step-swept': [
     {
-      file: 'lib/jobs/result-objects.ts',
+      file: 'lib/jobs/attempt/result-objects.ts',
       find: 'return fileKeys.concat(',
       replace: 'return [].concat(',
     },
@@ -79,7 +79,7 @@ export const stepMutants: Mutants = {
   // A job begins to wait although its notification has just arrived.
   'wait-misses-notification': [
     {
-      file: 'lib/jobs/ending-write.ts',
+      file: 'lib/jobs/attempt/ending-write.ts',
       find: 'when: [noNewNotification(job)]',
       replace: 'when: []',
     },
@@ -106,7 +106,7 @@ export const stepMutants: Mutants = {
   // A late wake-up queues a job whose wait has ended in another way.
   'unguarded-wake-up': [
     {
-      file: 'lib/jobs/follow-up.ts',
+      file: 'lib/jobs/follow-up/follow-up.ts',
       find: 'tryCommit(run, writes, run.scope)',
       replace: 'tryCommit(run, writes.with(0, { ...writes[0], when: [] }), run.scope)',
     },

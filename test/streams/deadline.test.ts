@@ -1,8 +1,8 @@
 import type { MSKEvent } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { withClock } from '../../lib/batch/system-clock.ts';
 import type { HandlerContext, StreamMessage, TelemetryEvent } from '../../lib/index.ts';
+import { withClock } from '../../lib/invocation/system-clock.ts';
 import { streamHandler } from '../../lib/streams/stream-handler.ts';
 import { advanceTo, contextWithTimeLeft, createTestClock, ms } from '../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord } from './events.ts';

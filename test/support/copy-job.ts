@@ -14,7 +14,7 @@ import {
   snapshotProjection,
 } from '../../lib/index.ts';
 import { createJobId, type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
-import type { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import type { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import { createContext, createRecord, createSqsEvent, type TestBackend } from './backend.ts';
 import { queuedJob, testTime, toRow } from './job-rows.ts';
 

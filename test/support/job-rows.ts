@@ -1,8 +1,8 @@
 import type { GroupId } from '../../lib/core/ids.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
-import { decideClaim } from '../../lib/jobs/claim.ts';
-import type { ClaimRequest } from '../../lib/jobs/claim-request.ts';
+import { decideClaim } from '../../lib/jobs/attempt/claim.ts';
+import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
 import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row-format.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';

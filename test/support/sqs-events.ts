@@ -1,11 +1,11 @@
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { tables, targets } from '../../lib/core/resources.ts';
 import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
-import { MemoryStore } from '../../lib/local/memory-store.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import type { Backend } from '../../lib/ports/backend.ts';
 import type { Clock } from '../../lib/ports/clock.ts';
 import type { OutgoingMessage, Sender } from '../../lib/ports/sender.ts';

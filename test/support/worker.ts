@@ -1,11 +1,11 @@
 import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
 import { type Duration, seconds } from '../../lib/core/time.ts';
 import { fifoHandler, type HandlerContext } from '../../lib/index.ts';
-import { MemoryQueue } from '../../lib/local/fifo-queue.ts';
-import { createMemoryReceiver } from '../../lib/local/memory-receiver.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { TimeDriver } from '../../lib/local/time-driver.ts';
-import { VirtualClock } from '../../lib/local/virtual-clock.ts';
+import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
+import { createMemoryReceiver } from '../../lib/local/sqs/memory-receiver.ts';
+import { TimeDriver } from '../../lib/local/time/time-driver.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import type { Receiver } from '../../lib/ports/receiver.ts';
 import { type QueueHandler, Worker, type WorkerOptions } from '../../lib/worker/worker.ts';
 import { testTime } from './job-rows.ts';

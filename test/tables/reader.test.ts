@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { defineJob, defineTable, minutes } from '../../lib/index.ts';
+import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createMemoryStore } from '../../lib/local/memory-store.ts';
 import { createTables } from '../../lib/tables/reader.ts';
 import { tablesContract } from '../contract/tables.contract.ts';
 import { createTestBackend } from '../support/backend.ts';

@@ -1,9 +1,9 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { systemClock } from '../../lib/batch/system-clock.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import { defineJob, fifoHandler, permanent } from '../../lib/index.ts';
+import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';

@@ -1,6 +1,6 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { findCheckpoint } from '../../lib/local/stream-mapping.ts';
+import { findCheckpoint } from '../../lib/local/compute/stream-mapping.ts';
 import { findFailedMessageIds } from '../../lib/worker/lambda-protocol.ts';
 import { createRecord } from '../support/backend.ts';
 

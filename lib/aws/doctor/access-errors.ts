@@ -1,7 +1,7 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
-import { systemClock } from '../../batch/system-clock.ts';
 import { type Failure, isFailure, permanent, transient } from '../../core/failure.ts';
 import { environmentVariables } from '../../core/resources.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { createClientConfig } from '../clients.ts';
 import { getErrorName, parseSdkError } from '../errors.ts';
 import { HttpHandler } from '../http-handler.ts';

@@ -1,9 +1,9 @@
 // The index `due` lists all work that is still to do, oldest first. So the first rows of a partition show whether the
 // function that reads it keeps up, and these checks cost the same for a table of any size.
 
-import { systemClock } from '../../batch/system-clock.ts';
 import { dueIndex, tables } from '../../core/resources.ts';
 import { days, minutes } from '../../core/time.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
 import { DynamoStore } from '../dynamo-store.ts';
 import { createSystemRandom } from '../on-aws.ts';

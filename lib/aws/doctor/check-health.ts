@@ -1,8 +1,8 @@
 import { GetItemCommand } from '@aws-sdk/client-dynamodb';
-import { systemClock } from '../../batch/system-clock.ts';
 import { durations, tables } from '../../core/resources.ts';
 import { canaryKey } from '../../core/table-keys.ts';
 import { formatDuration } from '../../core/time.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import type { ClockReading } from './access-errors.ts';
 import { type DoctorContext, getTable } from './context.ts';
 import { type DoctorReport, type Finding, formatAge, reportTableError } from './finding.ts';

@@ -8,8 +8,8 @@ import {
   type MetricAlarm,
   paginateListMetrics,
 } from '@aws-sdk/client-cloudwatch';
-import { systemClock } from '../../batch/system-clock.ts';
 import { findSymptom, metricsNamespace } from '../../core/metrics.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { findDeadLetterArn } from '../queues.ts';
 import type { MonitoringSettings } from '../settings.ts';
 import { checkAlarmDelivery } from './check-alarm-delivery.ts';

@@ -1,9 +1,9 @@
 import { GetItemCommand, PutItemCommand, UpdateItemCommand } from '@aws-sdk/client-dynamodb';
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { ulid } from 'ulid';
-import { systemClock } from '../../batch/system-clock.ts';
 import { isFailure } from '../../core/failure.ts';
 import { tables } from '../../core/resources.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { getErrorName } from '../errors.ts';
 import { resolveBucket, resolveTables } from '../settings.ts';
 import type { DoctorContext } from './context.ts';

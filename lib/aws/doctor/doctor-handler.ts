@@ -1,4 +1,4 @@
-import { systemClock } from '../../batch/system-clock.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { importOptional } from '../clients.ts';
 import { writeMetric } from '../embedded-metrics.ts';
 import type { MonitoringSettings } from '../settings.ts';

@@ -3,8 +3,8 @@ import { tables } from '../../core/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import { jobRowKey, parseJobRow } from '../../jobs/job-row.ts';
-import type { TriggeredFault } from '../../local/faults.ts';
-import type { MemoryStore } from '../../local/memory-store.ts';
+import type { MemoryStore } from '../../local/dynamodb/memory-store.ts';
+import type { TriggeredFault } from '../../local/faults/faults.ts';
 
 type Tone = 'grey' | 'green' | 'amber' | 'red';
 type Description = readonly [tone: Tone, text: string];

@@ -1,5 +1,4 @@
 import pLimit from 'p-limit';
-import { systemClock } from '../../batch/system-clock.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { permanent } from '../../core/failure.ts';
 import { describeError } from '../../core/failure-text.ts';
@@ -13,6 +12,7 @@ import {
   multiply,
   seconds,
 } from '../../core/time.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { listUserTables } from '../../local/assemble.ts';
 import type { Source } from '../../operations/source.ts';
 import type { Memory } from '../memory.ts';

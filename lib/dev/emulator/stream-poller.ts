@@ -2,7 +2,7 @@ import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
 import type { StreamShard, StreamSource } from '../../aws/emulator/stream-source.ts';
 import { getErrorName } from '../../aws/errors.ts';
 import { elapsed, milliseconds, min, multiply, seconds } from '../../core/time.ts';
-import { findCheckpoint } from '../../local/stream-mapping.ts';
+import { findCheckpoint } from '../../local/compute/stream-mapping.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type DevEvent, toReason } from '../events.ts';
 

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { systemClock } from '../../batch/system-clock.ts';
 import { isEqualInConstantTime } from '../../core/constant-time.ts';
 import { addDuration, type Duration } from '../../core/time.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
 import { MemoryBucket } from '../../local/memory-bucket.ts';
 import { checkExpiresIn } from '../../ports/bucket.ts';
 

@@ -2,22 +2,22 @@ import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { Resources } from '../../aws/emulator/create-resources.ts';
 import { createSystemRandom } from '../../aws/on-aws.ts';
-import { systemClock } from '../../batch/system-clock.ts';
 import { permanent } from '../../core/failure.ts';
 import { durations, environmentVariables, tables, targets } from '../../core/resources.ts';
 import { minutes, subtractDuration } from '../../core/time.ts';
-import { ChangeStream } from '../../local/change-stream.ts';
-import { MemoryQueue } from '../../local/fifo-queue.ts';
-import { createMemoryQueueAdmin } from '../../local/memory-queue-admin.ts';
-import { createMemoryStore, type MemoryStore } from '../../local/memory-store.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
+import { StreamMapping } from '../../local/compute/stream-mapping.ts';
+import { ChangeStream } from '../../local/dynamodb/change-stream.ts';
+import { createMemoryStore, type MemoryStore } from '../../local/dynamodb/memory-store.ts';
 import { createQueuePair } from '../../local/queue-definitions.ts';
+import { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
+import { createMemoryQueueAdmin } from '../../local/sqs/memory-queue-admin.ts';
 import {
   createMemorySender,
   createMemoryVisibility,
   MemoryTopic,
   type SendTarget,
-} from '../../local/sender.ts';
-import { StreamMapping } from '../../local/stream-mapping.ts';
+} from '../../local/sqs/sender.ts';
 import { needsRelay } from '../../outbox/relay.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';

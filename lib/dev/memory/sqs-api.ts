@@ -6,7 +6,7 @@ import { isFailure, permanent } from '../../core/failure.ts';
 import { md5 } from '../../core/ids.ts';
 import { mapValues, tryParseJson } from '../../core/json.ts';
 import { seconds } from '../../core/time.ts';
-import type { MemoryQueue } from '../../local/fifo-queue.ts';
+import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
 import type { MemoryServices } from './memory-services.ts';
 
 const optionalText = v.optional(v.string());

@@ -1,7 +1,7 @@
-import { systemClock } from '../../batch/system-clock.ts';
 import { addDuration, type Duration, elapsed } from '../../core/time.ts';
-import type { MemoryQueue } from '../../local/fifo-queue.ts';
-import { createMemoryReceiver } from '../../local/memory-receiver.ts';
+import { systemClock } from '../../invocation/system-clock.ts';
+import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
+import { createMemoryReceiver } from '../../local/sqs/memory-receiver.ts';
 import type { Receiver } from '../../ports/receiver.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { onAws } from '../../aws/on-aws.ts';
-import type { Job } from '../../jobs/define-job.ts';
+import type { Job } from '../../jobs/define/define-job.ts';
 import { scheduleHandler } from '../../timer/schedule-handler.ts';
 
 /** The generated entry of the function for schedules calls this with the jobs that have any. */

@@ -1,11 +1,11 @@
 import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources.ts';
 import type { Write } from '../../ports/store.ts';
-import { tryCommit } from '../../queue/commit.ts';
-import { type Engine, updateJob } from '../engine.ts';
-import type { FollowUpRun } from '../follow-up.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { decideOperatorAction } from '../client/operator-actions.ts';
+import { type Engine, updateJob } from '../follow-up/engine.ts';
+import type { FollowUpRun } from '../follow-up/follow-up.ts';
 import { isCancelled, type JobRow, jobRowKey } from '../job-row.ts';
-import { decideOperatorAction } from '../operator-actions.ts';
 import { listAwaitedChildren } from '../steps/records.ts';
 import { reportFailedFollowUp } from '../telemetry.ts';
 import { type Batch, batchKey, countBatches, readBatches } from './batches.ts';

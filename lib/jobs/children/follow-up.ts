@@ -3,8 +3,8 @@
 import { tables } from '../../core/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Condition, Key, Write } from '../../ports/store.ts';
-import { tryCommit } from '../../queue/commit.ts';
-import { type Engine, updateJob } from '../engine.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { type Engine, updateJob } from '../follow-up/engine.ts';
 import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../job-row.ts';
 import { buildConfirmation, buildTransition, extendChange } from '../job-writes.ts';
 import { findRecord, recordField } from '../steps/records.ts';

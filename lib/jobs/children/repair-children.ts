@@ -1,8 +1,8 @@
 // A parent waits until each of its children has reported. After a manual edit or a deployment, one may never do so.
 
 import type { JobId } from '../../core/ids.ts';
-import { tryCommit } from '../../queue/commit.ts';
-import type { Engine } from '../engine.ts';
+import { tryCommit } from '../../store/commit.ts';
+import type { Engine } from '../follow-up/engine.ts';
 import { type JobRow, jobRowKey, type Parent } from '../job-row.ts';
 import { readJobOrThrow } from '../malformed-rows.ts';
 import { emitRepair, emitStuckJob } from '../telemetry.ts';

@@ -1,19 +1,19 @@
-import { hasTimeLeft } from '../../batch/handler-context.ts';
 import { splitIntoChunks } from '../../core/cursor.ts';
 import { permanent, transient } from '../../core/failure.ts';
 import { sha256 } from '../../core/ids.ts';
+import { hasTimeLeft } from '../../invocation/handler-context.ts';
 import type { CommitResult, Condition, Write } from '../../ports/store.ts';
-import { commitWithRetry, outageError } from '../../queue/commit.ts';
-import { commitWithSubmissions } from '../../queue/submissions.ts';
-import { type AttemptState, noTimeFailure } from '../attempt.ts';
-import type { JobDefinition } from '../define-job.ts';
-import { type CheckedRequest, checkRequests, isOwnJob } from '../job-request.ts';
+import { commitWithRetry, outageError } from '../../store/commit.ts';
+import { commitWithSubmissions } from '../../store/submissions.ts';
+import { type AttemptState, noTimeFailure } from '../attempt/attempt.ts';
+import { interpretRow } from '../attempt/write-results.ts';
+import { type CheckedRequest, checkRequests, isOwnJob } from '../client/job-request.ts';
+import { buildSubmitWrites, createDraft } from '../client/submit.ts';
+import type { JobDefinition } from '../define/define-job.ts';
 import { type JobRow, type RunningJob, sameOwnerConditions } from '../job-row.ts';
 import { buildUpdate } from '../job-writes.ts';
 import { type ChildrenRecord, findRecord, recordField } from '../steps/records.ts';
-import { buildSubmitWrites, createDraft } from '../submit.ts';
 import { noFailures } from '../transitions.ts';
-import { interpretRow } from '../write-results.ts';
 import type { ChildRequest } from './api.ts';
 import {
   batchCountField,

@@ -11,8 +11,8 @@
 import { tables } from '../../core/resources.ts';
 import { isGroupLine, parseTicket, ticketKey } from '../../core/table-keys.ts';
 import { type Condition, isContentionFailure, type Write } from '../../ports/store.ts';
-import { commitWithRetry, tryCommit } from '../../queue/commit.ts';
-import { type Engine, sendIfQueued } from '../engine.ts';
+import { commitWithRetry, tryCommit } from '../../store/commit.ts';
+import { type Engine, sendIfQueued } from '../follow-up/engine.ts';
 import type { JobRow, JobState, Slot } from '../job-row.ts';
 import { buildConfirmation, buildTransition, type Transition } from '../job-writes.ts';
 import { create, grant } from '../transitions.ts';

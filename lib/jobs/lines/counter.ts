@@ -6,8 +6,8 @@
 import { tables } from '../../core/resources.ts';
 import { days, type Instant, timeToLive } from '../../core/time.ts';
 import type { Write } from '../../ports/store.ts';
-import { outageError, tryCommit } from '../../queue/commit.ts';
-import type { Engine } from '../engine.ts';
+import { outageError, tryCommit } from '../../store/commit.ts';
+import type { Engine } from '../follow-up/engine.ts';
 import { absentOrAtMost } from '../job-row.ts';
 
 export const groupCounterKey = 'counter';

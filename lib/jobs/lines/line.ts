@@ -18,7 +18,7 @@ import { type EntryKey, entryPrefix, isGroupLine, parseTicket } from '../../core
 import { days, type Instant } from '../../core/time.ts';
 import type { DeployedJobs } from '../../ports/backend.ts';
 import type { Condition, Row, Write } from '../../ports/store.ts';
-import type { Engine } from '../engine.ts';
+import type { Engine } from '../follow-up/engine.ts';
 import type { JobLimit, JobState, Slot } from '../job-row.ts';
 import { groupCounterKey } from './counter.ts';
 

@@ -6,8 +6,8 @@ import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources.ts';
 import type { EntryKey } from '../../core/table-keys.ts';
 import type { Condition, Write } from '../../ports/store.ts';
-import { tryCommit } from '../../queue/commit.ts';
-import type { Engine } from '../engine.ts';
+import { tryCommit } from '../../store/commit.ts';
+import type { Engine } from '../follow-up/engine.ts';
 import {
   hasEnded,
   type JobRow,

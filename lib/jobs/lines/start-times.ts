@@ -9,7 +9,7 @@
 import { tables } from '../../core/resources.ts';
 import { hours, type Instant, timeToLive } from '../../core/time.ts';
 import type { Write } from '../../ports/store.ts';
-import { tryCommit } from '../../queue/commit.ts';
+import { tryCommit } from '../../store/commit.ts';
 import type { JobState } from '../job-row.ts';
 import { type Counting, takeFromCounter } from './counter.ts';
 

@@ -1,6 +1,6 @@
-import { type Call, createCall } from '../../batch/call.ts';
 import { type Failure, permanent } from '../../core/failure.ts';
 import type { FailureText } from '../../core/failure-text.ts';
+import { type Call, createCall } from '../../invocation/call.ts';
 
 /** The calls of one attempt that are made of several steps: those of `job.call` and `job.all`. */
 export class Chains {

@@ -7,14 +7,14 @@
  */
 import { type Failure, isFailure, permanent } from '../../core/failure.ts';
 import type { CommitResult, Write } from '../../ports/store.ts';
-import { commitWithRetry, outageError } from '../../queue/commit.ts';
-import { commitWithSubmissions } from '../../queue/submissions.ts';
+import { commitWithRetry, outageError } from '../../store/commit.ts';
+import { commitWithSubmissions } from '../../store/submissions.ts';
 import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes.ts';
-import type { AttemptState } from '../attempt.ts';
+import type { AttemptState } from '../attempt/attempt.ts';
+import { interpretRow } from '../attempt/write-results.ts';
 import { type RunningJob, sameOwnerConditions, versionIs } from '../job-row.ts';
 import { buildUpdate } from '../job-writes.ts';
 import type { ChangedFields } from '../transitions.ts';
-import { interpretRow } from '../write-results.ts';
 import { describeSave, findRecord, recordField, type StepRecord } from './records.ts';
 
 /** The step of a `job.commit`, with its writes. */

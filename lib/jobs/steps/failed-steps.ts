@@ -1,5 +1,5 @@
-import type { Call } from '../../batch/call.ts';
 import type { FailureText } from '../../core/failure-text.ts';
+import type { Call } from '../../invocation/call.ts';
 import { rejectWith, restoreFailure, type Settle } from './call.ts';
 import type { StepStore } from './step-store.ts';
 

@@ -1,10 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
-import type { Call } from '../../batch/call.ts';
 import { type Failure, permanent } from '../../core/failure.ts';
 import { elapsed, maxTime, toDate } from '../../core/time.ts';
-import type { AttemptState } from '../attempt.ts';
+import type { Call } from '../../invocation/call.ts';
+import type { AttemptState } from '../attempt/attempt.ts';
 import { haveAllEnded } from '../children/batches.ts';
-import type { JobDefinition } from '../define-job.ts';
+import type { JobDefinition } from '../define/define-job.ts';
 import { resolveWith } from './call.ts';
 import { readNotification } from './notifications.ts';
 import { findRecord, recordField, type WaitRecord } from './records.ts';

@@ -7,7 +7,7 @@ import {
   minutes,
   multiply,
 } from '../../core/time.ts';
-import type { AttemptState } from '../attempt.ts';
+import type { AttemptState } from '../attempt/attempt.ts';
 
 /**
  * How long the runner waits for code that may be working between its steps, for example with `await gzip(…)`.

@@ -1,7 +1,7 @@
 import { sha256 } from '../../core/ids.ts';
 import { type Bucket, readText } from '../../ports/bucket.ts';
+import { listNeededKeys, stepValueKey } from '../attempt/result-objects.ts';
 import type { JobRow } from '../job-row.ts';
-import { listNeededKeys, stepValueKey } from '../result-objects.ts';
 import type { StepView } from './api.ts';
 import { restoreFailure } from './call.ts';
 import { findRecord, type StepRecord } from './records.ts';

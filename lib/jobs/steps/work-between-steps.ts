@@ -10,7 +10,7 @@
  * Watching timers and sockets instead would miss a query on a pooled connection, which opens neither.
  */
 import { promiseHooks } from 'node:v8';
-import type { AttemptState } from '../attempt.ts';
+import type { AttemptState } from '../attempt/attempt.ts';
 
 /** Where a promise was made, as the top of a stack trace, and whether any code waits for it. */
 interface Origin {

@@ -1,6 +1,6 @@
 import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
+import { listNeededKeys, parseCandidateKey } from '../../jobs/attempt/result-objects.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { listNeededKeys, parseCandidateKey } from '../../jobs/result-objects.ts';
 import type { Bucket } from '../../ports/bucket.ts';
 import type { LocalParts } from '../assemble.ts';
 import { readJobs } from '../start-local.ts';

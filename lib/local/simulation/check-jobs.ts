@@ -1,7 +1,7 @@
 import { tables } from '../../core/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import { listNeededKeys, parseCandidateKey } from '../../jobs/attempt/result-objects.ts';
 import { type JobRow, jobRowKey } from '../../jobs/job-row.ts';
-import { listNeededKeys, parseCandidateKey } from '../../jobs/result-objects.ts';
 import type { Write } from '../../ports/store.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { EffectOf } from '../recorder.ts';

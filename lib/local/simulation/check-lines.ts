@@ -1,6 +1,6 @@
 import { durations, tables } from '../../core/resources.ts';
 import { entryPrefix } from '../../core/table-keys.ts';
-import { getDefinition } from '../../jobs/get-definition.ts';
+import { getDefinition } from '../../jobs/define/get-definition.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import type { LocalParts } from '../assemble.ts';
 import { readJobs } from '../start-local.ts';

@@ -1,11 +1,11 @@
 import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
 import { targets } from '../../core/resources.ts';
 import { elapsed, formatDuration, minutes } from '../../core/time.ts';
-import { createCommand } from '../../jobs/messages.ts';
+import { createCommand } from '../../jobs/follow-up/messages.ts';
 import { createEventId } from '../../jobs/row-format.ts';
 import type { OutgoingMessage } from '../../ports/sender.ts';
 import type { LocalParts } from '../assemble.ts';
-import type { TriggeredFault } from '../faults.ts';
+import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect } from '../recorder.ts';
 import { type Checker, findWrittenJobs, hadFault, isClaim } from './checker.ts';
 

@@ -1,7 +1,7 @@
 import { durations } from '../../core/resources.ts';
-import { getDefinition } from '../../jobs/get-definition.ts';
+import { listNeededKeys } from '../../jobs/attempt/result-objects.ts';
+import { getDefinition } from '../../jobs/define/get-definition.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { listNeededKeys } from '../../jobs/result-objects.ts';
 import { getIncarnationPrefix } from '../../jobs/row-format.ts';
 import type { LocalParts } from '../assemble.ts';
 import { type Checker, toJob } from './checker.ts';

@@ -3,9 +3,9 @@ import { tables } from '../../core/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import { isJobRow, type JobRow, jobRowKey, parseJobRow } from '../../jobs/job-row.ts';
 import type { Condition, Row, Write } from '../../ports/store.ts';
-import { evaluateCondition } from '../apply-write.ts';
 import type { LocalParts } from '../assemble.ts';
-import type { Faults } from '../faults.ts';
+import { evaluateCondition } from '../dynamodb/apply-write.ts';
+import type { Faults } from '../faults/faults.ts';
 import type { Effect } from '../recorder.ts';
 
 /** Watches a run for violations of one guarantee. Each method returns a description if it finds one. */

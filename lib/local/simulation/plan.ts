@@ -1,9 +1,9 @@
 import { sha256 } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
 import { toQueueName } from '../../definitions/definition.ts';
-import { groupByQueue } from '../../jobs/shared-queues.ts';
+import { groupByQueue } from '../../jobs/define/shared-queues.ts';
 import type { Random } from '../../ports/clock.ts';
-import type { Faults } from '../faults.ts';
+import type { Faults } from '../faults/faults.ts';
 import { commandQueueName } from '../queue-definitions.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { LocalEnvironment, LocalSettings } from '../start-local.ts';

@@ -12,8 +12,13 @@ import {
   zero,
 } from '../../core/time.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { canArriveLate, conflictPoints, type FaultPoint, faultPoints } from '../fault-points.ts';
-import type { Faults, FaultTarget, Service } from '../faults.ts';
+import {
+  canArriveLate,
+  conflictPoints,
+  type FaultPoint,
+  faultPoints,
+} from '../faults/fault-points.ts';
+import type { Faults, FaultTarget, Service } from '../faults/faults.ts';
 import { toFunctionName } from '../queue-definitions.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 

@@ -17,9 +17,9 @@ import {
   listUserTables,
   type SimulationHooks,
 } from '../assemble.ts';
-import { findScheduleDueTime } from '../rules.ts';
+import { findScheduleDueTime } from '../compute/rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';
-import { isInSandbox } from '../test-clock.ts';
+import { isInSandbox } from '../time/test-clock.ts';
 import { checkEndState, isSweepPending } from './check-end.ts';
 import { findStoppedLine } from './check-lines.ts';
 import { compareTraces } from './format-trace.ts';

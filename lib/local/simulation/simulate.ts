@@ -4,7 +4,7 @@ import { type Config, configNames } from '../../config/config.ts';
 import { permanent } from '../../core/failure.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import type { Random } from '../../ports/clock.ts';
-import type { Faults } from '../faults.ts';
+import type { Faults } from '../faults/faults.ts';
 import type { LocalSettings } from '../start-local.ts';
 import { formatDiagram, formatTrace, selectKeyLines } from './format-trace.ts';
 import { createRandom, type Plan, type Scenario, type SimulatedEnvironment } from './plan.ts';

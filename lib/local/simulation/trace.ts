@@ -7,8 +7,8 @@ import { isUserRecordField } from '../../jobs/steps/records.ts';
 import type { OutgoingMessage } from '../../ports/sender.ts';
 import type { Row, Write } from '../../ports/store.ts';
 import { listKeyValues } from '../../ports/table.ts';
-import { findCommitPoints } from '../fault-points.ts';
-import type { TriggeredFault } from '../faults.ts';
+import { findCommitPoints } from '../faults/fault-points.ts';
+import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';
 import { findFailedConditions, isProgressWrite, isRenewalWrite, toJob } from './checker.ts';
 

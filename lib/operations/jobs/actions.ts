@@ -1,13 +1,18 @@
 import { assertNever } from '../../core/assert-never.ts';
 import { permanent } from '../../core/failure.ts';
-import { applyCorrection, createCorrection } from '../../jobs/correct-input.ts';
-import { createEngine } from '../../jobs/early-send.ts';
-import { type Engine, type JobCheck, sendIfQueued, updateJob } from '../../jobs/engine.ts';
+import { applyCorrection, createCorrection } from '../../jobs/client/correct-input.ts';
+import { createEngine } from '../../jobs/client/early-send.ts';
+import { changeJob } from '../../jobs/client/operator-actions.ts';
+import { createDraft, submitJob } from '../../jobs/client/submit.ts';
+import {
+  type Engine,
+  type JobCheck,
+  sendIfQueued,
+  updateJob,
+} from '../../jobs/follow-up/engine.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
-import { changeJob } from '../../jobs/operator-actions.ts';
 import { notifyJob } from '../../jobs/steps/notifications.ts';
-import { createDraft, submitJob } from '../../jobs/submit.ts';
 import type { Outcome } from '../action.ts';
 import type { JobChecks, JobSource } from '../source.ts';
 import {

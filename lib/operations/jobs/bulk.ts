@@ -1,9 +1,9 @@
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { permanent } from '../../core/failure.ts';
 import type { JobId } from '../../core/ids.ts';
-import { createEngine } from '../../jobs/early-send.ts';
+import { createEngine } from '../../jobs/client/early-send.ts';
+import { checkReason, hasDependents } from '../../jobs/client/operator-actions.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { checkReason, hasDependents } from '../../jobs/operator-actions.ts';
 import { formatCommand } from '../action.ts';
 import { formatError, formatNumber } from '../format.ts';
 import type { JobSource } from '../source.ts';

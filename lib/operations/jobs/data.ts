@@ -1,7 +1,7 @@
 import type { JobId } from '../../core/ids.ts';
 import { type Json, tryParseJson } from '../../core/json.ts';
+import { stepValueKey } from '../../jobs/attempt/result-objects.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
-import { stepValueKey } from '../../jobs/result-objects.ts';
 import { findRecord, listRecords, recordField } from '../../jobs/steps/records.ts';
 import { parseStepValue } from '../../jobs/steps/step-json.ts';
 import { readStoredInput } from '../../jobs/stored-input.ts';

@@ -1,6 +1,6 @@
 // Says what an action on a job would do, in sentences.
 
-import type { CheckedRequest } from '../../jobs/job-request.ts';
+import type { CheckedRequest } from '../../jobs/client/job-request.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import { formatError } from '../format.ts';

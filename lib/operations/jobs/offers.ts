@@ -1,5 +1,5 @@
+import { hasDependents } from '../../jobs/client/operator-actions.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { hasDependents } from '../../jobs/operator-actions.ts';
 import { isRemoved } from '../catalog.ts';
 import type { JobSource } from '../source.ts';
 import type { Offer, SeenJob } from './requests.ts';

@@ -1,7 +1,7 @@
 // Says how an action on a job has ended. A preview uses the same words if the action would change nothing.
 
+import type { ChangeResult } from '../../jobs/client/operator-actions.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
-import type { ChangeResult } from '../../jobs/operator-actions.ts';
 import type { NotifyResult } from '../../jobs/steps/api.ts';
 import type { Outcome } from '../action.ts';
 import type { JobSource } from '../source.ts';

@@ -1,10 +1,10 @@
 import { assertNever } from '../../core/assert-never.ts';
 import type { JobId } from '../../core/ids.ts';
+import { checkReason, decideOperatorAction } from '../../jobs/client/operator-actions.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
-import { checkReason, decideOperatorAction } from '../../jobs/operator-actions.ts';
 import { decideNotification } from '../../jobs/steps/notifications.ts';
-import { requireSameJob } from '../../queue/submissions.ts';
+import { requireSameJob } from '../../store/submissions.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
 import type { JobSource } from '../source.ts';
 import { say, type Text } from '../text.ts';

@@ -1,6 +1,6 @@
 import type { Backend, JobView } from '../../../lib/index.ts';
+import { createCommand } from '../../../lib/jobs/follow-up/messages.ts';
 import { readJobRow } from '../../../lib/jobs/job-row.ts';
-import { createCommand } from '../../../lib/jobs/messages.ts';
 import { createRecord } from '../../support/backend.ts';
 
 /** Reads a job's row, and builds the SQS record of its newest command. */

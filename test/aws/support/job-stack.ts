@@ -2,7 +2,7 @@ import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
 import { timerHandler } from '../../../lib/timer/timer-handler.ts';
 import { stopClock } from './clocks.ts';
 import { context } from './fixtures.ts';

@@ -11,7 +11,7 @@ import type { Config } from '../../../lib/config/config.ts';
 import { type Duration, minutes, zero } from '../../../lib/core/time.ts';
 import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
 import { describeCatalog } from '../../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../../lib/operations/job-checks.ts';
 import type { CatalogQueue, Source } from '../../../lib/operations/source.ts';

@@ -1,9 +1,9 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import type { StreamPage, StreamShard } from '../../../lib/aws/emulator/stream-source.ts';
-import { systemClock } from '../../../lib/batch/system-clock.ts';
 import { pollStream, type StreamPoller } from '../../../lib/dev/emulator/stream-poller.ts';
 import type { DevEvent } from '../../../lib/dev/events.ts';
+import { systemClock } from '../../../lib/invocation/system-clock.ts';
 import type { Clock } from '../../../lib/ports/clock.ts';
 import { waitUntil } from '../project.ts';
 

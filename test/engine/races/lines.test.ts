@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { tables } from '../../../lib/core/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
-import { createEngine } from '../../../lib/jobs/early-send.ts';
-import { updateJob } from '../../../lib/jobs/engine.ts';
+import { createEngine } from '../../../lib/jobs/client/early-send.ts';
+import { updateJob } from '../../../lib/jobs/follow-up/engine.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { buildTransition } from '../../../lib/jobs/job-writes.ts';
 import { grouped, groupedAndLimited, limited, race } from './jobs.ts';

@@ -8,12 +8,12 @@ export interface Mutant {
 
 const advanceLine = 'jobs/lines/advance-line.ts';
 const line = 'jobs/lines/line.ts';
-const followUp = 'jobs/follow-up.ts';
+const followUp = 'jobs/follow-up/follow-up.ts';
 const childFollowUp = 'jobs/children/follow-up.ts';
 const cancelChildren = 'jobs/children/cancel-children.ts';
 const jobWrites = 'jobs/job-writes.ts';
 const transitions = 'jobs/transitions.ts';
-const publishEvents = 'jobs/publish-events.ts';
+const publishEvents = 'jobs/follow-up/publish-events.ts';
 
 const mark = 'return isNew ? buildUpdate(job, fields, unchangedConditions(job))';
 const markWithout = (guard: string) =>
@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a repeated submission confirms the entry of the first',
     test: 'holds if a job is submitted again before its entry is visible',
-    edits: [['queue/submissions.ts', "row?.['reason'] !== 'turn'", 'true']],
+    edits: [['store/submissions.ts', "row?.['reason'] !== 'turn'", 'true']],
   },
   {
     rule: 'a submission takes a free slot only if no job waits',
@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a worker whose event is not accepted leaves the turn to the relay',
     test: 'keep their order if a worker can’t send its own',
-    edits: [['jobs/hand-over.ts', 'publication?.failure || ', '']],
+    edits: [['jobs/attempt/hand-over.ts', 'publication?.failure || ', '']],
   },
   {
     rule: 'the relay passes the turn on although an event is not accepted',
@@ -280,7 +280,7 @@ export const mutants: readonly Mutant[] = [
     test: 'can’t be retried while the sweeper deletes its batches',
     edits: [
       [
-        'jobs/retention.ts',
+        'jobs/maintenance/retention.ts',
         'if (!(await commit(sweep, buildExpiryWrite(job, now)))) return false;',
         'return deleteJob(sweep, job);',
       ],

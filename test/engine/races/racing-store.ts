@@ -1,5 +1,5 @@
-import type { MemoryStore } from '../../../lib/local/memory-store.ts';
-import { type HeldRow, RowHeldError } from '../../../lib/local/open-transaction.ts';
+import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { type HeldRow, RowHeldError } from '../../../lib/local/dynamodb/open-transaction.ts';
 import {
   type CommitResult,
   contentionFailure,

@@ -11,10 +11,10 @@ import {
   type Job,
   minutes,
 } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
 import { isJobRow, type JobRow } from '../../../lib/jobs/job-row.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
-import { sweepHandler } from '../../../lib/jobs/sweeper.ts';
 import { relayHandler } from '../../../lib/outbox/relay.ts';
 import type { OutgoingMessage, SendResult } from '../../../lib/ports/sender.ts';
 import { timerHandler } from '../../../lib/timer/timer-handler.ts';

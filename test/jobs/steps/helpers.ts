@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
-import { createEngine } from '../../../lib/jobs/early-send.ts';
-import { getDefinition } from '../../../lib/jobs/get-definition.ts';
+import { createEngine } from '../../../lib/jobs/client/early-send.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
 import { createJobId } from '../../../lib/jobs/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
 import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { days, hours, permanent } from '../../../lib/index.ts';
-import { eraseJob } from '../../../lib/jobs/erase.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { findJobRowDefect } from '../../../lib/jobs/malformed-rows.ts';
 import { listRecords } from '../../../lib/jobs/steps/records.ts';
-import { sweepHandler } from '../../../lib/jobs/sweeper.ts';
 import { createContext, type TestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';
 import { queuedJob, toRow } from '../../support/job-rows.ts';

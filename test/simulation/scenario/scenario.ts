@@ -8,8 +8,8 @@ import type {
 } from '../../../lib/local/simulation/plan.ts';
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
-import { commitWithRetry } from '../../../lib/queue/commit.ts';
 import { groupKey, parkedListKey } from '../../../lib/queue/parked-group.ts';
+import { commitWithRetry } from '../../../lib/store/commit.ts';
 import type { Action, SendAction } from './actions.ts';
 import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';

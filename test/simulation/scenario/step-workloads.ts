@@ -1,5 +1,5 @@
 import { add, type Duration, hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { FaultTarget } from '../../../lib/local/faults.ts';
+import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
 import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
 import type { Action, JobReference, Picker } from './actions.ts';
 import { approvalTimeout } from './step-jobs.ts';

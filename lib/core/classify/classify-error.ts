@@ -1,0 +1,75 @@
+// Classifies the errors of the user's code. classify-own-error.ts classifies those of lanekeeper's own requests.
+import { type ErrorFields, listErrors } from '../error-chain.ts';
+import { Failure, isFailure, transient, unavailable } from '../failure.ts';
+import { describeError } from '../failure-text.ts';
+import { isOwnError } from '../own-errors.ts';
+import { type Classification, classifyFailure, classifyOwnError } from './classify-own-error.ts';
+import { showsOutage } from './outages.ts';
+
+/**
+ * Classifies an error before lanekeeper does. `'outage'` has the effect of `unavailable(…)`. Return `undefined` to leave
+ * the decision to lanekeeper.
+ */
+export type ClassifyError = (error: unknown) => Failure | 'outage' | undefined;
+
+/**
+ * Decides what an error of the user's code means. The first rule that applies wins. Never throws.
+ *
+ * 1. If the error or a cause is an outage of lanekeeper's own request, such as that of `job.writeFile`, the work waits
+ *    without a limit. This doesn't apply if the code has wrapped it in `permanent(…)`, and so has chosen to give up.
+ * 2. The user's `classify` decides.
+ * 3. A {@link Failure} is kept as it is.
+ * 4. If the error or a cause shows that a system is down, the work waits for up to `retry.maxUnavailable`.
+ * 5. Any other error is a transient failure.
+ */
+export function classifyError(error: unknown, classify?: ClassifyError): Classification {
+  try {
+    return findOwnOutage(error) ?? classifyFailure(toFailure(error, classify));
+  } catch {
+    // Even reading a property can throw, for example on a revoked proxy.
+    const failure = transient('handler-threw', "the handler threw a value that can't be read");
+    return { kind: 'failure', failure };
+  }
+}
+
+function findOwnOutage(error: unknown): Classification | undefined {
+  if (isFailure(error) && error.action === 'give-up') return undefined;
+  return listErrors(error)
+    .filter(isOwnError)
+    .map(classifyOwnError)
+    .find(({ kind }) => kind === 'outage');
+}
+
+function toFailure(error: unknown, classify: ClassifyError | undefined): Failure {
+  const chosen = callUserClassifier(error, classify);
+  if (isFailure(chosen)) return chosen === error ? chosen : addCause(chosen, error);
+  if (isFailure(error) && chosen !== 'outage') return error;
+
+  const errors = listErrors(error);
+  const wrapped = errors.find((cause) => isFailure(cause) && cause.action === 'wait');
+  if (isFailure(wrapped)) return wrapped;
+  const [message, details] = [describeError(error), { cause: error }];
+  if (chosen === 'outage' || errors.some(showsOutage))
+    return unavailable('outage', message, details);
+  return transient(isNotFound(Object(error)) ? 'not-found' : 'handler-threw', message, details);
+}
+
+/** An error of the user's `classify` is ignored, because it would hide the original error. */
+function callUserClassifier(error: unknown, classify: ClassifyError | undefined): unknown {
+  try {
+    return classify?.(error);
+  } catch {
+    return undefined;
+  }
+}
+
+/** The log shows where a failure's cause was thrown, so the original error must not get lost. */
+function addCause(failure: Failure, error: unknown): Failure {
+  return new Failure(failure.code, failure.message, { ...failure, cause: failure.cause ?? error });
+}
+
+/** A missing object may appear soon, because a replica lags or the reader was faster than the writer. */
+function isNotFound({ name, code, $metadata }: ErrorFields): boolean {
+  const hasNotFoundCode = [name, code].some((text) => text === 'NoSuchKey' || text === 'NotFound');
+  return hasNotFoundCode || Object($metadata).httpStatusCode === 404;
+}

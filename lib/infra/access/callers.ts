@@ -1,0 +1,153 @@
+import { isDeepStrictEqual } from 'node:util';
+import { aws_iam as iam, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
+import type { NameMap } from '../../aws/settings.ts';
+import { permanent, settingFailure } from '../../core/failure.ts';
+import { isName } from '../../core/ids.ts';
+import { mapValues } from '../../core/json.ts';
+import { environmentVariables, tables, targets } from '../../core/resources.ts';
+import { formatEnvironment } from '../../plan/environment.ts';
+import { allowAllCalls, allowCalls } from '../../plan/job-access.ts';
+import type { JobDescription } from '../../plan/project.ts';
+import { allowNamed } from '../../plan/statements.ts';
+import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
+import { maxEntries, type Settings } from '../lambda/settings.ts';
+import type { LanekeeperAttributes } from '../props.ts';
+import { findLambdaQueue } from '../queues/lambda-queue.ts';
+import { readEnvironment } from '../template-values.ts';
+import { combineGrants } from './grants.ts';
+import { type FormerKeys, grantFormerKeys } from './keys.ts';
+import { grantStatements } from './resources.ts';
+
+/** A `Lanekeeper` of this app or another, as the code that calls `createJobs` needs it. */
+export interface ILanekeeper {
+  /**
+   * Lets a function or a role use `createJobs`. It may also send the jobs' commands, so that they start sooner,
+   * unless the stack has `trustedSenders`.
+   *
+   * A function of this app also gets the variables of `submitEnvironment`, even through its alias or version. The
+   * function of a job, a consumer or a `QueueFunction` keeps its other tables.
+   *
+   * @param jobs - the names of the jobs that it may submit, read and change. Without them, all jobs
+   * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
+   */
+  grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
+  /** Returns the environment variables that `createJobs(onAws())` reads, for a container or an imported function. */
+  submitEnvironment(): Record<string, string>;
+}
+
+export interface CallerResources extends LanekeeperAttributes, FormerKeys {
+  /** Where the stack keeps the addresses of all queues. */
+  readonly stored?: { readonly settings: Settings; readonly commandTargets: NameMap };
+}
+
+/** @throws Failure `setting-invalid` unless the argument of `grantSubmit` is a list of names */
+export function checkJobNames(names: readonly string[]): void {
+  if (Array.isArray(names) && names.length > 0 && names.every(isName)) return;
+  throw settingFailure(
+    `grantSubmit takes the names of jobs, as in ['export'], or none for all jobs, got ${JSON.stringify(names, ['name'])}`,
+  );
+}
+
+export function grantSubmit(
+  resources: CallerResources,
+  grantee: iam.IGrantable,
+  jobs: readonly JobDescription[] | undefined,
+): iam.Grant {
+  const { jobsTable, bucket, queues } = resources;
+  const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
+  const handler: unknown = isQualified ? grantee.lambda : grantee;
+  if (handler instanceof lambda.Function) addSubmitEnvironment(resources, handler);
+
+  const sendsTo = Object.keys(queues).filter(
+    (job) => jobs?.some(({ name }) => name === job) ?? true,
+  );
+  const statements = [
+    ...(jobs ? allowCalls(jobs, 'a caller of grantSubmit') : allowAllCalls()),
+    // This names each queue only once, so that 60 of them fit into the policy of an imported role.
+    ...allowNamed(['sqs:SendMessage', 'sqs:GetQueueUrl'], 'queue', sendsTo),
+  ];
+  const grants = grantStatements(grantee, statements, {
+    tables: { [tables.jobs]: jobsTable },
+    bucket,
+    queues: mapValues(queues, (queue) => ({ queue })),
+  });
+  grantFormerKeys(grantee, resources);
+  const role = grantee.grantPrincipal;
+  if (isImportedRole(role)) addRoleSizeCheck(role, role.stack);
+  return combineGrants(grants);
+}
+
+/** CDK moves what doesn't fit into managed policies only for a role that it creates. */
+function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
+  return 'roleName' in principal && !iam.Role.isRole(principal);
+}
+
+export function buildSubmitEnvironment(resources: CallerResources): Record<string, string> {
+  const addresses = formatEnvironment({ targets: listEarlyTargets(resources) ?? {} });
+  return { ...buildStorageEnvironment(resources), ...addresses };
+}
+
+/** Returns `undefined` if they are too many for a variable. Unlike URLs, ARNs need no further exports between stacks. */
+function listEarlyTargets({ queues }: CallerResources): NameMap | undefined {
+  const entries = Object.entries(queues).map(([name, { queueArn }]) => [
+    targets.commands(name),
+    queueArn,
+  ]);
+  return entries.length > maxEntries ? undefined : Object.fromEntries(entries);
+}
+
+function buildStorageEnvironment(
+  { jobsTable, bucket }: LanekeeperAttributes,
+  otherTables: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  return formatEnvironment({
+    bucket: bucket.bucketName,
+    tables: { ...otherTables, [tables.jobs]: jobsTable.tableName },
+  });
+}
+
+function addSubmitEnvironment(resources: CallerResources, handler: lambda.Function): void {
+  const handlerTables = findLambdaQueue(handler)?.tableNames;
+  for (const [name, value] of Object.entries(buildStorageEnvironment(resources, handlerTables))) {
+    const isExtended = handlerTables !== undefined && name === environmentVariables.tables;
+    if (!isExtended) checkVariable(handler, name, value);
+    handler.addEnvironment(name, value);
+  }
+  addEarlyTargets(resources, handler);
+  addQuotaChecks(handler);
+}
+
+/** Targets that the user has set stay as they are, because jobs also start without early sends. */
+function addEarlyTargets(resources: CallerResources, handler: lambda.Function): void {
+  const owner = findLambdaQueue(handler);
+  if (owner === undefined && environmentVariables.targets in readEnvironment(handler)) return;
+  const addresses = listEarlyTargets(resources) ?? shareStoredTargets(resources, handler);
+  if (owner !== undefined) owner.addTargets(addresses);
+  else handler.addEnvironment(environmentVariables.targets, JSON.stringify(addresses));
+}
+
+/**
+ * Refers a function to the list of queues in the bucket, but only within one stack. The list's key changes with the
+ * jobs, and CloudFormation can't change a value that another stack imports.
+ */
+function shareStoredTargets({ stored }: CallerResources, handler: lambda.Function): NameMap {
+  if (stored === undefined) return {};
+  if (findRootStack(Stack.of(stored.settings)) !== findRootStack(handler.stack)) return {};
+  stored.settings.grantRead(handler);
+  return stored.commandTargets;
+}
+
+function findRootStack(stack: Stack): Stack {
+  return stack.nestedStackParent ? findRootStack(stack.nestedStackParent) : stack;
+}
+
+/** CDK's `addEnvironment` would replace an existing value without a word. */
+function checkVariable(handler: lambda.Function, name: string, value: string): void {
+  const existing = readEnvironment(handler)[name];
+  if (existing === undefined || isDeepStrictEqual(existing, Stack.of(handler).resolve(value)))
+    return;
+  throw permanent(
+    'settings-conflict',
+    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable. For a QueueFunction, pass this Lanekeeper as its messageState`,
+  );
+}

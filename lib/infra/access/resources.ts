@@ -1,0 +1,130 @@
+import type {
+  aws_iam as iam,
+  aws_kms as kms,
+  aws_lambda as lambda,
+  aws_s3 as s3,
+  aws_sns as sns,
+  aws_sqs as sqs,
+} from 'aws-cdk-lib';
+import { assertNever } from '../../core/assert-never.ts';
+import { permanent } from '../../core/failure.ts';
+import { mapValues } from '../../core/json.ts';
+import { ownQueueName, type Resource, type Statement } from '../../plan/statements.ts';
+import type { HandlerTable } from '../props.ts';
+import { acknowledgeResource, acknowledgeWildcard, allow, grantEncryption } from './grants.ts';
+
+type ByName<Value> = Readonly<Record<string, Value | undefined>>;
+
+/** The constructs for the logical names of a plan. */
+export interface Resources {
+  readonly tables?: ByName<HandlerTable & { readonly tableStreamArn?: string | undefined }>;
+  readonly bucket?: s3.IBucket | undefined;
+  readonly queues?: ByName<{ readonly queue: sqs.IQueue; readonly deadLetters?: sqs.IQueue }>;
+  readonly topics?: ByName<sns.ITopic>;
+  readonly readers?: ByName<{
+    readonly function: lambda.Function;
+    readonly mapping: lambda.EventSourceMapping;
+  }>;
+  readonly busArn?: string | undefined;
+  readonly alarmsArn?: string;
+  /** The queue that the grantee reads. */
+  readonly ownQueue?: sqs.IQueue;
+}
+
+/** Grants the statements of a plan, and the use of their resources' encryption keys. */
+export function grantStatements(
+  grantee: iam.IGrantable,
+  statements: readonly Statement[],
+  resources: Resources,
+): iam.Grant[] {
+  const nameQueue = (text: string) =>
+    text.replace(ownQueueName, resources.ownQueue?.queueName ?? '');
+  return statements.map(({ actions, resources: names, conditions = {} }) => {
+    const found = names.map((name) => ({ ...findResource(name, resources), kind: name.kind }));
+    const arns = found.map(({ arn }) => nameQueue(arn));
+    const namedConditions = mapValues(conditions, (keys) =>
+      mapValues(keys, (values) => values.map(nameQueue)),
+    );
+    const grant = allow(grantee, [...actions], arns, namedConditions);
+    for (const key of new Set(found.map(({ key }) => key))) grantKey(grantee, key, actions);
+    for (const { kind, arn } of found) explainWildcard(grantee, kind, nameQueue(arn));
+    return grant;
+  });
+}
+
+/** Returns the URL of a queue, or the ARN of a topic or a bus. */
+export function getAddress(target: Resource, resources: Resources): string {
+  if (target.kind !== 'queue') return findResource(target, resources).arn;
+  return pick(resources.queues, target.name).queue.queueUrl;
+}
+
+export function findResource(
+  resource: Resource,
+  { tables, bucket, queues, topics, readers, busArn, alarmsArn }: Resources,
+): { readonly arn: string; readonly key?: kms.IKey | undefined } {
+  const ofQueue = (queue: sqs.IQueue) => ({ arn: queue.queueArn, key: queue.encryptionMasterKey });
+  switch (resource.kind) {
+    case 'table': {
+      const { tableArn, encryptionKey } = pick(tables, resource.name);
+      return { arn: tableArn, key: encryptionKey };
+    }
+    case 'index':
+      return { arn: `${pick(tables, resource.name).tableArn}/index/${resource.index}` };
+    case 'stream':
+      return { arn: pick(tables, resource.name).tableStreamArn ?? '' };
+    case 'bucket':
+      return { arn: requireResource(bucket, 'bucket').bucketArn };
+    case 'objects':
+      return {
+        arn: requireResource(bucket, 'bucket').arnForObjects(resource.pattern),
+        key: bucket?.encryptionKey,
+      };
+    case 'queue':
+      return ofQueue(pick(queues, resource.name).queue);
+    case 'dead-letters':
+      return ofQueue(requireResource(queues?.[resource.name]?.deadLetters, 'queue'));
+    case 'topic': {
+      const { topicArn, masterKey } = pick(topics, resource.name);
+      return { arn: topicArn, key: masterKey };
+    }
+    case 'function':
+      return { arn: pick(readers, resource.name).function.functionArn };
+    case 'mapping':
+      return { arn: pick(readers, resource.name).mapping.eventSourceMappingArn };
+    case 'bus':
+      return { arn: requireResource(busArn, 'busArn') };
+    case 'alarms':
+      return { arn: requireResource(alarmsArn, 'alarmsArn') };
+    case 'any':
+      return { arn: '*' };
+    default:
+      return assertNever(resource);
+  }
+}
+
+function pick<Value>(values: ByName<Value> | undefined, name: string): Value {
+  return requireResource(values?.[name], name);
+}
+
+function requireResource<Value>(value: Value | undefined, name: string): Value {
+  if (value !== undefined) return value;
+  throw permanent('resource-unknown', `the plan names "${name}", which the construct lacks`);
+}
+
+const encryptingActions =
+  /^(dynamodb:(Put|Update|Delete|ConditionCheck)Item|s3:PutObject|sqs:(Send|Receive)Message|sns:Publish)$/;
+
+/** DynamoDB may use a table's KMS key even to describe it. SQS and SNS need none to describe a queue or a topic. */
+function grantKey(grantee: iam.IGrantable, key: kms.IKey | undefined, actions: readonly string[]) {
+  if (actions.some((action) => encryptingActions.test(action))) grantEncryption(grantee, key);
+  else if (actions.some((action) => /^(dynamodb|s3):/.test(action))) key?.grantDecrypt(grantee);
+}
+
+function explainWildcard(grantee: iam.IGrantable, kind: Resource['kind'], arn: string): void {
+  const forObjects = 'Object keys are not known in advance. This covers one prefix of one bucket.';
+  if (kind === 'objects') acknowledgeResource(grantee, arn, forObjects);
+  if (kind === 'alarms')
+    acknowledgeResource(grantee, arn, 'These are the alarms of this construct.');
+  if (kind === 'any')
+    acknowledgeWildcard(grantee, 'Resource::*', 'These actions only read, and take no ARN.');
+}

@@ -1,0 +1,229 @@
+// Node and tsx run a CDK app without checking its types, so a misspelled setting would be ignored without these checks.
+
+import { permanent, settingFailure } from '../../core/failure.ts';
+import { assertRules } from '../../core/queue-limits.ts';
+import { busConsumerName, durations, environmentVariables, tables } from '../../core/resources.ts';
+import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
+import { functionOptionNames } from '../lambda/function-options.ts';
+import type {
+  CanaryProps,
+  ExistingQueueProps,
+  LanekeeperAttributes,
+  LanekeeperProps,
+  MonitoringProps,
+  QueueFunctionProps,
+  QueueOptions,
+  RelayProps,
+  SharedProps,
+} from '../props.ts';
+import {
+  checkDuration,
+  checkFunctionValues,
+  checkQueueType,
+  checkResourceValues,
+  checkSharedValues,
+} from './check-values.ts';
+
+const sizeNames = { timeout: true, memorySize: true } as const;
+const existingQueueNames: SettingNames<ExistingQueueProps> = { queue: true, deadLetterQueue: true };
+const readerNames = {
+  ...existingQueueNames,
+  maxConcurrency: true,
+  reservedConcurrency: true,
+  batchSize: true,
+  margin: true,
+} as const;
+const queueNames: SettingNames<QueueOptions> = {
+  ...readerNames,
+  maxReceiveCount: true,
+  contentBasedDeduplication: true,
+};
+const sharedNames: SettingNames<SharedProps & MonitoringProps> = {
+  encryptionKey: true,
+  formerEncryptionKeys: true,
+  tracing: true,
+  removalPolicy: true,
+  monitoring: true,
+  alarmTopic: true,
+};
+const lanekeeperNames: SettingNames<LanekeeperProps> = {
+  ...sharedNames,
+  config: true,
+  tables: true,
+  functionDefaults: true,
+  jobsTable: true,
+  bucket: true,
+  topic: true,
+  parameterName: true,
+  eventBus: true,
+  dashboard: true,
+  trustedSenders: true,
+  relay: true,
+  canary: true,
+  functions: true,
+};
+const queueFunctionNames: SettingNames<QueueFunctionProps> = {
+  ...functionOptionNames,
+  ...sizeNames,
+  ...queueNames,
+  ...sharedNames,
+  entry: true,
+  tables: true,
+  fifo: true,
+  messageState: true,
+};
+const namesByKind = {
+  job: { ...functionOptionNames, ...readerNames },
+  consumer: { ...functionOptionNames, ...readerNames, maxReceiveCount: true },
+  queue: { ...functionOptionNames, ...queueNames },
+  canary: {},
+} as const;
+const relayNames: SettingNames<RelayProps> = { batchSize: true, parallelizationFactor: true };
+const canaryNames: SettingNames<CanaryProps> = { timeout: true };
+
+/**
+ * Refuses settings that would be ignored or replaced. The options inside `bundling` are not checked, because they
+ * depend on the version of CDK.
+ *
+ * @throws Failure `setting-unknown`, `setting-invalid` or `setting-reserved`
+ */
+export function checkLanekeeperProps(props: LanekeeperProps): void {
+  const canary = props.canary || {};
+  checkSettings('', props, lanekeeperNames);
+  if (props.config !== undefined && typeof props.config !== 'string')
+    throw settingFailure(
+      `config must be the path of the config, such as 'lanekeeper.config.ts', got ${typeof props.config}. The app must not import it`,
+    );
+  checkSharedValues(props);
+  refuseSize('functionDefaults.', props.functionDefaults ?? {}, 'each job, queue or consumer');
+  checkFunction('functionDefaults.', props.functionDefaults ?? {}, functionOptionNames);
+  checkSettings('relay.', props.relay ?? {}, relayNames);
+  checkSettings('canary.', canary, canaryNames);
+  checkDuration('canary.timeout', canary.timeout);
+}
+
+/**
+ * Checks the settings that refer to the config, whose path is `config`.
+ * @throws Failure `setting-unknown`, `setting-invalid`, `setting-reserved` or `settings-conflict`
+ */
+export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config: string): void {
+  const { tables: existing = {}, functions = {} } = props;
+  const tableNames = plan.tables.map(({ name }) => name);
+  for (const name of Object.keys(existing))
+    if (!tableNames.includes(name)) throw unknownName('tables', name, config, tableNames);
+  for (const [name, settings] of Object.entries(functions))
+    if (settings !== undefined) checkNamedFunction(name, settings, plan, config);
+
+  const forJobs = ['jobsTable', 'relay', 'canary', 'parameterName'] as const;
+  const forEvents = ['topic', 'eventBus', 'trustedSenders'] as const;
+  const hasConsumers = plan.workers.some(({ topic, name }) => topic && name !== busConsumerName);
+  const withoutEffect =
+    plan.jobs.length > 0 ? [] : [...forJobs, ...(hasConsumers ? [] : forEvents)];
+  assertRules(
+    withoutEffect.map((name) => ({
+      holds: !props[name],
+      message: `${name} has no effect, because ${config} has no jobs. Remove it`,
+    })),
+  );
+}
+
+/** @param known - the names that the setting can have */
+export function unknownName(
+  setting: string,
+  name: string,
+  config: string,
+  known: readonly string[],
+) {
+  const choices = known.length > 0 ? `Choose one of ${known.join(', ')}` : 'Remove it';
+  const message = `${setting} has ${JSON.stringify(name)}, which ${config} doesn't have. ${choices}, or add it to the config`;
+  return permanent('setting-unknown', message);
+}
+
+function checkNamedFunction(
+  name: string,
+  settings: Partial<QueueFunctionProps>,
+  plan: Plan,
+  config: string,
+): void {
+  const path = `functions.${name}.`;
+  const workers = plan.workers.filter(({ kind }) => kind !== 'canary');
+  const worker = workers.find((other) => other.name === name);
+  const builtIns = Object.keys(plan.builtIns);
+  if (worker !== undefined && builtIns.includes(name))
+    throw settingFailure(
+      `functions.${name} can mean the built-in function, or ${formatWorker(worker)} of ${config}. Rename yours`,
+    );
+  if (worker !== undefined) checkWorker(path, settings, worker);
+  else if (builtIns.includes(name)) checkBuiltIn(name, settings);
+  else
+    throw unknownName('functions', name, config, [
+      ...workers.map((each) => each.name),
+      ...builtIns,
+    ]);
+}
+
+function checkWorker(
+  path: string,
+  settings: Partial<QueueFunctionProps>,
+  worker: PlannedWorker,
+): void {
+  refuseSize(path, settings, formatWorker(worker));
+  checkFunction(
+    path,
+    settings,
+    worker.runOn === 'container' ? existingQueueNames : namesByKind[worker.kind],
+  );
+  checkQueueType({ ...settings, fifo: worker.fifo });
+}
+
+function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void {
+  checkFunction(`functions.${name}.`, settings, { ...functionOptionNames, ...sizeNames });
+  if (name !== 'timer' && name !== 'schedules') return;
+  const timeout = settings.timeout?.toMilliseconds() ?? durations.timerTimeout;
+  const message = `functions.${name}.timeout must be at least ${durations.timerTimeout / 1_000} s, so that a run can finish the work of its minute, got ${timeout / 1_000} s`;
+  assertRules([{ holds: timeout >= durations.timerTimeout, message }]);
+}
+
+/** `timeout` and `memorySize` belong in the definition, because tests and `lanekeeper dev` don't read the stack. */
+function refuseSize(path: string, settings: object, owner: string): void {
+  const name = Object.keys(sizeNames).find((setting) => setting in settings);
+  if (name !== undefined)
+    throw settingFailure(`${path}${name} belongs in the definition of ${owner}. Set it there`);
+}
+
+/** Does for a `QueueFunction` what {@link checkLanekeeperProps} does for a `Lanekeeper`. */
+export function checkQueueFunctionProps(props: QueueFunctionProps): void {
+  checkFunction('', props, queueFunctionNames);
+  checkSharedValues(props);
+  checkQueueType(props);
+}
+
+export function checkAttributes(attributes: LanekeeperAttributes): void {
+  const names: SettingNames<LanekeeperAttributes> = { jobsTable: true, bucket: true, queues: true };
+  checkSettings('', attributes, names);
+  const { jobsTable, bucket, queues } = attributes;
+  if (jobsTable && bucket && queues) return;
+  throw settingFailure('Lanekeeper.fromAttributes needs jobsTable, bucket and queues');
+}
+
+function checkSettings(path: string, props: object, names: object): void {
+  checkSettingNames('the construct', props, names, path);
+  checkResourceValues(path, props);
+}
+
+function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: object): void {
+  checkSettings(path, props, names);
+  checkFunctionValues(path, props);
+  const { environment = {}, tables: userTables = {} } = props;
+  const variable = Object.values(environmentVariables).find((name) => name in environment);
+  if (variable !== undefined) {
+    const message = `${path}environment.${variable} is reserved for the construct. Remove it. To give a handler more tables, list them in its uses`;
+    throw permanent('setting-reserved', message);
+  }
+  const tableName = Object.values(tables).find((name) => name in userTables);
+  if (tableName !== undefined) {
+    const message = `${path}tables.${tableName} is reserved for a table of lanekeeper. Choose another name for yours`;
+    throw permanent('setting-reserved', message);
+  }
+}

@@ -1,0 +1,110 @@
+// CDK puts most of these values into the template unchecked, so they would fail only in the middle of a deployment.
+
+import { RemovalPolicy, Token } from 'aws-cdk-lib';
+import { settingFailure } from '../../core/failure.ts';
+import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { durations } from '../../core/resources.ts';
+import { formatDuration } from '../../core/time.ts';
+import { aliasFailure, findImportedAlias } from '../access/keys.ts';
+import type { QueueFunctionProps, SharedProps } from '../props.ts';
+import { rangeRule } from '../queues/queue-limits.ts';
+
+/** In MiB (Lambda developer guide, "Lambda quotas"). */
+const memoryLimits = { min: 128, max: 10_240 } as const;
+
+const resourceSettings: readonly string[] = [
+  'alarmTopic',
+  'bucket',
+  'deadLetterQueue',
+  'encryptionKey',
+  'eventBus',
+  'jobsTable',
+  'queue',
+  'role',
+  'topic',
+  'vpc',
+];
+
+/** Refuses a name or an ARN in place of a resource. `path` leads to the settings, as in `functions.export.`. */
+export function checkResourceValues(path: string, props: object): void {
+  const { formerEncryptionKeys = [], tables = {} }: Partial<QueueFunctionProps> = props;
+  if (!Array.isArray(formerEncryptionKeys))
+    throw settingFailure('formerEncryptionKeys must be an array. Put the key in brackets');
+  const resources = [
+    ...Object.entries(props).filter(([setting]) => resourceSettings.includes(setting)),
+    ...formerEncryptionKeys.map((key, index) => [`formerEncryptionKeys[${index}]`, key]),
+    ...Object.entries(tables).map(([name, table]) => [`tables.${name}`, table]),
+  ];
+  for (const [setting, value] of resources)
+    if (typeof value === 'string')
+      throw settingFailure(
+        `${path}${setting} must be a construct, got "${value}". Import the resource with a from method of its class, such as Table.fromTableName or Key.fromKeyArn`,
+      );
+}
+
+export function checkSharedValues(props: SharedProps): void {
+  const { encryptionKey, formerEncryptionKeys = [], removalPolicy = RemovalPolicy.RETAIN } = props;
+  // Tables that are kept also have deletion protection, so a policy that sometimes deletes them would block a rollback.
+  if (![RemovalPolicy.RETAIN, RemovalPolicy.DESTROY].includes(removalPolicy))
+    throw settingFailure(
+      `removalPolicy must be RemovalPolicy.RETAIN or RemovalPolicy.DESTROY, got ${JSON.stringify(removalPolicy)}`,
+    );
+  for (const key of [encryptionKey, ...formerEncryptionKeys]) {
+    const alias = findImportedAlias(key);
+    const setting = key === encryptionKey ? 'encryptionKey' : 'one of formerEncryptionKeys';
+    if (alias !== undefined) throw aliasFailure(setting, alias);
+  }
+}
+
+export function checkQueueType({
+  fifo = true,
+  contentBasedDeduplication,
+}: Partial<QueueFunctionProps>): void {
+  if (typeof fifo !== 'boolean')
+    throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
+  assertRules([
+    {
+      holds: fifo || !contentBasedDeduplication,
+      message: 'contentBasedDeduplication needs a FIFO queue. Remove it, or remove fifo: false',
+    },
+  ]);
+}
+
+/** `path` leads to the function's settings, as in `functions.export.`. */
+export function checkFunctionValues(path: string, props: Partial<QueueFunctionProps>): void {
+  const { memorySize, environment = {} } = props;
+  checkDuration(`${path}timeout`, props.timeout);
+  checkDuration(`${path}margin`, props.margin);
+  const timeout = props.timeout?.isUnresolved() ? undefined : props.timeout?.toMilliseconds();
+  const knownMemory = Token.isUnresolved(memorySize) ? undefined : memorySize;
+  assertRules([
+    ...(timeout === undefined ? [] : listTimeoutRules(path, timeout)),
+    rangeRule(`${path}memorySize`, knownMemory, memoryLimits.min, memoryLimits.max),
+    // The pattern is that of Lambda's API reference, "Environment".
+    ...Object.keys(environment).map((name) => ({
+      holds: /^[a-zA-Z]\w+$/.test(name),
+      message: `${path}environment has the variable "${name}", which Lambda refuses. Use a letter followed by letters, digits or underscores`,
+    })),
+  ]);
+}
+
+function listTimeoutRules(path: string, timeout: number): Rule[] {
+  return [
+    {
+      holds: timeout >= 1_000,
+      message: `${path}timeout must be at least 1 s, got ${timeout / 1_000} s`,
+    },
+    {
+      holds: timeout <= durations.maxFunctionTimeout,
+      message: `${path}timeout must be at most ${formatDuration(durations.maxFunctionTimeout)}, got ${timeout / 1_000} s`,
+    },
+  ];
+}
+
+/** lanekeeper's own `minutes(2)` is a number, and is easily taken for CDK's `Duration.minutes(2)`. */
+export function checkDuration(setting: string, value: unknown): void {
+  if (value === undefined || 'toMilliseconds' in Object(value)) return;
+  throw settingFailure(
+    `${setting} must be a Duration of aws-cdk-lib, such as Duration.minutes(2), got ${JSON.stringify(value)}`,
+  );
+}

@@ -1,0 +1,273 @@
+// CDK knows the settings only of resources that the same app defines. `lanekeeper doctor` checks the imported ones.
+
+import {
+  Annotations,
+  ArnFormat,
+  aws_dynamodb as dynamodb,
+  Resource,
+  Stack,
+  aws_s3 as s3,
+  type aws_sns as sns,
+  aws_sqs as sqs,
+  Token,
+} from 'aws-cdk-lib';
+import type { Construct, IConstruct } from 'constructs';
+import { findLostPrefixes } from '../../core/lifecycle-rules.ts';
+import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { type IndexDefinition, jobIndexes } from '../../core/resources.ts';
+import type { Plan, PlannedWorker } from '../../plan/plan.ts';
+import { findAwsManagedAlias } from '../access/keys.ts';
+import type { Deployment } from '../deployment.ts';
+import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';
+import { registerUse } from './resource-users.ts';
+
+/** Fails the synthesis if the user's table, bucket or topic lacks something, or their policies can't be set. */
+export function checkExistingResources(
+  lanekeeper: Construct,
+  props: LanekeeperProps,
+  plan: Plan,
+): void {
+  const { jobsTable, bucket, topic, eventBus } = props;
+  // These can't wait for the synthesis, because CDK would throw its own errors first.
+  assertRules([
+    {
+      holds: jobsTable === undefined || jobsTable.tableStreamArn !== undefined,
+      message:
+        'jobsTable has no stream, so no event would be published. Give it a stream with NEW_IMAGE. Import it with Table.fromTableAttributes and its tableStreamArn',
+    },
+    {
+      holds: topic === undefined || mayBeFifo(topic, topic.topicName),
+      message: `topic (${topic?.node.path}) is a standard topic, which doesn't keep events in order. Pass a FIFO topic`,
+    },
+    ...listPolicyRules(lanekeeper, props, plan),
+  ]);
+  addRules(lanekeeper, () => [
+    ...listLocationRules(lanekeeper, 'jobsTable', {
+      resource: jobsTable,
+      arn: jobsTable?.tableArn,
+    }),
+    ...listLocationRules(lanekeeper, 'topic', { resource: topic, arn: topic?.topicArn }),
+    ...listLocationRules(lanekeeper, 'bucket', { resource: bucket, arn: bucket?.bucketArn }, [
+      'region',
+    ]),
+    ...listLocationRules(
+      lanekeeper,
+      'eventBus',
+      { resource: eventBus, arn: eventBus?.eventBusArn },
+      ['region'],
+    ),
+    ...listKeyRules(lanekeeper, props),
+    ...listTableRules(props),
+    ...listBucketRules(bucket?.node.defaultChild),
+  ]);
+  warnOfImportedPolicies(lanekeeper, props, plan);
+}
+
+/** Refuses a table, a bucket or a topic that can't be shared with the other `Lanekeeper` that uses it. */
+export function registerResources(deployment: Deployment, props: LanekeeperProps): void {
+  const { scope, jobsTable, bucket, topic } = deployment;
+  const canShare = props.trustedSenders === undefined;
+  if (jobsTable)
+    registerUse(scope, { setting: 'jobsTable', resource: jobsTable, name: jobsTable.tableName });
+  if (jobsTable)
+    registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
+  if (topic)
+    registerUse(scope, { setting: 'topic', resource: topic, name: topic.topicName, canShare });
+}
+
+/** Checks rules at synthesis, so that they see what the app adds later, and all problems are reported together. */
+export function addRules(scope: Construct, listRules: () => readonly Rule[]): void {
+  scope.node.addValidation({
+    validate: () => listRules().flatMap(({ holds, message }) => (holds ? [] : message)),
+  });
+}
+
+/** CDK takes an imported queue or topic for a standard one if its name is known only at deployment. */
+export function mayBeFifo(resource: IConstruct & Pick<sns.ITopic, 'fifo'>, name: string): boolean {
+  return resource.fifo || (isImported(resource) && Token.isUnresolved(name));
+}
+
+const isImported = (resource: IConstruct): boolean => !Resource.isOwnedResource(resource);
+
+/** Handlers call AWS in their own region, and find a table by its name in their own account. */
+export function listLocationRules(
+  scope: Construct,
+  setting: string,
+  { resource, arn }: { readonly resource: object | undefined; readonly arn: string | undefined },
+  parts: readonly ('account' | 'region')[] = ['account', 'region'],
+): Rule[] {
+  if (arn === undefined) return [];
+  const stack = Stack.of(scope);
+  const components = stack.splitArn(arn, ArnFormat.NO_RESOURCE_NAME);
+  // The ARN of a resource that the app creates is a token, and that of a bucket has no region.
+  const { env }: Partial<Pick<Resource, 'env'>> = resource ?? {};
+  return parts.map((part) => {
+    const location = [components[part], env?.[part]].find(isKnown);
+    return {
+      holds: !isKnown(location) || !isKnown(stack[part]) || location === stack[part],
+      message: `${setting} is in the ${part} ${location}, but the stack is in ${stack[part]}. Deploy both to the same ${part}`,
+    };
+  });
+}
+
+export const isKnown = (text: string | undefined): boolean => !!text && !Token.isUnresolved(text);
+
+export function listKeyRules(scope: Construct, { encryptionKey: key }: SharedProps): Rule[] {
+  return listLocationRules(scope, 'encryptionKey', { resource: key, arn: key?.keyArn }, ['region']);
+}
+
+function listSettings(
+  { functions = {} }: LanekeeperProps,
+  { workers }: Plan,
+  kinds: readonly PlannedWorker['kind'][],
+): ExistingQueueProps[] {
+  return workers.flatMap(({ kind, name }) => (kinds.includes(kind) && functions[name]) || []);
+}
+
+function listExistingQueues(props: ExistingQueueProps): sqs.IQueue[] {
+  return [props.queue ?? [], findDeadLetterQueue(props) ?? []].flat();
+}
+
+export function findDeadLetterQueue({
+  queue,
+  deadLetterQueue,
+}: ExistingQueueProps): sqs.IQueue | undefined {
+  return deadLetterQueue ?? (queue instanceof sqs.Queue ? queue.deadLetterQueue?.queue : undefined);
+}
+
+/** CDK ignores statements for an imported resource. Those in another stack would make the stacks depend on each other. */
+function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): Rule[] {
+  const { topic, trustedSenders } = props;
+  const isInStack = (resource: IConstruct) =>
+    !isImported(resource) && Stack.of(resource) === Stack.of(lanekeeper);
+  const queues = listSettings(props, plan, ['job', 'consumer']).flatMap(({ queue }) => queue ?? []);
+  const restricted = trustedSenders === undefined ? [] : [queues, topic ?? []].flat();
+  const subscribed = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
+  return [
+    ...restricted.map((resource) => ({
+      holds: isInStack(resource),
+      message: `trustedSenders can't change the policy of ${resource.node.path}, which this stack doesn't create. Create it in this stack, or remove trustedSenders and restrict the senders in your own policy`,
+    })),
+    ...subscribed.map((queue) => buildQueueKeyRule(queue, 'SNS')),
+    ...subscribed.map((queue) => ({
+      holds: topic !== undefined || isImported(queue) || isInStack(queue),
+      message: `the policy of ${queue.node.path} must name the topic, which would make the two stacks depend on each other. Create a FIFO topic beside the queue, and pass it as topic`,
+    })),
+  ];
+}
+
+export function buildQueueKeyRule(queue: sqs.IQueue, sender: string): Rule {
+  const isKmsManaged = queue.encryptionType === sqs.QueueEncryption.KMS_MANAGED;
+  const managedKey = isKmsManaged ? 'KMS_MANAGED' : findAwsManagedAlias(queue.encryptionMasterKey);
+  return {
+    holds: managedKey === undefined,
+    message: `${queue.node.path} is encrypted with ${managedKey}, whose key ${sender} may not use. Choose SQS_MANAGED or a key of your own`,
+  };
+}
+
+type KeySchema = readonly dynamodb.CfnTable.KeySchemaProperty[];
+
+interface IndexProperties {
+  readonly indexName: string;
+  readonly keySchema: KeySchema;
+  readonly projection: dynamodb.CfnTable.ProjectionProperty;
+}
+
+function listTableRules({ jobsTable }: LanekeeperProps): Rule[] {
+  const resource = jobsTable?.node.defaultChild;
+  if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
+    return [];
+  const { stack } = resource;
+  const keys = formatKeys(resource, stack.resolve(resource.keySchema));
+  const viewType = stack.resolve(resource.streamSpecification)?.streamViewType;
+  const timeToLive = stack.resolve(resource.timeToLiveSpecification)?.attributeName;
+  const { NEW_IMAGE, NEW_AND_OLD_IMAGES } = dynamodb.StreamViewType;
+  return [
+    {
+      holds: keys === 'pk (S), sk (S)',
+      message: `jobsTable has the keys ${keys}, but jobs need pk (S), sk (S). Pass another table, or none`,
+    },
+    {
+      holds: viewType === NEW_IMAGE || viewType === NEW_AND_OLD_IMAGES,
+      message: `jobsTable has ${viewType ? `a stream of type ${viewType}` : 'no stream'}, so the relay can't find new events. Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES`,
+    },
+    {
+      holds: timeToLive === 'ttl',
+      message: `jobsTable has ${timeToLive ? `the timeToLiveAttribute ${timeToLive}` : 'no timeToLiveAttribute'}, so expired jobs would never be deleted. Set it to ttl, or pass no table`,
+    },
+    ...jobIndexes.flatMap((index) => listIndexRules(resource, index)),
+  ];
+}
+
+function listIndexRules(
+  resource: dynamodb.CfnTable | dynamodb.CfnGlobalTable,
+  { index, key, sortKeyType, projects }: IndexDefinition,
+): Rule[] {
+  const indexes: IndexProperties[] = resource.stack.resolve(resource.globalSecondaryIndexes) ?? [];
+  const { keySchema, projection } = indexes.find(({ indexName }) => indexName === index) ?? {};
+  const expected = `${key.pk} (S), ${key.sk} (${sortKeyType})`;
+  const actual = formatKeys(resource, keySchema);
+  const advice = projects.length === 0 ? 'KEYS_ONLY' : `INCLUDE of ${projects.join(', ')}`;
+  const isProjected = (field: string) =>
+    projection?.projectionType === 'ALL' || projection?.nonKeyAttributes?.includes(field);
+  return [
+    {
+      holds: actual === expected,
+      message: `jobsTable needs an index "${index}" with the keys ${expected}, but has ${actual || 'none'}. Add it with addGlobalSecondaryIndex and ${advice}, one index per deployment`,
+    },
+    {
+      holds: projection === undefined || projects.every(isProjected),
+      message: `the index "${index}" of jobsTable doesn't project ${projects.join(', ')}. Remove it in one deployment, and add it with ${advice} in the next`,
+    },
+  ];
+}
+
+/** Formats the keys of a table or of one of its indexes, as in `pk (S), sk (S)`. */
+export function formatKeys(
+  resource: dynamodb.CfnTable | dynamodb.CfnGlobalTable,
+  schema: KeySchema = [],
+): string {
+  const attributes: dynamodb.CfnTable.AttributeDefinitionProperty[] = resource.stack.resolve(
+    resource.attributeDefinitions,
+  );
+  const types = new Map(attributes.map((field) => [field.attributeName, field.attributeType]));
+  return schema.map(({ attributeName: name }) => `${name} (${types.get(name)})`).join(', ');
+}
+
+function listBucketRules(resource: IConstruct | undefined): Rule[] {
+  if (!(resource instanceof s3.CfnBucket)) return [];
+  const rules: s3.CfnBucket.RuleProperty[] =
+    resource.stack.resolve(resource.lifecycleConfiguration)?.rules ?? [];
+  return rules.map((rule, index) => {
+    const transitions = (rule.transitions ?? []) as s3.CfnBucket.TransitionProperty[];
+    const prefixes = findLostPrefixes({
+      status: rule.status,
+      prefix: rule.prefix,
+      needsTags: rule.tagFilters !== undefined,
+      expires: (rule.expirationInDays ?? rule.expirationDate) !== undefined,
+      storageClasses: transitions.map(({ storageClass }) => storageClass),
+    });
+    return {
+      holds: prefixes.length === 0,
+      message: `the bucket's lifecycleRules[${index}] deletes or archives objects under ${prefixes.join(', ')}, which may still be needed. Limit the rule to a prefix of your own`,
+    };
+  });
+}
+
+/** A policy resource would replace the whole policy of an imported queue or key, so its owner has to add the statement. */
+function warnOfImportedPolicies(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): void {
+  const { encryptionKey } = props;
+  const queues = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
+  const keys = new Set([encryptionKey, ...queues.map((queue) => queue.encryptionMasterKey)]);
+  const annotations = Annotations.of(lanekeeper);
+  for (const { node } of queues.filter(isImported))
+    annotations.addWarningV2(
+      'lanekeeper:importedQueue',
+      `${node.path} is imported, so its own policy must let the topic send to it. "lanekeeper doctor" checks this, and prints the command`,
+    );
+  for (const { node } of [...keys].flatMap((key) => key ?? []).filter(isImported))
+    annotations.addWarningV2(
+      'lanekeeper:importedKey',
+      `${node.path} is imported, so its own policy must allow kms:Decrypt and kms:GenerateDataKey for sns.amazonaws.com. Otherwise no event reaches a consumer`,
+    );
+}

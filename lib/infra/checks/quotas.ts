@@ -1,0 +1,160 @@
+// These checks run at synthesis, so they also see what an app adds after it has created a construct.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  attachCustomSynthesis,
+  CfnResource,
+  aws_dynamodb as dynamodb,
+  aws_iam as iam,
+  aws_lambda as lambda,
+  Stack,
+  aws_s3 as s3,
+  aws_sns as sns,
+  aws_sqs as sqs,
+  Token,
+} from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import { countBytes, mapValues } from '../../core/json.ts';
+import { assertRules } from '../../core/queue-limits.ts';
+import { formatTemplateValue, readEnvironment } from '../template-values.ts';
+
+/** From "Understand CloudFormation quotas" and "Lambda quotas". None can be raised. */
+const maxResources = 500;
+const maxTemplateBytes = 1_000_000;
+const maxParametersOrOutputs = 200;
+const maxEnvironmentBytes = 4_096;
+
+/** For all inline policies of a role together ("IAM and AWS STS quotas"). */
+const maxInlinePolicyLength = 10_240;
+
+/** Stands for a value whose length is known only at deployment, such as a parameter. */
+const unknownValue = 'x'.repeat(50);
+
+/** Fails the synthesis if AWS would refuse the function's environment, or the template of its stack. */
+export function addQuotaChecks(handler: lambda.Function): void {
+  const stack = Stack.of(handler);
+  addCheckOnce(handler, () => checkEnvironmentSize(handler));
+  addCheckOnce(stack, () => checkResourceCount(stack));
+  addTemplateCheck(stack);
+}
+
+/** CDK at most warns of these quotas. It writes a template after the stack's children, so a later sibling reads it. */
+function addTemplateCheck(stack: Stack): void {
+  const { scope, addr, path } = stack.node;
+  const id = `LanekeeperQuotas${addr}`;
+  if (scope === undefined || scope.node.tryFindChild(id) !== undefined) return;
+  attachCustomSynthesis(new Construct(scope, id), {
+    onSynthesize: ({ outdir }) =>
+      checkTemplate(readFileSync(join(outdir, stack.templateFile)), path),
+  });
+}
+
+function checkTemplate(file: Buffer, stackPath: string): void {
+  const template = JSON.parse(file.toString());
+  const split = 'Give small jobs a sharedQueue, or move resources to another stack';
+  const fitsUnindented = countBytes(JSON.stringify(template)) <= maxTemplateBytes;
+  const advice = fitsUnindented
+    ? 'Give the Stack the prop suppressTemplateIndentation: true'
+    : split;
+  const countRules = ['Parameters', 'Outputs'].map((section) => {
+    const { length } = Object.keys(template[section] ?? {});
+    return {
+      holds: length <= maxParametersOrOutputs,
+      message: `the template has ${length} ${section.toLowerCase()}, but CloudFormation allows ${maxParametersOrOutputs}. ${split}`,
+    };
+  });
+  const sizeRule = {
+    holds: file.length <= maxTemplateBytes,
+    message: `the template has ${file.length} bytes, but CloudFormation allows ${maxTemplateBytes}. ${advice}`,
+  };
+  assertRules([sizeRule, ...countRules], stackPath);
+}
+
+/** Fails the synthesis if the inline policies that a stack adds to the user's role are too large together. */
+export function addRoleSizeCheck(role: iam.IRole, stack: Stack): void {
+  addCheckOnce(role, () => {
+    const toJson = (value: unknown) => JSON.stringify(stack.resolve(value) ?? []);
+    const documents = listResources(stack).flatMap((policy) =>
+      policy instanceof iam.CfnPolicy && toJson(policy.roles).includes(toJson(role.roleName))
+        ? stack.resolve(policy.policyDocument)
+        : [],
+    );
+    // Generated ARNs have 100 characters or more, so this estimate is low rather than high.
+    const { length } = JSON.stringify(documents, (_, value) =>
+      /^(Ref$|Fn::)/.test(Object.keys(Object(value)).join())
+        ? formatTemplateValue(value, (id) => 'x'.repeat(id?.startsWith('AWS::') ? 8 : 100))
+        : value,
+    );
+    if (length <= maxInlinePolicyLength) return [];
+    return [
+      `the role's inline policies will have about ${length} characters, but IAM allows ${maxInlinePolicyLength}. Use it for fewer functions or queues, or import it with mutable: false and write its policies yourself`,
+    ];
+  });
+}
+
+function addCheckOnce(scope: Construct, validate: () => string[]): void {
+  const id = 'LanekeeperQuotas';
+  if (scope.node.tryFindChild(id) === undefined)
+    new Construct(scope, id).node.addValidation({ validate });
+}
+
+/** CDK would refuse the stack too, but without a way out. */
+function checkResourceCount(stack: Stack): string[] {
+  const { length } = listResources(stack);
+  if (length <= maxResources) return [];
+  return [
+    `the stack has ${length} resources, but CloudFormation allows ${maxResources}. Give small jobs a sharedQueue, or move your other resources to another stack`,
+  ];
+}
+
+/** Lambda measures the variables as one JSON object, which its error message quotes as "String measured". */
+function checkEnvironmentSize(handler: lambda.Function): string[] {
+  const stack = Stack.of(handler);
+  const resources = new Map(
+    listResources(stack).map((resource) => [stack.getLogicalId(resource), resource]),
+  );
+  const variables = mapValues(readEnvironment(handler), (value) =>
+    formatTemplateValue(value, (logicalId = '') =>
+      predictReference(stack, resources.get(logicalId)),
+    ),
+  );
+  const bytes = countBytes(JSON.stringify(variables));
+  if (bytes <= maxEnvironmentBytes) return [];
+  const [largest] = Object.entries(variables).reduce((a, b) =>
+    a[1].length >= b[1].length ? a : b,
+  );
+  return [
+    `the environment variables will have about ${bytes} bytes, but Lambda allows ${maxEnvironmentBytes}. The largest is ${largest}. Shorten your own variables, or list fewer tables`,
+  ];
+}
+
+function listResources(stack: Stack): CfnResource[] {
+  const resources = stack.node.findAll().filter(CfnResource.isCfnResource);
+  return resources.filter((resource) => resource.stack === stack);
+}
+
+/** Returns a text that is as long as a reference to the resource will be after deployment. */
+function predictReference(stack: Stack, resource: CfnResource | undefined): string {
+  // A stack without a region must also fit into those with the longest names.
+  const region = Token.isUnresolved(stack.region) ? 'ap-southeast-1' : stack.region;
+  const account = '123456789012';
+  if (resource instanceof sqs.CfnQueue)
+    return `https://sqs.${region}.amazonaws.com/${account}/${predictName(resource, resource.queueName, 75)}.fifo`;
+  if (resource instanceof sns.CfnTopic)
+    return `arn:aws:sns:${region}:${account}:${predictName(resource, resource.topicName, 256)}`;
+  if (resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable)
+    return predictName(resource, resource.tableName, 255);
+  if (resource instanceof s3.CfnBucket) return predictName(resource, resource.bucketName, 63);
+  if (resource instanceof lambda.CfnEventSourceMapping)
+    return '00000000-0000-0000-0000-000000000000';
+  return unknownValue;
+}
+
+/** CloudFormation builds a missing name from the stack's name, the logical id and up to 13 random characters. */
+function predictName(resource: CfnResource, name: string | undefined, maxLength: number): string {
+  const { stack } = resource;
+  const generated = `${stack.stackName}-${stack.getLogicalId(resource)}-${'X'.repeat(13)}`;
+  const value = stack.resolve(name) ?? stack.resolve(generated);
+  return formatTemplateValue(value, () => unknownValue).slice(0, maxLength);
+}

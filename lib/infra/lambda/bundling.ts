@@ -1,0 +1,67 @@
+import { aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
+import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { defineCommonJsGlobals } from '../../plan/bundler.ts';
+import type { FunctionOptions } from './function-options.ts';
+
+/**
+ * Fills in the defaults of the bundler. `owner` names the function in errors.
+ * @throws Failure `settings-conflict` for options with which the function would deploy, but not start
+ */
+export function resolveBundling(
+  { bundling = {}, layers = [] }: FunctionOptions,
+  owner: string,
+): nodejs.BundlingOptions {
+  assertRules(
+    [...listArgumentRules(bundling), ...(layers.length === 0 ? listExternalRules(bundling) : [])],
+    owner,
+  );
+  const { format = nodejs.OutputFormat.ESM, banner = '' } = bundling;
+  return {
+    minify: true,
+    sourceMap: true,
+    // Stack traces need only files and lines. The sources would be over half of a worker's zip file.
+    sourcesContent: false,
+    target: 'node24',
+    mainFields: ['module', 'main'],
+    // In new projects CDK would also exclude `@smithy/*`, which functions on Node 24 don't find in Lambda:
+    // https://github.com/aws/aws-cdk/issues/33099
+    externalModules: bundling.bundleAwsSDK ? [] : ['@aws-sdk/*'],
+    ...bundling,
+    format,
+    ...(format === nodejs.OutputFormat.ESM && { banner: defineCommonJsGlobals + banner }),
+  };
+}
+
+/** These arguments of esbuild would override those that the function needs. */
+const reservedArguments: Readonly<Record<string, string>> = {
+  '--format': 'Use bundling.format',
+  '--banner:js': 'Use bundling.banner',
+  '--outfile': 'Remove it',
+  '--platform': 'Remove it',
+};
+
+function listArgumentRules({ esbuildArgs = {} }: nodejs.BundlingOptions): Rule[] {
+  return Object.entries(reservedArguments).map(([name, advice]) => ({
+    holds: !(name in esbuildArgs),
+    message: `bundling.esbuildArgs has ${name}, which can keep the function from starting. ${advice}`,
+  }));
+}
+
+/** Other packages may be external, because code often imports them only if they exist. */
+function listExternalRules({
+  externalModules = [],
+  nodeModules = [],
+  esbuildArgs = {},
+}: nodejs.BundlingOptions): Rule[] {
+  if (nodeModules.includes('lanekeeper')) return [];
+  const needed = ['lanekeeper', '@smithy/node-http-handler'].filter(
+    (name) => !nodeModules.includes(name),
+  );
+  const patterns = esbuildArgs['--packages'] === 'external' ? ['*'] : externalModules;
+  return needed.map((name) => ({
+    holds: !patterns.some((pattern) =>
+      `${name}/`.startsWith(pattern.endsWith('*') ? pattern.slice(0, -1) : `${pattern}/`),
+    ),
+    message: `bundling leaves out ${patterns.join(', ')}, but the function needs ${name}, which Lambda doesn't provide. Bundle it, list it in bundling.nodeModules, or add a layer that has it`,
+  }));
+}

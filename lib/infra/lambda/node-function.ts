@@ -1,0 +1,140 @@
+import {
+  Duration,
+  type aws_ec2 as ec2,
+  aws_events as events,
+  aws_events_targets as eventTargets,
+  aws_iam as iam,
+  aws_lambda as lambda,
+  aws_logs as logs,
+  Names,
+  aws_lambda_nodejs as nodejs,
+  RemovalPolicy,
+  Stack,
+} from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { sourceMapEnvironment } from '../../plan/environment.ts';
+import type { PlannedFunction } from '../../plan/plan.ts';
+import { acknowledgeRule, acknowledgeWildcard, grantVpcAccess } from '../access/grants.ts';
+import { grantFormerKeys } from '../access/keys.ts';
+import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
+import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from '../props.ts';
+import { resolveBundling } from './bundling.ts';
+import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
+import { ensureEntryInProject } from './project-entry.ts';
+
+export const defaultTimeout: Duration = Duration.minutes(1);
+
+export interface FunctionProps
+  extends FunctionOptions,
+    FunctionSize,
+    SharedProps,
+    Pick<LanekeeperProps, 'functionDefaults'>,
+    Pick<QueueOptions, 'reservedConcurrency'> {
+  readonly entry: string;
+  /** See {@link PlannedFunction.allowsRecursion}. @default false */
+  readonly allowsRecursion?: boolean;
+}
+
+/** Creates a function on Node 24, with its log group and its role. */
+export function createFunction(
+  scope: Construct,
+  props: FunctionProps,
+  logScope: Construct = scope,
+): lambda.Function {
+  const { tracing, reservedConcurrency, functionDefaults = {} } = props;
+  const {
+    logRetention = logs.RetentionDays.ONE_MONTH,
+    vpc,
+    ...options
+  } = mergeOptions(functionDefaults, props);
+  const logGroup = new logs.LogGroup(logScope, 'FunctionLogs', {
+    retention: logRetention,
+    removalPolicy: props.removalPolicy ?? RemovalPolicy.RETAIN,
+  });
+  const role = resolveRole(scope, options.role, Stack.of(logScope));
+  logGroup.grantWrite(role);
+  grantFormerKeys(role, props);
+  if (vpc !== undefined) grantVpcAccess(role);
+
+  const bundling = resolveBundling(options, scope.node.path);
+  const sourceMaps = bundling.sourceMap ? sourceMapEnvironment : undefined;
+  const handler = new nodejs.NodejsFunction(scope, 'Function', {
+    architecture: lambda.Architecture.ARM_64,
+    ...options,
+    ...(vpc && { vpc: vpc as ec2.IVpc }),
+    entry: ensureEntryInProject(props.entry, process.cwd(), options),
+    timeout: props.timeout ?? defaultTimeout,
+    memorySize: props.memorySize ?? 512,
+    role,
+    logGroup,
+    // The oldest CDK that lanekeeper supports has no `Runtime.NODEJS_24_X`.
+    runtime: new lambda.Runtime('nodejs24.x', lambda.RuntimeFamily.NODEJS),
+    tracing: tracing ? lambda.Tracing.ACTIVE : lambda.Tracing.DISABLED,
+    environment: mergeEnvironments(sourceMaps, options.environment),
+    bundling,
+    ...(props.allowsRecursion && { recursiveLoop: lambda.RecursiveLoop.ALLOW }),
+    ...(reservedConcurrency !== undefined && { reservedConcurrentExecutions: reservedConcurrency }),
+  });
+  if (tracing) acknowledgeWildcard(handler, 'Resource::*', 'X-Ray supports no narrower resource.');
+  acknowledgeLongTimeout(handler);
+  addQuotaChecks(handler);
+  return handler;
+}
+
+/** CDK's validation of templates still has Lambda's former limit of 15 minutes, and would stop the synthesis. */
+function acknowledgeLongTimeout(handler: lambda.Function): void {
+  if ((handler.timeout?.toSeconds() ?? 0) <= 900) return;
+  const reason = 'A function that is invoked by events may run for 30 minutes.';
+  acknowledgeRule(handler, 'E3717', reason, 'CloudFormation-Validate');
+}
+
+function resolveRole(scope: Construct, role: iam.IRole | undefined, stack: Stack): iam.IRole {
+  const assumedBy = new iam.ServicePrincipal('lambda.amazonaws.com');
+  if (role === undefined) return new iam.Role(scope, 'FunctionRole', { assumedBy });
+  addRoleSizeCheck(role, stack);
+  if (!iam.Role.isRole(role) || role.stack === stack) return role;
+  // The policy must be in the function's stack. Beside the role, it would make the two stacks depend on each other.
+  const id = `Role${role.node.addr}`;
+  const defaultPolicyName = `Lanekeeper${Names.uniqueId(stack).slice(-64)}`;
+  const imported = stack.node.tryFindChild(id) as iam.IRole | undefined;
+  // CDK can't take the name from an ARN that has a path and is known only at deployment.
+  return (
+    imported ??
+    Object.assign(iam.Role.fromRoleArn(stack, id, role.roleArn, { defaultPolicyName }), {
+      roleName: role.roleName,
+    })
+  );
+}
+
+/** Creates a built-in function with the user's settings for it, and without variables or permissions of the plan. */
+export function createBuiltInFunction(
+  scope: Construct,
+  { id, entry, timeout, memorySize, allowsRecursion }: PlannedFunction,
+  props: LanekeeperProps,
+): lambda.Function {
+  const own = props.functions?.[id];
+  return createFunction(scope, {
+    ...props,
+    ...own,
+    entry,
+    timeout: own?.timeout ?? Duration.millis(timeout),
+    memorySize: own?.memorySize ?? memorySize,
+    allowsRecursion,
+  });
+}
+
+/** Invokes a function regularly. All schedules of a scope with the same interval share a rule, which takes five. */
+export function addSchedule(
+  scope: Construct,
+  handler: lambda.Function,
+  interval: Duration,
+  payload?: object,
+): events.Rule {
+  const id = `Every${interval.toMinutes()}Minutes`;
+  const rule =
+    (scope.node.tryFindChild(id) as events.Rule | undefined) ??
+    new events.Rule(scope, id, { schedule: events.Schedule.rate(interval) });
+  const targetProps = payload && { event: events.RuleTargetInput.fromObject(payload) };
+  rule.addTarget(new eventTargets.LambdaFunction(handler, targetProps));
+  return rule;
+}

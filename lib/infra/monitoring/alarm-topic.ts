@@ -1,0 +1,103 @@
+// CloudWatch accepts any topic as an alarm's action. If it then may not publish, only the alarm's history says so.
+
+import {
+  Annotations,
+  ArnFormat,
+  Aspects,
+  aws_iam as iam,
+  Resource,
+  Stack,
+  Stage,
+  aws_sns as sns,
+} from 'aws-cdk-lib';
+import type { Construct, IConstruct } from 'constructs';
+import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { findAwsManagedAlias } from '../access/keys.ts';
+import { addRules, isKnown, listLocationRules } from '../checks/existing-resources.ts';
+
+/**
+ * Lets the alarms of the construct's account and region publish to a topic, and use its key.
+ * @throws Failure `settings-conflict` if no policy can make that work
+ */
+export function grantAlarmTopic(scope: Construct, topic: sns.ITopic): void {
+  checkTopic(scope, topic);
+  const anyAlarm = Stack.of(scope).formatArn({
+    service: 'cloudwatch',
+    resource: 'alarm',
+    resourceName: '*',
+    arnFormat: ArnFormat.COLON_RESOURCE_NAME,
+  });
+  const allowAlarms = (actions: string[], resource: string) =>
+    new iam.PolicyStatement({
+      principals: [new iam.ServicePrincipal('cloudwatch.amazonaws.com')],
+      actions,
+      resources: [resource],
+      conditions: { ArnLike: { 'aws:SourceArn': anyAlarm } },
+    });
+  addToExistingPolicy(topic, allowAlarms(['sns:Publish'], topic.topicArn));
+
+  const key = topic.masterKey;
+  const useKey = allowAlarms(['kms:Decrypt', 'kms:GenerateDataKey*'], '*');
+  if (key === undefined || key.addToResourcePolicy(useKey).statementAdded) return;
+  Annotations.of(scope).addWarningV2(
+    'lanekeeper:importedAlarmKey',
+    `${key.node.path} is imported, so its own policy must allow kms:Decrypt and kms:GenerateDataKey* for cloudwatch.amazonaws.com. Otherwise every alarm is silent`,
+  );
+}
+
+function checkTopic(scope: Construct, topic: sns.ITopic): void {
+  const managedAlias = findAwsManagedAlias(topic.masterKey);
+  assertRules([
+    {
+      holds: !topic.fifo,
+      message: `alarmTopic (${topic.node.path}) is a FIFO topic, to which CloudWatch can't publish. Pass a standard topic`,
+    },
+    {
+      holds: managedAlias === undefined,
+      message: `alarmTopic (${topic.node.path}) is encrypted with ${managedAlias}, which CloudWatch may not use, so every alarm would be silent. Give the topic a key of your own`,
+    },
+    ...listLocationRules(scope, 'alarmTopic', { resource: topic, arn: topic.topicArn }, ['region']),
+  ]);
+  addRules(scope, () => listAccountRules(scope, topic));
+}
+
+/** SNS's default policy admits only the alarms of the topic's own account. */
+function listAccountRules(scope: Construct, topic: sns.ITopic): Rule[] {
+  const accounts = [topic.env.account, Stack.of(scope).account];
+  if (!Resource.isOwnedResource(topic) || !accounts.every(isKnown)) return [];
+  if (accounts[0] === accounts[1]) return [];
+  return [
+    {
+      holds: topic.node.root.node.findAll().some((node) => isPolicyOf(topic, node)),
+      message: `alarmTopic (${topic.node.path}) is in the account ${topic.env.account} and has no policy, so every alarm would be silent. Give it one, for example with enforceSSL: true`,
+    },
+  ];
+}
+
+/**
+ * A topic without a policy has SNS's default one, which admits CloudWatch and other services of the account. Any policy
+ * replaces it, so we never create one. An aspect also finds the policy that the app adds after the construct.
+ */
+function addToExistingPolicy(topic: sns.ITopic, statement: iam.PolicyStatement): void {
+  Aspects.of(Stage.of(topic) ?? topic.stack).add({
+    visit(node) {
+      if (!isPolicyOf(topic, node)) return;
+      if (node.policyDocument instanceof iam.PolicyDocument)
+        node.policyDocument.addStatements(statement);
+      else
+        Annotations.of(node).addWarningV2(
+          'lanekeeper:alarmTopicPolicy',
+          'This policy of the alarmTopic is plain JSON, so it must itself allow sns:Publish for cloudwatch.amazonaws.com. Otherwise every alarm is silent',
+        );
+    },
+  });
+}
+
+/** In an included template, `topics` can be a parameter instead of an array. */
+function isPolicyOf(
+  { topicArn }: sns.ITopic,
+  node: IConstruct,
+): node is sns.CfnTopicPolicy | sns.CfnTopicInlinePolicy {
+  if (node instanceof sns.CfnTopicInlinePolicy) return node.topicArn === topicArn;
+  return node instanceof sns.CfnTopicPolicy && [node.topics].flat().includes(topicArn);
+}

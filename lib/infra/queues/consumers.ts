@@ -1,0 +1,48 @@
+import { aws_iam as iam, aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import type { SharedProps } from '../props.ts';
+import type { HandlerQueue } from './handler-queue.ts';
+
+/** SNS encrypts nothing unless it has a key. Its own key lets every publisher in the account use it without a grant. */
+export function createFifoTopic(scope: Construct, id: string, props: SharedProps): sns.Topic {
+  return new sns.Topic(scope, id, {
+    fifo: true,
+    // Lifts the limit of 3,000 messages a second. SNS then deduplicates per group, and an event never changes its group.
+    fifoThroughputScope: sns.FifoThroughputScope.MESSAGE_GROUP,
+    contentBasedDeduplication: false,
+    enforceSSL: true,
+    masterKey: props.encryptionKey ?? kms.Alias.fromAliasName(scope, `${id}Key`, 'alias/aws/sns'),
+  });
+}
+
+/**
+ * Uses raw delivery, so that the body of a message is the event itself.
+ *
+ * SNS discards what it can't deliver, unless the subscription has a dead-letter queue (SNS developer guide, "Amazon SNS
+ * dead-letter queues"). It gets that of the queue, so that the same alarm and the same redrive cover both.
+ */
+export function subscribe({ queue, deadLetters }: HandlerQueue, topic: sns.ITopic): void {
+  const allowSns = (actions: string[], resource: string, sourceArn: string) =>
+    new iam.PolicyStatement({
+      principals: [new iam.ServicePrincipal('sns.amazonaws.com')],
+      actions,
+      resources: [resource],
+      conditions: { ArnLike: { 'aws:SourceArn': sourceArn } },
+    });
+  // CDK's `SqsSubscription` would name the topic in the key's policy. That is circular if the key encrypts the topic.
+  const anyTopic = Stack.of(topic).formatArn({ service: 'sns', resource: '*' });
+  for (const key of new Set([queue.encryptionMasterKey, deadLetters.encryptionMasterKey]))
+    key?.addToResourcePolicy(allowSns(['kms:Decrypt', 'kms:GenerateDataKey'], '*', anyTopic));
+
+  const { policyDependable } = queue.addToResourcePolicy(
+    allowSns(['sqs:SendMessage'], queue.queueArn, topic.topicArn),
+  );
+  const subscription = new sns.Subscription(queue, Names.nodeUniqueId(topic.node), {
+    topic,
+    protocol: sns.SubscriptionProtocol.SQS,
+    endpoint: queue.queueArn,
+    rawMessageDelivery: true,
+    deadLetterQueue: deadLetters,
+  });
+  if (policyDependable) subscription.node.addDependency(policyDependable);
+}

@@ -1,0 +1,65 @@
+import { Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
+import type { FunctionLimits } from '../../core/queue-limits.ts';
+import { targets } from '../../core/resources.ts';
+import { formatEnvironment } from '../../plan/environment.ts';
+import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
+import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
+import { QueuePair } from './queue-pair.ts';
+
+export interface HandlerQueueProps
+  extends SharedProps,
+    ExistingQueueProps,
+    Pick<QueueFunctionProps, 'fifo' | 'contentBasedDeduplication'> {
+  /** The names of the tables and the bucket, as far as the handler uses them. */
+  readonly storage: {
+    readonly tables: Readonly<Record<string, string>>;
+    readonly bucket: string | undefined;
+  };
+}
+
+/** A queue with its dead-letter queue, and the variables that its handler needs wherever it runs. */
+export class HandlerQueue extends Construct {
+  readonly queue: sqs.IQueue;
+  readonly deadLetters: sqs.IQueue;
+  /** The handler checks its own settings against these when it starts. */
+  readonly limits: FunctionLimits;
+  /** Maps the logical names of the handler's tables to those in DynamoDB. */
+  readonly tableNames: Readonly<Record<string, string>>;
+  #targets: Readonly<Record<string, string>>;
+  readonly #props: HandlerQueueProps;
+
+  constructor(scope: Construct, id: string, limits: FunctionLimits, props: HandlerQueueProps) {
+    super(scope, id);
+    this.limits = limits;
+    this.#props = props;
+    const { queue, deadLetters } = props.queue
+      ? useExistingQueue(this, props.queue, props)
+      : new QueuePair(this, 'Messages', this.limits, props);
+    this.queue = queue;
+    this.deadLetters = deadLetters;
+    checkExistingQueues(this, props);
+
+    this.tableNames = props.storage.tables;
+    this.#targets = { [targets.deadLetters]: deadLetters.queueUrl };
+  }
+
+  /** The variables that `onAws` reads. */
+  get environment(): Readonly<Record<string, string>> {
+    return formatEnvironment({
+      tables: Stack.of(this).toJsonString(this.tableNames),
+      bucket: this.#props.storage.bucket,
+      targets: this.formatTargets(),
+      function: this.limits,
+    });
+  }
+
+  /** Adds addresses that the handler sends to. The caller grants the permissions. */
+  addTargets(addresses: Readonly<Record<string, string>>): void {
+    this.#targets = { ...addresses, ...this.#targets };
+  }
+
+  protected formatTargets(): string {
+    return JSON.stringify(this.#targets);
+  }
+}

@@ -1,0 +1,48 @@
+import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { environmentVariables } from '../../core/resources.ts';
+import { chooseBatchingWindow } from '../../plan/queue-access.ts';
+import { chooseFunctionScope, NestedFunctionScope } from '../lambda/nested-stacks.ts';
+import { createFunction, type FunctionProps } from '../lambda/node-function.ts';
+import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
+import {
+  type QueueLimitSettings,
+  resolveMaxConcurrency,
+  resolveQueueLimits,
+} from './queue-limits.ts';
+
+export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, QueueLimitSettings {}
+
+/** A queue with its dead-letter queue, a function, and the event source mapping between them. */
+export class LambdaQueue extends HandlerQueue {
+  readonly function: lambda.Function;
+  readonly mapping: lambda.EventSourceMapping;
+
+  constructor(scope: Construct, id: string, props: LambdaQueueProps) {
+    super(scope, id, resolveQueueLimits(props), props);
+    const environment = { ...props.environment, ...this.environment };
+    const functionScope = chooseFunctionScope(scope, this, props.functionCount);
+    this.function = createFunction(functionScope, { ...props, environment }, this);
+
+    const window = chooseBatchingWindow(this.limits.batchSize);
+    this.mapping = new lambda.EventSourceMapping(functionScope, 'Mapping', {
+      target: this.function,
+      eventSourceArn: this.queue.queueArn,
+      batchSize: this.limits.batchSize,
+      ...(window > 0 && { maxBatchingWindow: Duration.millis(window) }),
+      reportBatchItemFailures: true,
+      maxConcurrency: resolveMaxConcurrency(props),
+    });
+  }
+
+  override addTargets(addresses: Readonly<Record<string, string>>): void {
+    super.addTargets(addresses);
+    this.function.addEnvironment(environmentVariables.targets, this.formatTargets());
+  }
+}
+
+/** Returns the construct that created a function, if it is a {@link LambdaQueue}. */
+export function findLambdaQueue({ node: { scope } }: lambda.Function): LambdaQueue | undefined {
+  if (scope instanceof NestedFunctionScope) return scope.owner;
+  return scope instanceof LambdaQueue ? scope : undefined;
+}

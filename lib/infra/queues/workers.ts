@@ -1,0 +1,52 @@
+import { Duration } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { environmentVariables } from '../../core/resources.ts';
+import {
+  countSharingFunctions,
+  formatWorker,
+  type Plan,
+  type PlannedWorker,
+} from '../../plan/plan.ts';
+import { checkQueueSenders } from '../checks/queue-senders.ts';
+import type { LanekeeperProps } from '../props.ts';
+import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
+import { LambdaQueue } from './lambda-queue.ts';
+
+/** A worker of the plan, with its queue and, unless it runs in containers, its function. */
+export interface Worker {
+  readonly planned: PlannedWorker;
+  readonly construct: HandlerQueue | LambdaQueue;
+}
+
+const idPrefixes = { job: 'Job', queue: 'Queue', consumer: 'Consumer', canary: 'Canary' } as const;
+
+/** Creates the queue and the function of a job, a queue or a consumer, without permissions or targets. */
+export function createWorker(
+  scope: Construct,
+  planned: PlannedWorker,
+  plan: Plan,
+  props: LanekeeperProps & Pick<HandlerQueueProps, 'storage'>,
+): Worker {
+  const { kind, name, runOn, fifo, limits } = planned;
+  // The id doesn't depend on `runOn`, so that CloudFormation keeps the queue when that changes.
+  const id = `${idPrefixes[kind]}-${name}`;
+  const settings = { ...props, ...props.functions?.[name], fifo };
+  const construct =
+    runOn === 'container'
+      ? new HandlerQueue(scope, id, limits, settings)
+      : new LambdaQueue(scope, id, {
+          ...settings,
+          ...toFunctionProps(planned),
+          functionCount: countSharingFunctions(plan),
+        });
+  if (planned.hasHandWrittenEntry && construct instanceof LambdaQueue)
+    construct.function.addEnvironment(environmentVariables.worker, name);
+  if (kind === 'queue') checkQueueSenders(construct, construct);
+  return { planned, construct };
+}
+
+export function toFunctionProps(planned: PlannedWorker) {
+  const { entry, timeout, memorySize, allowsRecursion } = planned;
+  const label = formatWorker(planned);
+  return { entry, timeout: Duration.millis(timeout), memorySize, allowsRecursion, label };
+}

@@ -1,0 +1,36 @@
+import { copyArgument } from '../../core/copy-argument.ts';
+import { createClient, type JobClient } from '../client/client.ts';
+import type { Attempt, JobDefinition } from '../define/define-job.ts';
+import { getPermissions } from '../define/get-definition.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import type { StepRunner } from '../steps/step-runner.ts';
+import type { AttemptState } from './attempt.ts';
+
+/** Creates `job.jobs`. It changes nothing once the attempt is over, and a missing `await` loses no change and no error. */
+export function createAttemptClient(
+  attempt: AttemptState,
+  steps: StepRunner,
+  definition: JobDefinition,
+  engine: Engine,
+): Attempt<unknown>['jobs'] {
+  const client = createClient(attempt.backend, getPermissions(definition), {
+    ...engine,
+    scope: attempt,
+  });
+  const whileHeld =
+    <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
+    (...args: Arguments) =>
+      steps.sendRequest(async () => {
+        const copies = copyArgument(args);
+        await attempt.ensureHeld();
+        return method(...copies);
+      });
+  return {
+    get: whileHeld(client.get),
+    list: client.list,
+    readStep: whileHeld(client.readStep),
+    notify: whileHeld(client.notify),
+    cancel: whileHeld(client.cancel),
+    retry: whileHeld(client.retry),
+  } as JobClient;
+}

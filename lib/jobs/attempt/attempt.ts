@@ -1,0 +1,283 @@
+import type { Candidate } from '../../batch/answers.ts';
+import { Failure } from '../../core/failure.ts';
+import type { InvocationScope } from '../../core/invocation-scope.ts';
+import { durations, tables } from '../../core/resources.ts';
+import { addDuration, type Duration, seconds } from '../../core/time.ts';
+import { AnswerTracker } from '../../invocation/answer-tracker.ts';
+import type { MessageContext } from '../../invocation/handler-context.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { ObjectInfo } from '../../ports/bucket.ts';
+import { type CommitResult, isContentionFailure } from '../../ports/store.ts';
+import { buildRefusalWrite } from '../history.ts';
+import { jobRowKey, type RunningJob } from '../job-row.ts';
+import { listRecords } from '../steps/records.ts';
+import { emitRefusedWrite } from '../telemetry.ts';
+import type { Ending } from './end-attempt.ts';
+import { Lease } from './lease.ts';
+import {
+  type Bytes,
+  candidateKey,
+  endingLeavesOrphans,
+  uploadCandidate,
+} from './result-objects.ts';
+import { interpretRow, type Superseded, type WriteResult } from './write-results.ts';
+
+/** On Lambda, waiting costs money and holds up the batch. So these only bridge a short spell of trouble. */
+const maxSaveTries = 3;
+const savePause = seconds(1);
+
+/** What an attempt tried to do with its job. Telemetry and `lanekeeper jobs show` name refused writes by it. */
+export type AttemptAction =
+  | 'complete'
+  | 'fail'
+  | 'cancel'
+  | 'retry'
+  | 'progress'
+  | 'step'
+  | 'wait'
+  | 'renew';
+
+/**
+ * The state of one attempt: the job's row as last seen, and the objects uploaded so far.
+ *
+ * `isOpen()` is checked before each AWS call that is made for `run`. So a `run` that outlives its attempt can't change
+ * the job. Its own calls to other systems are not stopped.
+ */
+export class AttemptState implements InvocationScope {
+  readonly backend: Backend;
+  readonly context: MessageContext;
+  /** `undefined` on Lambda, where a lease is never renewed. */
+  readonly lease: Lease | undefined;
+  readonly answers = new AnswerTracker();
+  /** The steps that have begun, and have neither a value nor a final error. */
+  readonly unfinishedSteps = new Set<string>();
+  /** The last step with a final error. Once the code has caught that and goes on, the step is saved. */
+  failedStep: string | undefined;
+  /** The last final error of a step as it was thrown. The job's code gets a copy, which has no stack trace. */
+  stepError: Failure | undefined;
+  /** Called when the job's row shows a notification that is new to this attempt. */
+  onNotification = (): void => {};
+  #job: RunningJob;
+  #isReading = false;
+  #isClosed = false;
+  #superseded: Superseded | undefined;
+  #pendingRecord: Promise<void> = Promise.resolve();
+  #lastRequest: Promise<unknown> = Promise.resolve();
+  readonly #cancelTimers = new Set<() => void>();
+  readonly #startedUploads = new Set<string>();
+  readonly #objects = new Map<string, ObjectInfo>();
+
+  constructor(backend: Backend, context: MessageContext, job: RunningJob) {
+    this.backend = backend;
+    this.#job = job;
+    this.lease = context.worker && new Lease(this, context.worker);
+    this.context = this.lease
+      ? { ...context, timedOut: Promise.race([context.timedOut, this.lease.timedOut]) }
+      : context;
+  }
+
+  /** The job's row as last seen. */
+  get job(): RunningJob {
+    return this.#job;
+  }
+
+  /** Set once the attempt no longer owns its job. */
+  get superseded(): Superseded | undefined {
+    return this.#superseded;
+  }
+
+  /** Whether the attempt may still send requests. */
+  isOpen(): boolean {
+    return !this.#superseded && !this.lease?.expiry && !this.#isClosed && this.context.isOpen();
+  }
+
+  /** @throws Failure `superseded`, `cancelled`, `lease-expired` or `attempt-closed` if the attempt is over */
+  ensureOpen(): void {
+    if (this.isOpen()) return;
+    if (this.#superseded) throw supersededFailure(this.#job, this.#superseded);
+    if (this.lease?.expiry) throw this.lease.expiry;
+    throw new Failure(
+      'attempt-closed',
+      `the attempt at job ${this.#job.id} has ended, so it can't change anything any more: await all work before run() returns`,
+      { action: 'retry-uncounted' },
+    );
+  }
+
+  /** Like {@link ensureOpen}, but first waits for a renewal if another worker may have taken the job over. */
+  async ensureHeld(): Promise<void> {
+    await this.lease?.waitUntilHeld();
+    this.ensureOpen();
+  }
+
+  /**
+   * Sends a write that saves work, and repeats it if it gets no response or meets contention. Otherwise that work would
+   * run again. With a renewed lease there is time to repeat it until an outage is over.
+   */
+  saveWork(send: () => Promise<CommitResult>, signal?: AbortSignal): Promise<CommitResult> {
+    return this.lease?.sendUntilAnswered(send, signal) ?? this.#sendForAFewSeconds(send);
+  }
+
+  async #sendForAFewSeconds(send: () => Promise<CommitResult>): Promise<CommitResult> {
+    for (let tries = 1; ; tries++) {
+      const mayRepeat = () => tries < maxSaveTries && this.context.remaining() > savePause;
+      const commit = await send().catch((error) => {
+        if (!isContentionFailure(error) || !mayRepeat()) throw error;
+      });
+      if (commit && (commit.kind !== 'unconfirmed' || !mayRepeat())) return commit;
+      await this.backend.clock.sleep(savePause);
+    }
+  }
+
+  /** Stops all further AWS calls that are made for `run`, because it has returned. */
+  close(): void {
+    this.#isClosed = true;
+    this.lease?.stop();
+    for (const cancel of this.#cancelTimers) cancel();
+  }
+
+  /** Uploads a file or the value of a step, under a key that no other attempt uses. */
+  async upload(
+    name: string,
+    data: Bytes | AsyncIterable<Bytes>,
+    contentType: string,
+  ): Promise<Candidate> {
+    const key = candidateKey(this.#job, name);
+    this.ensureOpen();
+    this.#startedUploads.add(key);
+    const object = await uploadCandidate(this, { key, data, contentType });
+    this.#objects.set(key, object);
+    return { key, size: object.size, checksum: object.checksum } as Candidate;
+  }
+
+  listUploads(): readonly ObjectInfo[] {
+    return [...this.#objects.values()];
+  }
+
+  /** Returns an object that this attempt uploaded or a saved step returned, or `undefined` for any other key. */
+  findObject(key: string): ObjectInfo | undefined {
+    const savedFiles = listRecords(this.#job, 'step').flatMap(([, step]) => step.files ?? []);
+    return this.#objects.get(key) ?? savedFiles.find((file) => file.key === key);
+  }
+
+  mayLeaveOrphans(ending: Ending): boolean {
+    return endingLeavesOrphans(this.#job, this.#startedUploads, ending);
+  }
+
+  /** Reads the job's row at intervals, so that the abort signal fires if the job was cancelled or lost. */
+  watchRow(): void {
+    this.schedule(durations.cancelCheckInterval, async () => {
+      this.watchRow();
+      // Reads must not pile up behind a write that waits for the end of an outage.
+      if (this.#isReading) return;
+      this.#isReading = true;
+      // If the read fails, the next one finds the change.
+      await this.sendInTurn(() => this.#readRow()).catch(() => {});
+      this.#isReading = false;
+    });
+  }
+
+  async #readRow(): Promise<void> {
+    const row = await this.backend.store.read(tables.jobs, jobRowKey(this.#job.id));
+    this.onResponse(interpretRow(this.#job, 'running', row));
+  }
+
+  /** Starts a task after a delay, unless `run` has ended by then. The task must not reject. */
+  schedule(delay: Duration, task: () => Promise<void>): void {
+    if (!this.isOpen()) return;
+    const { clock } = this.backend;
+    const cancel = clock.alarm(addDuration(clock.now(), delay), () => {
+      this.#cancelTimers.delete(cancel);
+      void task();
+    });
+    this.#cancelTimers.add(cancel);
+  }
+
+  /**
+   * Sends a request to the job's row once the earlier ones have ended, so that no response is older than the one before.
+   *
+   * Only renewals and the write that ends the attempt don't wait for their turn, since time may be short.
+   *
+   * @throws Failure as {@link ensureOpen} does, if the attempt is over when its turn comes
+   */
+  sendInTurn<T>(request: () => Promise<T>): Promise<T> {
+    const response = this.#lastRequest.then(async () => {
+      await this.ensureHeld();
+      return request();
+    });
+    this.#lastRequest = response.catch(() => {});
+    return response;
+  }
+
+  /** Takes in what a read or write found while `run` was running. After that, only the ending's own response counts. */
+  onResponse(result: WriteResult, action?: AttemptAction): void {
+    if (this.#isClosed) return;
+    if (result.kind === 'superseded') this.onSuperseded(result, action);
+    else if ('job' in result && result.job.status === 'running') this.onNewRow(result.job);
+  }
+
+  /** Remembers a newer row of the job, and fires the abort signal if a cancel was requested. */
+  onNewRow(job: RunningJob): void {
+    if (job.version < this.#job.version) return;
+    const isNotified = job.receivedBytes !== this.#job.receivedBytes;
+    this.#job = job;
+    if (isNotified) this.onNotification();
+    this.abortIfCancelRequested(job);
+  }
+
+  abortIfCancelRequested(job: RunningJob): void {
+    if (job.cancelRequestedAt !== undefined && !this.context.signal.aborted)
+      this.context.abort(
+        new Failure('cancelled', `an operator requested to cancel job ${job.id}`, {
+          action: 'retry-uncounted',
+        }),
+      );
+  }
+
+  /** Stops an attempt that has lost its job. If a refused write showed that, `action` names it, and it is reported. */
+  onSuperseded(superseded: Superseded, action?: AttemptAction): void {
+    if (this.#superseded) return;
+    this.#superseded = superseded;
+    this.lease?.abandon();
+    this.context.abort(supersededFailure(this.#job, superseded));
+    if (action === undefined) return;
+    this.#pendingRecord = this.#recordRefusedWrite(superseded, action);
+    const { currentGeneration } = superseded;
+    emitRefusedWrite(this.backend, this.#job, { action, currentGeneration });
+  }
+
+  /** Waits for the row that shows the refused write in `lanekeeper jobs show`, but not beyond the deadline. */
+  async waitUntilRefusedWriteIsRecorded(): Promise<void> {
+    await Promise.race([this.#pendingRecord, this.context.timedOut]);
+  }
+
+  async #recordRefusedWrite(superseded: Superseded, action: AttemptAction): Promise<void> {
+    const time = this.backend.clock.now();
+    try {
+      // Sent without the check of `isOpen()`, which is false by now.
+      await this.backend.store.commit([buildRefusalWrite(this.#job, superseded, { action, time })]);
+    } catch {
+      // The record only shows operators what happened.
+    }
+  }
+}
+
+export function noTimeFailure(work: string): Failure {
+  return new Failure('deadline', `no time was left to start ${work}`, {
+    action: 'retry-uncounted',
+  });
+}
+
+/** Creates the error that `run` gets once its attempt no longer owns the job. */
+export function supersededFailure({ id }: RunningJob, { cause }: Superseded): Failure {
+  return new Failure(
+    cause === 'cancelled' ? 'cancelled' : 'superseded',
+    `this attempt can't change job ${id} any more: the job was ${causeTexts[cause]}`,
+    { action: 'retry-uncounted' },
+  );
+}
+
+const causeTexts: Readonly<Record<Superseded['cause'], string>> = {
+  'taken-over': 'taken over, or retried by an operator',
+  cancelled: 'cancelled',
+  deleted: 'deleted',
+};

@@ -1,0 +1,64 @@
+import type { Envelope, TraceContext } from '../../core/cloud-event.ts';
+import type { JobId } from '../../core/ids.ts';
+import { durations, jobLimits } from '../../core/resources.ts';
+import { add, addDuration, type Instant, milliseconds, min } from '../../core/time.ts';
+import { getRemainingTime, type MessageContext } from '../../invocation/handler-context.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { JobDefinition } from '../define/define-job.ts';
+
+/** A worker's request to own a job. */
+export interface ClaimRequest {
+  readonly id: JobId;
+  /** From the command. If the row has another one, the job was deleted and created again. */
+  readonly incarnation: string;
+  /** From the command: the job's version and generation when it was queued. */
+  readonly version: number;
+  readonly generation: number;
+  /** Of this worker's definition of the job. */
+  readonly codeVersion: number;
+  /** A random id, chosen before the first write, so that a claim whose response was lost is recognized. */
+  readonly attemptId: string;
+  /** The id of the invocation. */
+  readonly worker: string | undefined;
+  readonly now: Instant;
+  readonly leaseUntil: Instant;
+  readonly maxCrashes: number;
+  /** Whether the job would have its process to itself, so that a crash would be its own. */
+  readonly isAlone?: boolean;
+  readonly trace?: TraceContext | undefined;
+}
+
+/**
+ * Creates the request for the job of a command.
+ *
+ * The *lease*, during which no worker takes over, outlasts the attempt and its last AWS call, if it runs on Lambda.
+ * It includes the clock skew, because Lambda's clock measures the attempt's deadline and this worker's the lease.
+ * Under `startWorker` it is short instead, and lease.ts renews it.
+ */
+export function createClaimRequest(
+  { clock, random }: Pick<Backend, 'clock' | 'random'>,
+  command: Pick<Envelope, 'subject' | 'incarnation' | 'version' | 'generation'>,
+  context: MessageContext,
+  definition: Pick<JobDefinition, 'timeout' | 'codeVersion'>,
+): ClaimRequest {
+  const now = clock.now();
+  const timeout = add(definition.timeout, durations.gracePeriod);
+  const remaining = getRemainingTime(context.context) ?? timeout;
+  const duration = min(timeout, milliseconds(Math.max(0, remaining)));
+  const lease =
+    context.worker?.leaseDuration ??
+    add(duration, add(durations.requestTimeout, durations.clockSkew));
+  return {
+    id: command.subject as JobId,
+    incarnation: command.incarnation,
+    version: command.version,
+    generation: command.generation,
+    codeVersion: definition.codeVersion,
+    attemptId: random.ulid(),
+    worker: context.context?.awsRequestId,
+    now,
+    leaseUntil: addDuration(now, lease),
+    maxCrashes: jobLimits.crashes,
+    trace: context.trace,
+  };
+}

@@ -1,0 +1,93 @@
+import { assertNever } from '../../core/assert-never.ts';
+import type { TraceContext } from '../../core/cloud-event.ts';
+import { createFailureText } from '../../core/failure-text.ts';
+import { addDuration, type Duration, type Instant } from '../../core/time.ts';
+import { addPastAttempt } from '../history.ts';
+import { generationIs, type RunningJob, statusIs } from '../job-row.ts';
+import { buildTransition, extendChange, type Transition } from '../job-writes.ts';
+import { describeSave, noNewNotification } from '../steps/records.ts';
+import type { WaitingEnding } from '../steps/waits.ts';
+import { beginWait, type Change, end, newOrphans, retryLater } from '../transitions.ts';
+import type { Ending, RetryEnding } from './end-attempt.ts';
+
+interface EndingContext {
+  readonly now: Instant;
+  readonly trace?: TraceContext | undefined;
+  readonly mayLeaveOrphans: boolean;
+  /** The step in which the attempt has failed, if any. */
+  readonly step?: string | undefined;
+  /** Returns the time until the next attempt. */
+  chooseDelay(ending: RetryEnding): Duration;
+}
+
+/** Builds the write that ends an attempt. DynamoDB refuses it if the attempt no longer owns the job. */
+export function buildEnding(job: RunningJob, ending: Ending, context: EndingContext): Transition {
+  const fence = [generationIs(job.generation), statusIs('running')];
+  const set = context.mayLeaveOrphans ? newOrphans : {};
+  const change = extendChange(describeEnding(job, ending, context), { set, when: fence });
+  return buildTransition(job, change, context.now);
+}
+
+function describeEnding(job: RunningJob, ending: Ending, context: EndingContext): Change {
+  const { now, trace, step } = context;
+  switch (ending.kind) {
+    case 'succeeded': {
+      const set = { result: ending.result, failure: undefined, givenUp: undefined };
+      return extendChange(end(job, { name: 'succeeded', data: ending.data, trace }), { set });
+    }
+    case 'failed': {
+      const failure = { ...createFailureText(ending.failure) };
+      const set = { failure, attempts: addPastAttempt(job, failure.code, now, step) };
+      return extendChange(end(job, { name: 'failed', data: failure, trace }), { set });
+    }
+    case 'cancelled':
+      return end(job, { name: 'cancelled', data: { reason: job.cancelReason }, trace });
+    case 'retry': {
+      const wakeAt = addDuration(now, context.chooseDelay(ending));
+      return extendChange(retryLater(job, wakeAt), countAttempt(job, ending, context));
+    }
+    case 'waiting':
+      return describeWaiting(job, ending);
+    default:
+      return assertNever(ending);
+  }
+}
+
+/** Counters are raised instead of set, because a save whose response is missing may have reset them. */
+function countAttempt(job: RunningJob, ending: RetryEnding, { now, step }: EndingContext): Change {
+  const { cause, failure, givenUpSteps } = ending;
+  const text = { ...createFailureText(failure) };
+  const attempts = addPastAttempt(job, text.code, now, step);
+  const failureFields = {
+    attempts,
+    failure: text,
+    ...(givenUpSteps && { givenUp: { steps: givenUpSteps, failure: text } }),
+    ...(failure.action === 'wait' && { unavailableSince: job.unavailableSince ?? now }),
+  };
+  switch (cause) {
+    case 'failure':
+      return { set: failureFields, add: { failures: 1 } };
+    case 'outage':
+      return { set: { ...failureFields, firstOutageAt: job.firstOutageAt ?? now } };
+    case 'interruption':
+      return { set: { attempts }, add: { interruptions: 1 } };
+    case 'late-start':
+    case 'hand-back':
+      return { set: { attempts } };
+    case 'request':
+      return { set: { firstOutageAt: undefined, unavailableSince: undefined } };
+    default:
+      return assertNever(cause);
+  }
+}
+
+function describeWaiting(job: RunningJob, ending: WaitingEnding): Change {
+  const { reason, records, wakeAt, waitsFor, waitsForChildren } = ending;
+  const until = {
+    wakeAt,
+    waitsFor: waitsFor.length > 0 ? waitsFor : undefined,
+    waitsForChildren: waitsForChildren.length > 0 ? waitsForChildren : undefined,
+  };
+  const save = { set: describeSave(records), when: [noNewNotification(job)] };
+  return extendChange(beginWait(job, reason, until), save);
+}

@@ -1,0 +1,49 @@
+import { addDuration, seconds } from '../../core/time.ts';
+import type { MessageContext } from '../../invocation/handler-context.ts';
+import { tryCommit } from '../../store/commit.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import { markFollowedUp } from '../follow-up/follow-up.ts';
+import { publishEvents } from '../follow-up/publish-events.ts';
+import { hasEnded, isCancelled, type JobRow, unchangedConditions } from '../job-row.ts';
+import { buildUpdate } from '../job-writes.ts';
+import { releaseSlots } from '../lines/advance-line.ts';
+import { reportFailedFollowUp } from '../telemetry.ts';
+
+/** In a busy limit there is always another slot to fill. After this time the worker leaves that to others. */
+const maxDuration = seconds(2);
+
+/**
+ * Lets a worker pass on the slots that its job has just given up, so that the next job need not wait for the stream.
+ *
+ * This only saves time: the relay or the timer follows the job up anyway, and does whatever fails here. That is why
+ * this function reports errors and never throws.
+ */
+export async function handOver(
+  engine: Engine,
+  job: JobRow,
+  context: MessageContext,
+): Promise<void> {
+  if (job.toRelease === undefined) return;
+  const deadline = addDuration(engine.clock.now(), maxDuration);
+  const isOpen = () => context.invocationScope.isOpen() && engine.clock.now() < deadline;
+  const work = passSlotsOn({ ...engine, scope: { isOpen } }, job).catch((error) =>
+    reportFailedFollowUp(engine, job.id, error),
+  );
+  await Promise.race([work, context.timedOut]);
+}
+
+async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
+  // We publish before we pass the turn on, to keep the group's events in order. If that fails, we leave both to the
+  // relay, which tries the event again and passes the turn on either way.
+  const gaveUpTurn = job.toRelease?.some(({ line }) => line === job.group);
+  const publication = gaveUpTurn ? await publishEvents(engine, job) : undefined;
+  if (publication?.failure || !(await releaseSlots(engine, job))) return;
+
+  // A job that has no parent to tell and no children to cancel has nothing else to follow up.
+  if (publication && hasEnded(job) && !isCancelled(job) && job.parent === undefined) {
+    await markFollowedUp(engine, job, publication);
+    return;
+  }
+  const done = { ...(publication && { published: publication.published }), toRelease: undefined };
+  await tryCommit(engine, [buildUpdate(job, done, unchangedConditions(job))], engine.scope);
+}

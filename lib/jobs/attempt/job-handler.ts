@@ -1,0 +1,272 @@
+import type { Outcome } from '../../batch/run-batch.ts';
+import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../../batch/sqs-handler.ts';
+import type { Message } from '../../batch/sqs-messages.ts';
+import { ignoreObserverErrors } from '../../batch/telemetry.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
+import { type Failure, isFailure, permanent, transient } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import { assertRules, jobLimitRules } from '../../core/queue-limits.ts';
+import { durations } from '../../core/resources.ts';
+import { add, addDuration, elapsed, min, seconds } from '../../core/time.ts';
+import type { MessageContext } from '../../invocation/handler-context.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Store } from '../../ports/store.ts';
+import { deferredOutcome, handleInfrastructureError, shortestDelay } from '../../queue/backoff.ts';
+import { sendToDeadLetterQueue } from '../../queue/dead-letter.ts';
+import { Isolation } from '../../queue/isolation.ts';
+import {
+  type RetryPolicy,
+  requireDeadLetterTarget,
+  resolveRetryPolicy,
+} from '../../queue/options.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { createEngine } from '../client/early-send.ts';
+import type { Job, JobDefinition } from '../define/define-job.ts';
+import { describeJobs } from '../define/deployment.ts';
+import { getDefinition } from '../define/get-definition.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import { type JobRow, readJobRow } from '../job-row.ts';
+import { buildTransition } from '../job-writes.ts';
+import { reportMalformedRow } from '../malformed-rows.ts';
+import {
+  emitClaim,
+  emitDeferredCommand,
+  emitDuplicateCommand,
+  emitEndedByClaim,
+  emitIgnoredCommand,
+} from '../telemetry.ts';
+import { retryLater } from '../transitions.ts';
+import { type ClaimResult, claimJob, isSuspect } from './claim.ts';
+import { type ClaimRequest, createClaimRequest } from './claim-request.ts';
+import { handOver } from './hand-over.ts';
+import { runJob } from './run-job.ts';
+
+/**
+ * Creates the Lambda handler for the jobs of one queue. Users reach it through `createHandler`.
+ *
+ * SQS delivers a *command* for each job: a message that says "run this job". The Lambda handler claims the job, runs
+ * its code and saves how it ended.
+ *
+ * @privateRemarks
+ * To follow a job through the source, read on in this order:
+ * 1. `jobs/transitions.ts` lists the states of a job, and what changes them.
+ * 2. `jobs/attempt/claim.ts` makes this worker the job's owner.
+ * 3. `jobs/attempt/run-job.ts` runs the job's code, and saves how it ended. That write also adds an event to the job's row.
+ * 4. `jobs/follow-up/follow-up.ts` publishes the event, and lets the next job of the group go on.
+ *
+ * For how a job gets its group's turn, read `jobs/lines/line.ts` and `jobs/lines/advance-line.ts`. For what happens
+ * when the table's stream loses a write, read `jobs/due.ts` and `timer/due-jobs.ts`.
+ *
+ * @throws Failure at start if a job was not made by `defineJob`, if two jobs have the same name, or if the limits of a
+ * job don't fit into the function's timeout or the queue's `maxReceiveCount`
+ */
+export function createJobHandler(backend: Backend, jobs: readonly Job[]): SqsHandler {
+  const policy = resolveJobHandlerPolicy(jobs, backend);
+  requireDeadLetterTarget(policy.backend);
+  return createSqsHandler({}, policy.backend, (_, batch) => createCommandProcessor(policy, batch));
+}
+
+/** Creates the function that processes the commands of one invocation. */
+export function createCommandProcessor(
+  policy: JobHandlerPolicy,
+  batch: readonly Message<string>[],
+): ProcessMessage {
+  const { store, visibility, random } = policy.backend;
+  const check = (message: Message<string>) => isCommandOfSuspect(store, message);
+  const isolation = new Isolation({ batch, visibility, random, isSuspect: check });
+  return async (message, context) =>
+    (await isolation.deferToSuspect(message, context)) ??
+    processCommand(policy, { message, isolation }, context);
+}
+
+async function isCommandOfSuspect(store: Store, { body }: Message<string>): Promise<boolean> {
+  try {
+    const job = await readJobRow(store, parseEnvelope(body).subject as JobId);
+    return job !== undefined && isSuspect(job);
+  } catch {
+    // The claim meets the same problem, and deals with it.
+    return false;
+  }
+}
+
+/** Processes one command: claims its job, runs it and ends the attempt. */
+async function processCommand(
+  policy: JobHandlerPolicy,
+  { message, isolation }: Pick<Delivery, 'message' | 'isolation'>,
+  context: MessageContext,
+): Promise<Outcome> {
+  const { backend } = policy;
+  try {
+    const command = parseCommand(message.body);
+    if (isFailure(command))
+      return await sendToDeadLetterQueue({ backend, message, context }, command);
+
+    const definition = policy.jobs.get(command.jobName);
+    if (definition === undefined) return deferCommand(backend, message, 'unknown-job');
+
+    return await claimAndRun(policy, command, { message, isolation, context, definition });
+  } catch (error) {
+    // Errors of the job's own code don't get here: `runJob` saves them as the end of the attempt.
+    return handleInfrastructureError(policy, message, error);
+  }
+}
+
+/** The message with a job's command, and the definition of that job. */
+interface Delivery {
+  readonly message: Message<string>;
+  readonly isolation: Isolation;
+  readonly context: MessageContext;
+  readonly definition: JobDefinition;
+}
+
+async function claimAndRun(
+  policy: JobHandlerPolicy,
+  command: Envelope,
+  delivery: Delivery,
+): Promise<Outcome> {
+  const { backend } = policy;
+  const { message, context, definition, isolation } = delivery;
+  const request = createClaimRequest(backend, command, context, definition);
+  const isAlone = isolation.runsAlone(message, context);
+  let claim = await claimJob(backend, { ...request, isAlone }, context);
+  if (claim.kind === 'suspect') {
+    const deferral = isolation.deferUntilAlone(message, context);
+    if (deferral !== undefined) return deferral;
+    claim = await claimJob(backend, { ...request, isAlone: true }, context);
+  }
+  if (claim.kind !== 'claimed') return handleUnclaimedJob(policy, delivery, request, claim);
+
+  emitClaim(backend, claim);
+  return runJob(policy, { message, context, definition, job: claim.job });
+}
+
+/** Returns a failure if the message is not a command. No retry can help then. */
+function parseCommand(body: string): (Envelope & { readonly jobName: string }) | Failure {
+  try {
+    const envelope = parseEnvelope(body);
+    const jobName = /^(.+)-[0-9a-f]{32}$/.exec(envelope.subject)?.[1];
+    if (jobName !== undefined && envelope.type === `${jobName}.run`)
+      return { ...envelope, jobName };
+    return permanent(
+      'not-a-command',
+      `a job queue accepts only commands of type "<job name>.run" with the id of such a job, got ${JSON.stringify(envelope.type.slice(0, 100))}`,
+    );
+  } catch (error) {
+    if (isFailure(error)) return error;
+    throw error;
+  }
+}
+
+/** Decides what happens to a command whose job was not claimed, or may not have been. */
+async function handleUnclaimedJob(
+  policy: JobHandlerPolicy,
+  { message, context }: Delivery,
+  request: ClaimRequest,
+  claim: Exclude<ClaimResult, { readonly kind: 'claimed' }>,
+): Promise<Outcome> {
+  const { backend } = policy;
+  switch (claim.kind) {
+    case 'running-elsewhere': {
+      // Most attempts end long before their lease, so the command returns within `longestDeferral`.
+      const timeLeft = elapsed(backend.clock.now(), claim.retryAt);
+      return deferredOutcome(min(add(timeLeft, seconds(1)), durations.longestDeferral));
+    }
+    case 'contended':
+    case 'suspect':
+      return deferredOutcome(shortestDelay);
+    case 'outdated':
+    case 'already-ended':
+      emitDuplicateCommand(backend, message, request.now);
+      return { kind: 'done' };
+    case 'ended-by-claim':
+      emitEndedByClaim(backend, claim.job);
+      await handOver(policy.engine, claim.job, context);
+      return { kind: 'done' };
+    case 'deleted':
+      emitIgnoredCommand(backend, message);
+      return { kind: 'done' };
+    case 'newer-schema':
+      return deferCommand(backend, message, claim.kind);
+    case 'newer-code': {
+      const deferral = deferCommand(backend, message, claim.kind);
+      return (await deferJob(policy.engine, claim.job, context)) ? { kind: 'done' } : deferral;
+    }
+    case 'malformed': {
+      reportMalformedRow(backend, claim.row, claim.defect);
+      const text = `the row of job ${request.id} is malformed: ${claim.defect}. Repair it, then redrive this command`;
+      return sendToDeadLetterQueue({ backend, message, context }, permanent('row-malformed', text));
+    }
+    case 'unconfirmed': {
+      const text = `DynamoDB did not respond to the claim of job ${request.id}`;
+      return handleInfrastructureError(policy, message, transient('claim-unconfirmed', text));
+    }
+    default:
+      return assertNever(claim);
+  }
+}
+
+/** Defers a command that this deployment can't process, in case a newer one is being rolled out. */
+function deferCommand(
+  backend: Backend,
+  message: Message<string>,
+  reason: 'unknown-job' | 'newer-schema' | 'newer-code',
+): Outcome {
+  emitDeferredCommand(backend, message, reason);
+  return deferredOutcome(durations.longestDeferral);
+}
+
+/** Makes a queued job that newer code began wait for a minute, so that a rollback blocks no slot. Returns whether it did. */
+async function deferJob(engine: Engine, job: JobRow, context: MessageContext): Promise<boolean> {
+  if (job.status !== 'queued') return false;
+  const now = engine.clock.now();
+  const change = retryLater(job, addDuration(now, durations.longestDeferral));
+  const { job: waiting, writes } = buildTransition(job, change, now);
+  if ((await tryCommit(engine, writes, context.invocationScope)).kind === 'refused') return false;
+  await handOver(engine, waiting, context);
+  return true;
+}
+
+/** The jobs of a handler, and the backend on which they run. */
+export interface JobHandlerPolicy {
+  /** The definitions by name. */
+  readonly jobs: ReadonlyMap<string, JobDefinition>;
+  readonly backend: Backend;
+  readonly engine: Engine;
+  /** For errors outside an attempt. Within one, the job's own `retry` applies. */
+  readonly retry: RetryPolicy;
+}
+
+/** Fills in the defaults, and reads each part of the backend once, so that a missing setting fails at start. */
+export function resolveJobHandlerPolicy(jobs: readonly Job[], backend: Backend): JobHandlerPolicy {
+  const { store, bucket, sender, visibility, clock, random, functionLimits } = backend;
+  const observe = ignoreObserverErrors(backend.observe);
+  const policy = {
+    jobs: mapByName(jobs),
+    backend: { store, bucket, sender, visibility, clock, random, observe, functionLimits },
+    retry: resolveRetryPolicy(),
+  };
+  if (functionLimits !== undefined) {
+    for (const job of policy.jobs.values()) {
+      const subject = `job "${job.name}"`;
+      assertRules(jobLimitRules(job.timeout, functionLimits), subject);
+    }
+  }
+  return { ...policy, engine: createEngine(policy.backend, describeJobs(jobs)) };
+}
+
+function mapByName(jobs: readonly Job[]): ReadonlyMap<string, JobDefinition> {
+  const definitions = new Map<string, JobDefinition>();
+  for (const definition of jobs.map(getDefinition)) {
+    const { name } = definition;
+    if (typeof definition.run !== 'function')
+      throw permanent(
+        'job-not-defined',
+        `job "${name}" is only declared. Pass the result of defineJob(declaration, { run })`,
+      );
+    if (definitions.has(name))
+      throw permanent('job-name-twice', `two jobs are named "${name}": rename one of them`);
+    definitions.set(name, definition);
+  }
+  return definitions;
+}

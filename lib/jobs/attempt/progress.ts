@@ -1,0 +1,97 @@
+import { classifyOwnError } from '../../core/classify/classify-own-error.ts';
+import { type Failure, permanent } from '../../core/failure.ts';
+import { countBytes, type Json } from '../../core/json.ts';
+import { sizeLimits, tables } from '../../core/resources.ts';
+import { seconds } from '../../core/time.ts';
+import { checkValue } from '../../core/values.ts';
+import type { Write } from '../../ports/store.ts';
+import { jobRowKey, type RunningJob, sameOwnerConditions } from '../job-row.ts';
+import { emitSkippedProgress } from '../telemetry.ts';
+import type { AttemptState } from './attempt.ts';
+import { interpretCommit } from './write-results.ts';
+
+const pauseBetweenWrites = seconds(1);
+
+/** Saves the newest progress note of an attempt, at most once a second. No note ever fails the job. */
+export class ProgressWriter {
+  readonly #attempt: AttemptState;
+  /** The newest note as JSON, until it is sent. */
+  #unsaved: string | undefined;
+  #noteNumber = 0;
+  /** A write is under way, or the pause after it. */
+  #isBusy = false;
+  #hasWarned = false;
+
+  constructor(attempt: AttemptState) {
+    this.#attempt = attempt;
+  }
+
+  /** Writes the note now if the pause is over. Otherwise it returns at once, and the note is written later. */
+  async save(note: unknown): Promise<void> {
+    this.#attempt.ensureOpen();
+    try {
+      this.#unsaved = formatNote(note);
+    } catch (error) {
+      return this.#warnOnce(classifyOwnError(error).failure);
+    }
+    if (!this.#isBusy) await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    const json = this.#unsaved;
+    this.#unsaved = undefined;
+    this.#isBusy = json !== undefined;
+    if (json === undefined) return;
+    try {
+      await this.#attempt.sendInTurn(() => this.#write(json));
+    } catch (error) {
+      const { kind, failure } = classifyOwnError(error);
+      if (kind === 'outage') this.#unsaved ??= json;
+      else if (this.#attempt.isOpen()) this.#warnOnce(failure);
+    }
+    this.#attempt.schedule(pauseBetweenWrites, () => this.#flush());
+  }
+
+  async #write(json: string): Promise<void> {
+    const attempt = this.#attempt;
+    const write = buildProgressWrite(attempt.job, JSON.parse(json), ++this.#noteNumber);
+    const commit = await attempt.backend.store.commit([write], attempt);
+    if (commit.kind === 'unconfirmed') this.#unsaved ??= json;
+    attempt.onResponse(interpretCommit(attempt.job, 'running', commit), 'progress');
+  }
+
+  /** A job may save thousands of notes with the same mistake. */
+  #warnOnce(failure: Failure): void {
+    if (!this.#hasWarned) emitSkippedProgress(this.#attempt.backend, this.#attempt.job, failure);
+    this.#hasWarned = true;
+  }
+}
+
+/** @throws Failure `not-json` or `progress-too-large` */
+function formatNote(note: unknown): string {
+  const origin = { code: 'not-json', subject: 'the note of job.progress(…)', name: 'note' };
+  const json = JSON.stringify(checkValue(note, origin));
+  if (countBytes(json) <= sizeLimits.progress) return json;
+  throw permanent(
+    'progress-too-large',
+    `job.progress(…) accepts at most ${sizeLimits.progress} bytes of JSON, got ${countBytes(json)}: shorten the note`,
+  );
+}
+
+/**
+ * Builds the write that saves a progress note. It leaves the version alone, since a note is no change of state.
+ *
+ * A write without a response can still arrive later. Its number keeps it from replacing a newer note.
+ */
+export function buildProgressWrite(job: RunningJob, note: Json, noteNumber: number): Write {
+  return {
+    table: tables.jobs,
+    key: jobRowKey(job.id),
+    when: [
+      ...sameOwnerConditions(job),
+      { kind: 'less', field: 'noteNumber', value: noteNumber, guard: 'newer-note' },
+    ],
+    kind: 'update',
+    set: { progress: JSON.stringify(note), noteNumber },
+  };
+}

@@ -1,0 +1,189 @@
+import { type Failure, permanent } from '../../core/failure.ts';
+import { checkKeyText, encodeKey, type JobId } from '../../core/ids.ts';
+import { isBytes } from '../../core/json.ts';
+import { ownOutage } from '../../core/own-errors.ts';
+import { isOwnUpload, type ObjectInfo, type StoredObjectInfo } from '../../ports/bucket.ts';
+import { hasEnded, type JobRow, type RunningJob } from '../job-row.ts';
+import { getIncarnationPrefix } from '../row-format.ts';
+import { listRecords, type StepRecord } from '../steps/records.ts';
+import type { AttemptState } from './attempt.ts';
+import type { Ending } from './end-attempt.ts';
+
+/** Data for an object. Text is stored as UTF-8. */
+export type Bytes = string | Uint8Array;
+
+interface Upload {
+  /** From {@link candidateKey}. */
+  readonly key: string;
+  readonly data: Bytes | AsyncIterable<Bytes>;
+  readonly contentType: string;
+}
+
+/**
+ * Uploads an object of an attempt, and makes sure that it arrived.
+ *
+ * Such an object is called a candidate, because it becomes the job's result only if the attempt completes with it.
+ *
+ * @throws Failure `candidate-taken` if the key holds other bytes, `candidate-unconfirmed` if S3 does not confirm the
+ * upload
+ */
+export async function uploadCandidate(
+  attempt: Pick<AttemptState, 'backend' | 'job' | 'isOpen' | 'ensureOpen' | 'ensureHeld'>,
+  { key, data, contentType }: Upload,
+): Promise<ObjectInfo> {
+  const { bucket } = attempt.backend;
+  const { attemptId } = attempt.job;
+  const ensureOpen = () => attempt.ensureOpen();
+  const chunks = encodeChunks(data, () => attempt.ensureHeld());
+  const created = await bucket
+    .create(key, chunks, { contentType, uploadId: attemptId, scope: attempt })
+    .finally(ensureOpen);
+  if (created.kind === 'taken') throw nameTakenFailure(key);
+  if (created.kind !== 'unconfirmed') return toObjectInfo(created.stored);
+  // The response was lost, so the object itself shows whether the upload succeeded.
+  const found = await bucket.head(key);
+  ensureOpen();
+  if (found && isOwnUpload(found, attemptId, created.sent)) return toObjectInfo(found);
+  throw ownOutage(
+    'candidate-unconfirmed',
+    `S3 did not confirm the upload of ${key}, so the job runs again`,
+  );
+}
+
+function toObjectInfo({ key, size, checksum, contentType }: StoredObjectInfo): ObjectInfo {
+  return { key, size, checksum, contentType };
+}
+
+/** Encodes the chunks of an object one by one, so that a large object never has to fit into memory. */
+export async function* encodeChunks(
+  data: Bytes | AsyncIterable<Bytes>,
+  beforeSend?: () => Promise<void>,
+): AsyncGenerator<Uint8Array> {
+  const encoder = new TextEncoder();
+  for await (const chunk of joinCharacters(toIterable(data))) {
+    await beforeSend?.();
+    // The types of Node.js streams allow any chunk, so it is checked here.
+    if (typeof chunk !== 'string' && !isBytes(chunk)) throw notBytesFailure(chunk);
+    const bytes = typeof chunk === 'string' ? encoder.encode(chunk) : chunk;
+    if (bytes.byteLength > 0) yield bytes;
+  }
+  await beforeSend?.();
+}
+
+/** A text may be cut into chunks in the middle of an emoji. Its first half then waits for the next chunk. */
+async function* joinCharacters(
+  chunks: Iterable<Bytes> | AsyncIterable<Bytes>,
+): AsyncGenerator<Bytes> {
+  let half = '';
+  for await (const chunk of chunks) {
+    if (typeof chunk === 'string') {
+      const text = half + chunk;
+      half = /[\ud800-\udbff]/.exec(text.slice(-1))?.[0] ?? '';
+      yield text.slice(0, text.length - half.length);
+    } else {
+      yield* half === '' ? [chunk] : [half, chunk];
+      half = '';
+    }
+  }
+  if (half !== '') yield half;
+}
+
+function toIterable(data: Bytes | AsyncIterable<Bytes>): Iterable<Bytes> | AsyncIterable<Bytes> {
+  if (typeof data === 'string' || isBytes(data)) return [data];
+  if (Symbol.asyncIterator in Object(data) || Symbol.iterator in Object(data)) return data;
+  throw notBytesFailure(data);
+}
+
+/** The part of a job's row that names an attempt. */
+type AttemptIdentity = Pick<RunningJob, 'id' | 'incarnation' | 'generation' | 'attemptId'>;
+
+/** Returns the S3 key of an attempt's object. Two attempts never share a key, so no object is ever overwritten. */
+export function candidateKey(attempt: AttemptIdentity, name: string): string {
+  const generation = String(attempt.generation).padStart(10, '0');
+  return `${getIncarnationPrefix(attempt)}${generation}/${attempt.attemptId}/${name}`;
+}
+
+/** Returns the S3 key of a step's value, or `undefined` if that is in the row. */
+export function stepValueKey(job: JobRow, name: string, step: StepRecord): string | undefined {
+  const { id, incarnation } = job;
+  const { generation, uploadedBy: attemptId } = step;
+  return attemptId && candidateKey({ id, incarnation, generation, attemptId }, stepValueName(name));
+}
+
+export const stepValueName = (stepName: string): string => `steps/${toObjectName(stepName)}`;
+
+/** Returns the keys of the objects that a job needs: those of its steps while it can run again, then its result. */
+export function listNeededKeys(job: JobRow): readonly string[] {
+  if (job.status === 'succeeded') return job.result ? [job.result.key] : [];
+  if (job.status === 'cancelled') return [];
+  return listRecords(job, 'step').flatMap(([name, step]) => {
+    const fileKeys = step.files?.map(({ key }) => key) ?? [];
+    return fileKeys.concat(stepValueKey(job, name, step) ?? []);
+  });
+}
+
+/** Whether the job no longer needs an upload of its attempt, or an object of its steps, after this ending. */
+export function endingLeavesOrphans(
+  job: RunningJob,
+  uploadKeys: Iterable<string>,
+  ending: Ending,
+): boolean {
+  const stepKeys = listNeededKeys(job);
+  const keys = [...uploadKeys, ...stepKeys];
+  if (ending.kind === 'succeeded') return keys.some((key) => key !== ending.result?.key);
+  return keys.some((key) => ending.kind === 'cancelled' || !stepKeys.includes(key));
+}
+
+/** Job id, incarnation, generation, attempt id and name. */
+const keyPattern =
+  /^results\/([A-Za-z0-9-]+)\/([0-9A-Z]{26})\/(\d{10})\/([0-9A-Za-z]+)\/((?:steps\/)?[A-Za-z0-9._-]{1,128})$/;
+
+/** Reads a key that {@link candidateKey} built. Returns `undefined` for any other key. */
+export function parseCandidateKey(
+  key: string,
+): (AttemptIdentity & { readonly name: string }) | undefined {
+  const parts = keyPattern.exec(key);
+  if (parts === null) return undefined;
+  const [, id = '', incarnation = '', generation, attemptId = '', name = ''] = parts;
+  return { id: id as JobId, incarnation, generation: Number(generation), attemptId, name };
+}
+
+/**
+ * Whether a job doesn't need an object and never will, so that the sweeper may delete it.
+ *
+ * This depends on the row alone and not on the object's age. Without a row, or for a key that can't be parsed, the
+ * answer is no.
+ */
+export function isOrphan(key: string, job: JobRow | undefined): boolean {
+  const attempt = parseCandidateKey(key);
+  if (job === undefined || attempt === undefined) return false;
+  if (listNeededKeys(job).includes(key)) return false;
+  if (job.incarnation !== attempt.incarnation) return false;
+  if (job.generation !== attempt.generation) return job.generation > attempt.generation;
+  return hasEnded(job) || job.status === 'waiting';
+}
+
+/** Returns the last part of a file's key. @throws Failure `candidate-name-invalid` */
+export function checkCandidateName(name: string): string {
+  return toObjectName(checkKeyText(name, 'candidate-name-invalid', 'the name of a file'));
+}
+
+/** Keeps a name that is safe in a key and in a URL, and encodes any other. */
+function toObjectName(name: string): string {
+  return /^(?!\.\.?$)[\w.-]{1,128}$/.test(name) ? name : encodeKey(name);
+}
+
+function nameTakenFailure(key: string): Failure {
+  return permanent(
+    'candidate-taken',
+    `this attempt has already uploaded another object to ${key}: give each object of a job its own name`,
+    { facts: { key } },
+  );
+}
+
+function notBytesFailure(value: unknown): Failure {
+  return permanent(
+    'candidate-not-bytes',
+    `job.writeFile(…) accepts a string, a Uint8Array or an iterable of these, got ${value === null ? 'null' : typeof value}`,
+  );
+}

@@ -1,0 +1,38 @@
+import { assertNever } from '../../core/assert-never.ts';
+import { type Duration, days, elapsed, max, min, seconds, zero } from '../../core/time.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { chooseOutageDelay, retryDelay, shortestDelay } from '../../queue/backoff.ts';
+import type { RetryPolicy } from '../../queue/options.ts';
+import type { JobRow } from '../job-row.ts';
+import type { RetryEnding } from './end-attempt.ts';
+
+/** A `Retry-After` header comes from another system, which must not be able to park a job for years. */
+const longestDelay = days(366);
+
+/** Decides how long a job waits for its next attempt. */
+export function chooseRetryDelay(
+  { clock, random }: Pick<Backend, 'clock' | 'random'>,
+  retry: RetryPolicy,
+  job: JobRow,
+  { cause, failure }: RetryEnding,
+): Duration {
+  const retryAfter = failure.retryAfter && min(failure.retryAfter, longestDelay);
+  switch (cause) {
+    case 'request':
+      // No limit ends a job that keeps requesting retries, so it must not spin.
+      return max(retryAfter ?? zero, seconds(1));
+    case 'interruption':
+    case 'late-start':
+    case 'hand-back':
+      return retryAfter ?? shortestDelay;
+    case 'outage': {
+      const now = clock.now();
+      const delay = chooseOutageDelay(elapsed(job.firstOutageAt ?? now, now), random);
+      return max(delay, retryAfter ?? zero);
+    }
+    case 'failure':
+      return retryAfter ?? retryDelay(job.failures + 1, retry, random);
+    default:
+      return assertNever(cause);
+  }
+}

@@ -1,0 +1,66 @@
+import { createCompletion, retryLater } from '../../batch/answers.ts';
+import { copyArgument } from '../../core/copy-argument.ts';
+import { checkRequestFields } from '../../core/setting-names.ts';
+import { checkContentType } from '../../ports/bucket.ts';
+import { createTables } from '../../tables/reader.ts';
+import { createChildSteps } from '../children/child-steps.ts';
+import type { Attempt, JobDefinition } from '../define/define-job.ts';
+import { getPermissions } from '../define/get-definition.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import type { Steps } from '../steps/api.ts';
+import type { StepRunner } from '../steps/step-runner.ts';
+import type { AttemptState } from './attempt.ts';
+import { createAttemptClient } from './attempt-client.ts';
+import { ProgressWriter } from './progress.ts';
+import { checkCandidateName } from './result-objects.ts';
+import { prepareJobWrites } from './user-writes.ts';
+
+/** Creates the argument of the job's `run` function. */
+export function createRunArgument(
+  attempt: AttemptState,
+  steps: StepRunner,
+  definition: JobDefinition,
+  { input, engine }: { readonly input: unknown; readonly engine: Engine },
+): Attempt<unknown> {
+  const { job, backend, context: messageContext } = attempt;
+  const progress = new ProgressWriter(attempt);
+  return {
+    id: job.id,
+    key: job.jobKey,
+    groupId: job.groupId,
+    generation: job.generation,
+    idempotencyKey: `${job.id}:${job.incarnation}`,
+    input,
+    codeVersion: job.codeVersion ?? 1,
+    signal: messageContext.signal,
+    remaining: () => messageContext.remaining(),
+    // The context that Lambda passed to the function.
+    context: messageContext.context,
+    writeFile(name, data, options) {
+      const upload = async () => {
+        const contentType = checkContentType(options?.contentType);
+        checkRequestFields('job.writeFile', options, { contentType: true });
+        return attempt.upload(checkCandidateName(name), data, contentType);
+      };
+      return steps.sendRequest(upload, { hasStream: Symbol.asyncIterator in Object(data) });
+    },
+    progress: (note) => steps.sendNote(() => progress.save(note)),
+    complete: ((completion) =>
+      attempt.answers.track(
+        'job.complete(…)',
+        createCompletion(completion),
+      )) as Attempt<unknown>['complete'],
+    retryLater: (settings) => attempt.answers.track('job.retryLater(…)', retryLater(settings)),
+    step: steps.step.bind(steps) as Steps['step'],
+    commit(name: string, list: unknown, ...rest: unknown[]) {
+      const writes = copyArgument(list);
+      const prepare = () => prepareJobWrites(attempt, definition, 'job.commit', writes);
+      return steps.commit(name, prepare, rest) as Promise<void>;
+    },
+    jobs: createAttemptClient(attempt, steps, definition, engine),
+    tables: createTables(backend, getPermissions(definition)),
+    sleep: steps.sleep.bind(steps) as Steps['sleep'],
+    waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
+    ...createChildSteps(attempt, steps, definition),
+  };
+}

@@ -1,0 +1,136 @@
+import type { Outcome } from '../../batch/run-batch.ts';
+import type { Message } from '../../batch/sqs-messages.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import { classifyError } from '../../core/classify/classify-error.ts';
+import { transient, unavailable } from '../../core/failure.ts';
+import { createFailureText } from '../../core/failure-text.ts';
+import { formatIssues } from '../../core/schema.ts';
+import {
+  hasTimeLeft,
+  type MessageContext,
+  runWithDeadline,
+  withTimeout,
+} from '../../invocation/handler-context.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { handleInfrastructureError, shortestDelay } from '../../queue/backoff.ts';
+import type { JobDefinition } from '../define/define-job.ts';
+import { buildFailureWrite } from '../history.ts';
+import type { RunningJob } from '../job-row.ts';
+import { StepRunner } from '../steps/step-runner.ts';
+import { readStoredInput } from '../stored-input.ts';
+import { emitDeferredCommand, emitEnding } from '../telemetry.ts';
+import { AttemptState, noTimeFailure, supersededFailure } from './attempt.ts';
+import { decideEnding, type Ending, endAttempt } from './end-attempt.ts';
+import { handOver } from './hand-over.ts';
+import type { JobHandlerPolicy } from './job-handler.ts';
+import { createRunArgument } from './run-argument.ts';
+import { prepareEnd } from './user-writes.ts';
+import type { Superseded } from './write-results.ts';
+
+/** A claimed job, with the message that delivered its command. */
+interface JobRun {
+  readonly message: Message<string>;
+  readonly context: MessageContext;
+  readonly definition: JobDefinition;
+  readonly job: RunningJob;
+}
+
+/** Runs the code of a claimed job, and saves how it ended. Its command is then done, since a retry gets a new one. */
+export async function runJob(policy: JobHandlerPolicy, run: JobRun): Promise<Outcome> {
+  const { backend, engine } = policy;
+  const { message, definition, job } = run;
+  const { context, stopTimers } = withTimeout(run.context, backend.clock, definition.timeout);
+  const attempt = new AttemptState(backend, context, job);
+  const steps = new StepRunner(attempt, definition, definition);
+  try {
+    attempt.watchRow();
+    const result = await runWithDeadline(attempt.context, async () => {
+      const input = await parseInput(backend, run, await readStoredInput(backend.bucket, job));
+      await attempt.lease?.waitUntilHeld();
+      if (!attempt.isOpen() || !hasTimeLeft(context)) throw noTimeFailure('the job');
+      const code = () =>
+        definition.run(createRunArgument(attempt, steps, definition, { input, engine }));
+      const end = await steps.run(code);
+      if (end.kind === 'returned') attempt.answers.requireReturned([end.answer]);
+      return prepareEnd(attempt, definition, end);
+    });
+    attempt.close();
+    if (attempt.superseded) return await handleSuperseded(attempt, attempt.superseded);
+
+    const end = await endAttempt(attempt, decideEnding(result, attempt, definition), definition);
+    switch (end.kind) {
+      case 'ended':
+        emitEnding(backend, end.job, end.ending);
+        await Promise.all([
+          handOver(engine, end.job, run.context),
+          recordFailure(attempt, run, end.ending),
+        ]);
+        return { kind: 'done' };
+      case 'superseded':
+        return await handleSuperseded(attempt, end);
+      case 'unconfirmed': {
+        const text = `DynamoDB did not confirm the end of job ${job.id}`;
+        return handleInfrastructureError(policy, message, transient('end-unconfirmed', text));
+      }
+      default:
+        return assertNever(end);
+    }
+  } finally {
+    steps.close();
+    stopTimers();
+  }
+}
+
+/**
+ * Checks the input that was submitted against the schema of this deployment.
+ *
+ * The caller's schema has accepted the input. If this one doesn't, the job is delayed until a worker's does.
+ */
+async function parseInput(backend: Backend, run: JobRun, value: unknown): Promise<unknown> {
+  const { definition, message } = run;
+  let reason: string;
+  let cause: unknown;
+  try {
+    const checked = await definition.input['~standard'].validate(value);
+    if (checked.issues === undefined) return checked.value;
+    reason = formatIssues(checked.issues);
+  } catch (error) {
+    const { failure } = classifyError(error, definition.retry.classify);
+    // A known error, such as an outage, means the same here as in `run`.
+    if (failure.code !== 'handler-threw') throw error;
+    reason = failure.message;
+    cause = error;
+  }
+  emitDeferredCommand(backend, message, 'input-invalid');
+  throw unavailable(
+    'input-invalid',
+    `the input of job "${definition.name}" does not match its schema in this deployment: ${reason}. Deploy a worker that accepts it, or cancel the job`,
+    { facts: { job: definition.name }, cause },
+  );
+}
+
+/** Decides what happens to the command of an attempt that no longer owns its job. */
+async function handleSuperseded(attempt: AttemptState, superseded: Superseded): Promise<Outcome> {
+  // Lambda freezes the process after the response, so first save the record that `lanekeeper jobs show` displays.
+  await attempt.waitUntilRefusedWriteIsRecorded();
+  if (superseded.cause === 'cancelled') return { kind: 'done' };
+  // The command returns soon, and the next claim finds the job in its new state.
+  const failure = supersededFailure(attempt.job, superseded);
+  return { kind: 'failed', failure, delay: shortestDelay };
+}
+
+/** Keeps an attempt's error for `lanekeeper jobs show`. Nothing depends on that, so it is tried only once. */
+async function recordFailure(
+  { backend: { store, clock }, stepError }: AttemptState,
+  { job, definition, context }: JobRun,
+  ending: Ending,
+): Promise<void> {
+  const hasFailed = ending.kind === 'retry' && ['failure', 'outage'].includes(ending.cause);
+  if (!hasFailed && ending.kind !== 'failed') return;
+  const facts = { time: clock.now(), retention: definition.retention };
+  const { code, message } = ending.failure;
+  const isStepError = stepError?.code === code && createFailureText(stepError).message === message;
+  const write = buildFailureWrite(job, isStepError ? stepError : ending.failure, facts);
+  const saving = store.commit([write], context.invocationScope).catch(() => {});
+  await Promise.race([saving, context.timedOut]);
+}

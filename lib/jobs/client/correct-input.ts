@@ -1,0 +1,91 @@
+import { permanent } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Job } from '../define/define-job.ts';
+import { getDefinition } from '../define/get-definition.ts';
+import type { Engine, JobCheck } from '../follow-up/engine.ts';
+import { type JobRow, readJobRow } from '../job-row.ts';
+import { storeInput } from '../stored-input.ts';
+import { checkInput } from './job-request.ts';
+import {
+  type ChangeResult,
+  changeJob,
+  type OperatorAction,
+  previewChange,
+} from './operator-actions.ts';
+
+/** A checked request to run a failed job again with another input. `action` is only good for a preview. */
+export interface Correction {
+  readonly id: JobId;
+  readonly json: string;
+  readonly action: OperatorAction;
+}
+
+/**
+ * Checks the input as a submission would, and writes nothing.
+ *
+ * @throws Failure `input-invalid`, `input-too-large`, or `job-key-conflict` if it belongs to another group or limit
+ */
+export async function prepareCorrection(
+  { store }: Backend,
+  kind: Job,
+  id: JobId,
+  { input, reason }: { readonly input: unknown; readonly reason: string | undefined },
+): Promise<Correction> {
+  const definition = getDefinition(kind);
+  const { json, value } = await checkInput(definition, input);
+  const job = await readJobRow(store, id);
+  const keys = { group: definition.group?.key(value), limit: definition.limit?.key?.(value) };
+  return createCorrection(id, job, { json, keys, reason });
+}
+
+/**
+ * Creates the correction for an input that is checked already. `keys` are those of its group and its limit.
+ *
+ * @throws Failure `job-key-conflict` if the job has other keys
+ */
+export function createCorrection(
+  id: JobId,
+  job: JobRow | undefined,
+  {
+    json,
+    keys,
+    reason,
+  }: {
+    readonly json: string;
+    readonly keys: Readonly<Record<'group' | 'limit', string | undefined>>;
+    readonly reason: string | undefined;
+  },
+): Correction {
+  if (job?.group && keys.group !== undefined) requireSameKey(id, 'group', job.groupId, keys.group);
+  if (job?.limit?.key && keys.limit !== undefined)
+    requireSameKey(id, 'limit', job.limit.key, keys.limit);
+  return { id, json, action: { kind: 'retry', force: false, reason, correction: { input: json } } };
+}
+
+function requireSameKey(id: JobId, line: string, key: string, newKey: string): void {
+  if (key === newKey) return;
+  throw permanent(
+    'job-key-conflict',
+    `the corrected input belongs to the ${line} ${JSON.stringify(newKey)}, but job ${id} can't leave ${JSON.stringify(key)}. Submit it with a new key`,
+  );
+}
+
+/** Replaces the input of a failed job and lets it run again, in one write. */
+export async function applyCorrection(
+  { backend, engine }: { readonly backend: Backend; readonly engine: Engine },
+  { id, json, action }: Correction,
+  check?: JobCheck,
+): Promise<ChangeResult> {
+  // A large input is uploaded only if the job will use it.
+  const { kind, job } = await previewChange(backend, id, action);
+  check?.(job);
+  if (kind !== 'changed' || job === undefined) return { kind, job };
+  const correction = await storeInput(backend, job, json, undefined);
+  return changeJob(
+    engine,
+    id,
+    { kind: 'retry', force: false, reason: action.reason, correction },
+    check,
+  );
+}

@@ -1,0 +1,76 @@
+import { assertNever } from '../../core/assert-never.ts';
+import { type Failure, permanent } from '../../core/failure.ts';
+import type { Json } from '../../core/json.ts';
+import type { Instant } from '../../core/time.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { JobIdentity } from '../define/define-job.ts';
+import { hasEnded, type JobRow, type WaitReason } from '../job-row.ts';
+import { type ResultFile, StoredFile } from './result-file.ts';
+
+/** A job as callers see it. Its fields depend on its status. */
+export type JobView<Output = unknown> = JobIdentity & { readonly version: number } & (
+    | { readonly ended: false; readonly status: 'queued' }
+    | {
+        readonly ended: false;
+        readonly status: 'running';
+        readonly progress: Json | undefined;
+        readonly cancelRequestedAt: Instant | undefined;
+      }
+    /** The wait ends at `wakeAt` if it has one, or as soon as the job gets a notification whose name is in `waitsFor`. */
+    | {
+        readonly ended: false;
+        readonly status: 'waiting';
+        readonly reason: WaitReason;
+        readonly wakeAt: Instant | undefined;
+        readonly waitsFor: readonly string[];
+      }
+    | {
+        readonly ended: true;
+        readonly status: 'succeeded';
+        readonly output: Output;
+        readonly file: ResultFile | undefined;
+      }
+    | { readonly ended: true; readonly status: 'failed'; readonly failure: Failure }
+    | { readonly ended: true; readonly status: 'cancelled' }
+    /** An operator has removed the job's data. Or its `retention` is over, and it is being deleted. */
+    | {
+        readonly ended: true;
+        readonly status: 'erased';
+        readonly finalStatus: 'succeeded' | 'failed' | 'cancelled';
+        readonly erasedAt: Instant;
+      }
+  );
+
+export function createJobView(backend: Pick<Backend, 'bucket'>, job: JobRow): JobView {
+  const { id, jobKey: key, groupId, generation, version, erasedAt } = job;
+  const open = { id, key, groupId, generation, version, ended: false } as const;
+  const ended = { ...open, ended: true } as const;
+  if (erasedAt !== undefined && hasEnded(job))
+    return { ...ended, status: 'erased', finalStatus: job.status, erasedAt };
+  switch (job.status) {
+    case 'queued':
+      return { ...open, status: 'queued' };
+    case 'running': {
+      const { progress, cancelRequestedAt } = job;
+      return { ...open, status: 'running', progress, cancelRequestedAt };
+    }
+    case 'waiting': {
+      const { reason, wakeAt, waitsFor = [] } = job;
+      return { ...open, status: 'waiting', reason, wakeAt, waitsFor };
+    }
+    case 'succeeded': {
+      // The row holds the output only in the event.
+      const output = job.events.at(-1)?.data;
+      const file = job.result && new StoredFile(backend, job.result);
+      return { ...ended, status: 'succeeded', output, file };
+    }
+    case 'failed': {
+      const { code, message, facts } = job.failure;
+      return { ...ended, status: 'failed', failure: permanent(code, message, { facts }) };
+    }
+    case 'cancelled':
+      return { ...ended, status: 'cancelled' };
+    default:
+      return assertNever(job);
+  }
+}

@@ -1,0 +1,129 @@
+import { settingFailure } from '../../core/failure.ts';
+import { checkKeyText, type JobId } from '../../core/ids.ts';
+import { dueIndex, groupIndex, listIndex, shards, tables } from '../../core/resources.ts';
+import { checkRequestFields } from '../../core/setting-names.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Row, Store } from '../../ports/store.ts';
+import { type DuePartition, listDueKeys } from '../due.ts';
+import { type JobRow, jobRowKey, parseJobId } from '../job-row.ts';
+import { formatListKey } from '../job-writes.ts';
+import { formatLine } from '../lines/settings.ts';
+import { parseJobRowOrReport } from '../malformed-rows.ts';
+
+/** Selects the jobs of `jobs.list`. */
+export interface JobFilter {
+  /** An erased job counts under the status with which it ended. @default all */
+  readonly status?:
+    | 'queued'
+    | 'running'
+    | 'waiting'
+    | 'succeeded'
+    | 'failed'
+    | 'cancelled'
+    | undefined;
+  /** The key of a group, as the job's `group` returns it. @default all */
+  readonly group?: string | undefined;
+}
+
+/** The name of a job, and that of its group if it has one. */
+interface Kind {
+  readonly name: string;
+  readonly groupName: string | undefined;
+}
+
+const statuses: readonly string[] = [
+  'queued',
+  'running',
+  'waiting',
+  'succeeded',
+  'failed',
+  'cancelled',
+];
+
+/** Index entries per request, and rows that are read at once. */
+const pageSize = 25;
+
+/** @throws Failure `setting-invalid`, `setting-unknown` or `group-id-invalid` */
+export function checkFilter({ name, groupName }: Kind, filter: JobFilter): void {
+  checkRequestFields('jobs.list', filter, { status: true, group: true });
+  const { status, group } = filter;
+  if (status !== undefined && !statuses.includes(status))
+    throw settingFailure(
+      `status must be one of ${statuses.join(', ')}, got ${JSON.stringify(status)}`,
+    );
+  if (group === undefined) return;
+  checkKeyText(group, 'group-id-invalid', 'the group of a job');
+  if (groupName === undefined)
+    throw settingFailure(`job "${name}" has no group, so it can't be listed by one. Leave it out`);
+}
+
+/** Reads the jobs of a kind from an index. An index can be out of date, so each job's row decides whether it matches. */
+export async function* listJobs(
+  backend: Pick<Backend, 'store' | 'clock' | 'observe'>,
+  kind: Kind,
+  filter: JobFilter,
+): AsyncGenerator<JobRow> {
+  // A job that changes while we read can turn up in two partitions.
+  const seen = new Set<JobId>();
+  let page: JobId[] = [];
+  for await (const entry of queryIndex(backend.store, kind, filter)) {
+    const id = parseJobId(entry);
+    if (seen.has(id) || id.slice(0, -33) !== kind.name) continue;
+    seen.add(id);
+    if (page.push(id) < pageSize) continue;
+    yield* await readMatches(backend, page, filter);
+    page = [];
+  }
+  yield* await readMatches(backend, page, filter);
+}
+
+async function readMatches(
+  backend: Pick<Backend, 'store' | 'clock' | 'observe'>,
+  ids: readonly JobId[],
+  { status }: JobFilter,
+): Promise<readonly JobRow[]> {
+  const rows = await Promise.all(ids.map((id) => backend.store.read(tables.jobs, jobRowKey(id))));
+  const jobs = rows.flatMap((row) => (row && parseJobRowOrReport(backend, row)) ?? []);
+  return jobs.filter((job) => (status ?? job.status) === job.status);
+}
+
+/** Open jobs are few among many ended ones, so they come from the index `due`, which has them in no useful order. */
+async function* queryIndex(
+  store: Store,
+  { name, groupName = name }: Kind,
+  { status, group }: JobFilter,
+): AsyncGenerator<Row> {
+  const query = (index: string, pk: string) =>
+    store.query(tables.jobs, { index, pk, descending: true, pageSize });
+  if (group !== undefined)
+    return yield* query(groupIndex.index, formatLine('group', groupName, group));
+
+  const dueKeys = listDuePartitions(name, status).flatMap(listDueKeys);
+  for (const key of dueKeys) yield* query(dueIndex.index, key);
+  if (dueKeys.length > 0) return;
+
+  const areFailed = status === undefined ? [false, true] : [status === 'failed'];
+  const listKeys = areFailed.flatMap((each) => shards.map((n) => formatListKey(name, each, n)));
+  yield* mergeNewestFirst(listKeys.map((key) => query(listIndex.index, key)));
+}
+
+function listDuePartitions(kind: string, status: JobFilter['status']): readonly DuePartition[] {
+  if (status === 'waiting') return ['check', `wake#${kind}`, `blocked#${kind}`];
+  return status === 'queued' || status === 'running' ? ['check', `run#${kind}`] : [];
+}
+
+/** Merges shards that are each sorted by `incarnation`, which begins with the time of the submission. */
+async function* mergeNewestFirst(sources: readonly AsyncIterable<Row>[]): AsyncGenerator<Row> {
+  async function readHead(rest: AsyncIterator<Row>) {
+    const { done, value } = await rest.next();
+    return done ? [] : [{ row: value, incarnation: String(value['incarnation']), rest }];
+  }
+  const iterators = sources.map((source) => source[Symbol.asyncIterator]());
+  const heads = (await Promise.all(iterators.map(readHead))).flat();
+  for (;;) {
+    const newest = heads.sort((a, b) => (a.incarnation < b.incarnation ? -1 : 1)).pop();
+    if (newest === undefined) return;
+    yield newest.row;
+    heads.push(...(await readHead(newest.rest)));
+  }
+}

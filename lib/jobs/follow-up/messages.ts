@@ -1,0 +1,61 @@
+// The three messages of a job. Each is built from the job's row alone, so that every sender sends the same one, and
+// SQS and SNS recognize the duplicates.
+
+import { createEnvelope, type Envelope, type StoredEvent } from '../../core/cloud-event.ts';
+import { type GroupId, type JobId, sha256, toMessageGroupId } from '../../core/ids.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { canaryJobName, targets } from '../../core/resources.ts';
+import { elapsed, type Instant, seconds } from '../../core/time.ts';
+import type { OutgoingMessage } from '../../ports/sender.ts';
+import type { JobRow, JobState } from '../job-row.ts';
+
+/**
+ * Creates the message that says "run this job".
+ *
+ * Each time a job is queued, its command gets a message group of its own. So it never waits behind an older command
+ * that SQS still hides, while a copy of it waits behind the original.
+ */
+export function createCommand(job: JobState): OutgoingMessage {
+  const { kind, generation, changedAt: time, queuedVersion: version = 0 } = job;
+  const id = `${job.id}:${job.incarnation}:run-${version}`;
+  const command = { id, sequence: 0, type: `${kind}.run`, version, generation, time, ...job.trace };
+  const message = createMessage(createEnvelope(job, command));
+  return { ...message, groupId: message.id as GroupId };
+}
+
+/** Creates the message that tells consumers how a job has ended. The events of a group share a message group. */
+export function createEventMessage(job: JobRow, event: StoredEvent): OutgoingMessage {
+  return createMessage(createEnvelope(job, event));
+}
+
+/** The canary has a topic of its own, so that consumers never receive its events. */
+export function getEventTarget({ kind }: Pick<JobState, 'kind'>): string {
+  return kind === canaryJobName ? targets.canary : targets.events;
+}
+
+export function createMessage(envelope: Envelope): OutgoingMessage {
+  // JSON allows these two characters, but SQS would replace them (API reference of SendMessage).
+  const body = JSON.stringify(envelope)
+    .replaceAll('\uFFFE', '\\ufffe')
+    .replaceAll('\uFFFF', '\\uffff');
+  return { id: sha256(envelope.id), groupId: toMessageGroupId(envelope.groupid), body };
+}
+
+/** Tells the timer to look at a job whose wait ends before the timer's next run. */
+export interface WakeUp {
+  readonly id: JobId;
+  readonly wakeAt: Instant;
+}
+
+/** SQS delays a message by whole seconds. The timer waits for the rest of the last one. */
+export function createWakeUp({ id, wakeAt }: WakeUp, now: Instant): OutgoingMessage {
+  const delay = seconds(Math.floor(elapsed(now, wakeAt) / 1_000));
+  return { id, groupId: id as string as GroupId, body: JSON.stringify({ id, wakeAt }), delay };
+}
+
+/** Returns `undefined` for any other message. */
+export function parseWakeUp(body: string): WakeUp | undefined {
+  const { id, wakeAt } = Object(tryParseJson(body));
+  const isValid = typeof id === 'string' && /^[\w-]{1,128}$/.test(id) && Number.isFinite(wakeAt);
+  return isValid ? { id: id as JobId, wakeAt } : undefined;
+}

@@ -1,0 +1,73 @@
+import type { JobId } from '../../core/ids.ts';
+import { tables } from '../../core/resources.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Bucket } from '../../ports/bucket.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { createEngine } from '../client/early-send.ts';
+import { changeJob } from '../client/operator-actions.ts';
+import { historyKey } from '../history.ts';
+import { type JobRow, readJobRow } from '../job-row.ts';
+import { getIncarnationPrefix } from '../row-format.ts';
+import { inputPrefix } from '../stored-input.ts';
+
+export type EraseResult =
+  | { readonly kind: 'missing' }
+  | {
+      /** `already`: the row had been erased before, and this call only deleted what remained elsewhere. */
+      readonly kind: 'changed' | 'already';
+      /** How many inputs and results were deleted from S3. */
+      readonly objects: number;
+      /** How many objects only the sweeper may delete. It does so in a later run. */
+      readonly left: number;
+      /** How many records of failed attempts and refused writes were deleted. */
+      readonly rows: number;
+    };
+
+/**
+ * Erases the data of a job that has ended: first in its row, then in S3 and in the table `messages`.
+ *
+ * If a request fails or the process crashes in between, erasing the job again deletes the rest.
+ *
+ * @throws Failure `job-unfinished` if the job has not ended, and the other errors of {@link changeJob}
+ */
+export async function eraseJob(
+  backend: Backend,
+  id: JobId,
+  { reason }: { readonly reason: string },
+): Promise<EraseResult> {
+  const { kind } = await changeJob(createEngine(backend), id, { kind: 'erase', reason });
+  const job = await readJobRow(backend.store, id);
+  // A row that isn't erased now belongs to a new job, which got the key after the old one's retention.
+  if (kind === 'missing' || job?.erasedAt === undefined) return { kind: 'missing' };
+
+  const { objects, left } = await deleteObjects(backend.bucket, job);
+  let rows = 0;
+  const pk = historyKey(id);
+  for await (const { sk } of backend.store.query(tables.messages, { pk })) {
+    const key = { pk, sk: String(sk) };
+    await tryCommit(backend, [{ table: tables.messages, key, when: [], kind: 'delete' }]);
+    rows += 1;
+  }
+  return { kind: kind === 'changed' ? kind : 'already', objects, left, rows };
+}
+
+async function deleteObjects(bucket: Bucket, job: JobRow) {
+  const counts = { objects: 0, left: 0 };
+  for (const prefix of [inputPrefix(job), getIncarnationPrefix(job)])
+    for await (const key of bucket.list(prefix)) {
+      const isDeleted = await deleteIfAllowed(bucket, key);
+      counts[isDeleted ? 'objects' : 'left'] += 1;
+    }
+  return counts;
+}
+
+/** The bucket policy may allow only the sweeper to delete. It finds the erased job in the index `due`. */
+async function deleteIfAllowed(bucket: Bucket, key: string): Promise<boolean> {
+  try {
+    await bucket.delete(key);
+    return true;
+  } catch (error) {
+    if (error instanceof Error && error.name === 'AccessDenied') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,237 @@
+/*
+ * A job's row is the truth. Its index keys, its expiry, and the rows of its group and limit all follow from it.
+ * This file derives them again, after a change of `retention` or a restore from a backup.
+ *
+ * It writes only what differs, and each write is refused if its job has changed. So jobs can run meanwhile.
+ */
+import { forEachConcurrently } from '../../core/concurrency.ts';
+import { isFailure } from '../../core/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import { tables } from '../../core/resources.ts';
+import { entryPrefix, isGroupLine, parseTicket } from '../../core/table-keys.ts';
+import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import { type Backend, overrideBackend } from '../../ports/backend.ts';
+import type { Row, Store, Write } from '../../ports/store.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { batchKey, outcomeField } from '../children/batches.ts';
+import { decideWakeAfterChildren } from '../children/follow-up.ts';
+import { createEngine } from '../client/early-send.ts';
+import { findRetention, readDeployedJobs } from '../define/deployment.ts';
+import { dueIn, findDueAfterFollowUp, hasLeftovers } from '../due.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import {
+  getShard,
+  hasEnded,
+  isJobRow,
+  type JobRow,
+  type JobState,
+  jobRowKey,
+  type Slot,
+  unchangedConditions,
+} from '../job-row.ts';
+import { buildMark, buildTransition, formatListKey } from '../job-writes.ts';
+import { fillSlots } from '../lines/advance-line.ts';
+import { buildCounterRaise, groupCounterKey } from '../lines/counter.ts';
+import {
+  buildSlotWrite,
+  formatHolder,
+  getLine,
+  type Line,
+  parseHolder,
+  slotKey,
+  slotPrefix,
+} from '../lines/line.ts';
+import { repairEntry, repairSlot, rewriteEntry } from '../lines/repair-line.ts';
+import { parseJobRowOrThrow, readWellFormedJob } from '../malformed-rows.ts';
+
+export interface ReindexReport {
+  readonly jobs: number;
+  /** The number of jobs that got other index keys or another expiry. */
+  readonly updatedJobs: number;
+  /** The number of groups and limits in which a row was written or deleted. */
+  readonly repairedLines: number;
+  /** What an operator has to resolve, one sentence each. */
+  readonly problems: readonly string[];
+}
+
+interface Reindex extends Engine {
+  readonly counts: { jobs: number; updatedJobs: number };
+  readonly repairedLines: Set<string>;
+  readonly problems: Set<string>;
+  /** The jobs that hold a turn or a slot, and those that wait for one. */
+  readonly holders: JobId[];
+  readonly waiters: JobId[];
+  /** The lines in which jobs wait, each with its highest ticket if it is a group. */
+  readonly lines: Map<string, Line & { readonly lastTicket: number }>;
+  /** The holders whose slots were freed. After a dry run, their rows still exist. */
+  readonly freedHolders: Set<string>;
+}
+
+const concurrency = 16;
+
+/** @throws Failure `setting-missing` if the backend can't tell the deployed jobs */
+export async function reindexJobs(
+  backend: Backend,
+  { dryRun = false }: { readonly dryRun?: boolean } = {},
+): Promise<ReindexReport> {
+  const run = await startRun(backend, dryRun);
+  const rows = run.store.scan(tables.jobs, { segment: 0, totalSegments: 1 });
+  await forEachConcurrently(rows, concurrency, (row) => visitRow(run, row));
+  // The slots come first. Otherwise a waiting job could get one that another job still holds.
+  await forEachJob(run, run.holders, restoreSlots);
+  await forEachJob(run, run.waiters, restoreEntry);
+  await forEachConcurrently(run.lines.values(), concurrency, async (line) => {
+    if (isGroupLine(line.key)) await restoreCounter(run, line.key, line.lastTicket);
+    if (!dryRun && !(await fillSlots(run, line)))
+      run.problems.add(`the free slots of ${line.key} could not be given out. Run it again`);
+  });
+  return { ...run.counts, repairedLines: run.repairedLines.size, problems: [...run.problems] };
+}
+
+async function startRun(backend: Backend, dryRun: boolean): Promise<Reindex> {
+  const repairedLines = new Set<string>();
+  function observe(event: TelemetryEvent): void {
+    if (event.kind === 'line-repaired') repairedLines.add(event.line);
+  }
+  const store = dryRun ? skipCommits(backend.store) : backend.store;
+  const deployed = await readDeployedJobs(backend)();
+  return {
+    ...createEngine(overrideBackend(backend, { store, observe }), deployed),
+    counts: { jobs: 0, updatedJobs: 0 },
+    repairedLines,
+    problems: new Set(),
+    holders: [],
+    waiters: [],
+    lines: new Map(),
+    freedHolders: new Set(),
+  };
+}
+
+/** Returns a store that reports each write as committed, and changes nothing. */
+function skipCommits(store: Store): Store {
+  return {
+    knows: (table) => store.knows(table),
+    read: (table, key) => store.read(table, key),
+    query: (table, query) => store.query(table, query),
+    scan: (table, position) => store.scan(table, position),
+    commit: async () => ({ kind: 'committed' }),
+  };
+}
+
+async function visitRow(run: Reindex, row: Row): Promise<void> {
+  const key = { pk: String(row['pk']), sk: String(row['sk']) };
+  try {
+    if (isJobRow(row)) await visitJob(run, parseJobRowOrThrow(row));
+    else if (key.sk.startsWith(entryPrefix))
+      await repairEntry(run, { key, job: Object(row['job']) as JobState });
+    else if (key.sk.startsWith(slotPrefix)) {
+      const holder = String(row['holder']);
+      const number = Number(key.sk.slice(slotPrefix.length));
+      if (await repairSlot(run, key.pk, number, holder)) run.freedHolders.add(holder);
+    }
+  } catch (error) {
+    if (!isFailure(error) || !['row-malformed', 'newer-schema'].includes(error.code)) throw error;
+    run.problems.add(error.message);
+  }
+}
+
+async function visitJob(run: Reindex, job: JobRow): Promise<void> {
+  run.counts.jobs += 1;
+  if (job.turn ?? job.slot) run.holders.push(job.id);
+  if (job.entry) run.waiters.push(job.id);
+  const writes = await buildJobWrites(run, job);
+  if (writes.length > 0 && (await tryCommit(run, writes, run.scope)).kind === 'committed')
+    run.counts.updatedJobs += 1;
+}
+
+async function buildJobWrites(run: Reindex, job: JobRow): Promise<readonly Write[]> {
+  const facts = { now: run.clock.now(), retention: findRetention(run.deployed, job.kind) };
+  const listKey = formatListKey(job.kind, job.status === 'failed', getShard(job.id));
+  const isIn = (dueKey: string | undefined) =>
+    job.dueKey === dueKey && job.dueAt !== undefined && job.listKey === listKey;
+  // The follow-up of such a job is still to come, and uses the deployed retention.
+  if (isIn(dueIn('check', job, 0).dueKey) || isIn(dueIn('send', job, 0).dueKey)) return [];
+
+  if (hasLeftovers(job) || (await isFamilyBehind(run, job))) return buildNewFollowUp(run, job);
+  if (!hasEnded(job))
+    return isIn(findDueAfterFollowUp(job, facts).dueKey) ? [] : buildNewFollowUp(run, job);
+  if (job.needsRelay) return buildNewFollowUp(run, job);
+  // The retention of a kind that was removed is unknown, so its jobs keep their expiry.
+  if (!Object.hasOwn(run.deployed, job.kind)) return [];
+  const mark = buildMark(job, { listKey }, facts);
+  return mark ? [mark] : [];
+}
+
+/** Whether a parent still waits although its children have ended, or doesn't know that this child has. */
+async function isFamilyBehind(run: Reindex, job: JobRow): Promise<boolean> {
+  if (job.status === 'waiting') return (await decideWakeAfterChildren(run, job)) !== undefined;
+  const { parent } = job;
+  if (parent === undefined || !hasEnded(job)) return false;
+  const batch = await run.store.read(tables.jobs, batchKey(parent, parent.step, parent.batch));
+  return batch !== undefined && batch[outcomeField(parent.index)] === undefined;
+}
+
+/** A transition that changes nothing makes a job due. An ended job keeps `changedAt`, from which its retention counts. */
+function buildNewFollowUp({ clock }: Reindex, job: JobRow): readonly Write[] {
+  const [write, ...others] = buildTransition(job, { set: {} }, clock.now()).writes;
+  if (!hasEnded(job) || write.kind !== 'update') return [write, ...others];
+  return [{ ...write, set: { ...write.set, changedAt: job.changedAt } }, ...others];
+}
+
+/** Reads each job again, because the scan may have taken long. */
+function forEachJob(
+  run: Reindex,
+  ids: readonly JobId[],
+  task: (run: Reindex, job: JobRow) => Promise<void>,
+): Promise<void> {
+  return forEachConcurrently(ids, concurrency, async (id) => {
+    const job = await readWellFormedJob(run.store, id);
+    if (job !== undefined) await task(run, job);
+  });
+}
+
+async function restoreSlots(run: Reindex, job: JobRow): Promise<void> {
+  for (const slot of [job.turn ?? [], job.slot ?? []].flat()) await restoreSlot(run, job, slot);
+}
+
+async function restoreSlot(run: Reindex, job: JobRow, slot: Slot): Promise<void> {
+  const readHolder = async () => (await run.store.read(tables.jobs, slotKey(slot)))?.['holder'];
+  const own = formatHolder(job, slot);
+  const holder = await readHolder();
+  if (holder === own) return;
+  const when = unchangedConditions(job);
+  const check: Write = { table: tables.jobs, key: jobRowKey(job.id), when, kind: 'check' };
+  const isFree = holder === undefined || run.freedHolders.has(String(holder));
+  if (isFree && (await repair(run, slot.line, [buildSlotWrite(job, slot), check]))) return;
+
+  // The slot may have been passed on since we read the job. Only an unchanged job is in conflict with its holder.
+  const other = await readHolder();
+  if (other === own || (await readWellFormedJob(run.store, job.id))?.version !== job.version)
+    return;
+  const what = isGroupLine(slot.line) ? 'the turn of one group' : 'the same slot of a limit';
+  run.problems.add(
+    `the jobs ${job.id} and ${parseHolder(String(other))} both have ${what}. If they must not run at the same time, cancel one, and run this command again`,
+  );
+}
+
+async function restoreEntry(run: Reindex, job: JobRow): Promise<void> {
+  const { entry } = job;
+  if (entry === undefined) return;
+  const ticket = isGroupLine(entry.pk) ? parseTicket(entry) : 0;
+  const lastTicket = Math.max(ticket, run.lines.get(entry.pk)?.lastTicket ?? 0);
+  run.lines.set(entry.pk, { ...getLine(run.deployed, job, entry.pk), lastTicket });
+  if (!(await run.store.read(tables.jobs, entry))) await rewriteEntry(run, job, entry.pk);
+}
+
+/** Nobody grants a ticket that is above its group's counter, and a new job would get a lower one. */
+async function restoreCounter(run: Reindex, line: string, ticket: number): Promise<void> {
+  const counter = await run.store.read(tables.jobs, { pk: line, sk: groupCounterKey });
+  if (Number(counter?.['last'] ?? 0) < ticket)
+    await repair(run, line, [buildCounterRaise(line, ticket, run.clock.now())]);
+}
+
+async function repair(run: Reindex, line: string, writes: readonly Write[]): Promise<boolean> {
+  const isRepaired = (await tryCommit(run, writes, run.scope)).kind === 'committed';
+  if (isRepaired) run.repairedLines.add(line);
+  return isRepaired;
+}

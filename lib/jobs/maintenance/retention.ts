@@ -1,0 +1,70 @@
+/*
+ * DynamoDB's time to live deletes most jobs when their `retention` is over (due.ts). This file deletes the others: those
+ * with objects, children or a parent. It first marks the job as expired, so that it can't be retried or hand out its
+ * result any more. It deletes the row last, so that the next run finds whatever a crash has left.
+ */
+import { durations, tables } from '../../core/resources.ts';
+import { addDuration, type Instant } from '../../core/time.ts';
+import type { Write } from '../../ports/store.ts';
+import { listNeededKeys } from '../attempt/result-objects.ts';
+import { batchPartition } from '../children/batches.ts';
+import { hasEnded, type JobRow, jobRowKey, readJobRow, unchangedConditions } from '../job-row.ts';
+import { buildUpdate } from '../job-writes.ts';
+import { listAwaitedChildren } from '../steps/records.ts';
+import { inputPrefix } from '../stored-input.ts';
+import type { Sweep } from './sweeper.ts';
+
+/** Expires and deletes a job whose retention is over. Returns false if its row is left to a later run. */
+export async function expireJob(sweep: Sweep, job: JobRow): Promise<boolean> {
+  if (job.expiredAt !== undefined) return deleteJob(sweep, job);
+  const now = sweep.clock.now();
+  if (await isNeededByParent(sweep, job)) {
+    const dueAt = addDuration(now, durations.resweepDelay);
+    await commit(sweep, buildUpdate(job, { dueAt }, unchangedConditions(job)));
+    return false;
+  }
+  if (!(await commit(sweep, buildExpiryWrite(job, now)))) return false;
+  return deleteJob(sweep, { ...job, version: job.version + 1 });
+}
+
+/** A parent reads the rows of its children, and a failed one may do so after a retry. */
+async function isNeededByParent({ store }: Sweep, { parent }: JobRow): Promise<boolean> {
+  const job = parent && (await readJobRow(store, parent.id));
+  if (job === undefined || job.incarnation !== parent?.incarnation) return false;
+  return !hasEnded(job) || (job.status === 'failed' && job.erasedAt === undefined);
+}
+
+/** DynamoDB refuses the write if an operator has retried the job since it was read, and refuses the retry after it. */
+export function buildExpiryWrite(job: JobRow, now: Instant): Write {
+  const { erasedAt = now, eraseReason = 'its retention is over' } = job;
+  const fields = { expiredAt: now, erasedAt, eraseReason };
+  return { ...buildUpdate(job, fields, unchangedConditions(job)), add: { version: 1 } };
+}
+
+/** Every key contains the job's incarnation. So a slow sweeper deletes nothing of a new job with the same key. */
+async function deleteJob(sweep: Sweep, job: JobRow): Promise<boolean> {
+  for await (const key of listObjects(sweep, job)) {
+    if (sweep.isOutOfTime()) return false;
+    await sweep.bucket.delete(key, sweep.scope);
+  }
+  const pk = batchPartition(job);
+  if (listAwaitedChildren(job).length > 0)
+    for await (const { sk } of sweep.store.query(tables.jobs, { pk })) {
+      const key = { pk, sk: String(sk) };
+      const write: Write = { table: tables.jobs, key, when: [], kind: 'delete' };
+      if (sweep.isOutOfTime() || !(await commit(sweep, write))) return false;
+    }
+  const when = unchangedConditions(job);
+  return commit(sweep, { table: tables.jobs, key: jobRowKey(job.id), when, kind: 'delete' });
+}
+
+/** The row names its objects, which saves S3's price for a listing. Only the inputs before a correction need one. */
+async function* listObjects({ bucket }: Sweep, job: JobRow): AsyncGenerator<string> {
+  yield* listNeededKeys(job);
+  if (job.originalInputHash !== undefined) yield* bucket.list(inputPrefix(job));
+  else if (job.inputKey?.startsWith(inputPrefix(job))) yield job.inputKey;
+}
+
+async function commit({ store, scope }: Sweep, write: Write): Promise<boolean> {
+  return (await store.commit([write], scope)).kind === 'committed';
+}

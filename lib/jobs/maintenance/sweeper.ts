@@ -1,0 +1,200 @@
+import type { Handler } from '../../batch/sqs-handler.ts';
+import { ignoreObserverErrors, traceInvocation } from '../../batch/telemetry.ts';
+import { classifyOwnError } from '../../core/classify/classify-own-error.ts';
+import { forEachConcurrently } from '../../core/concurrency.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { InvocationScope } from '../../core/invocation-scope.ts';
+import { dueIndex, durations, tables } from '../../core/resources.ts';
+import { addDuration, days, elapsed, type Instant, seconds } from '../../core/time.ts';
+import { isNearDeadline, LambdaInvocationScope } from '../../invocation/handler-context.ts';
+import type { Backend, DeployedJobs } from '../../ports/backend.ts';
+import type { Row } from '../../ports/store.ts';
+import { isOrphan, listNeededKeys, parseCandidateKey } from '../attempt/result-objects.ts';
+import { findRetention, readDeployedJobs } from '../define/deployment.ts';
+import { listDueKeys } from '../due.ts';
+import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../job-row.ts';
+import { buildMark, buildPostponement } from '../job-writes.ts';
+import { parseJobRowOrReport, readJobOrThrow } from '../malformed-rows.ts';
+import { getIncarnationPrefix } from '../row-format.ts';
+import { findUploadedInput, inputPrefix } from '../stored-input.ts';
+import type { ChangedFields } from '../transitions.ts';
+import { expireJob } from './retention.ts';
+
+/** What one run of the sweeper did. */
+export interface SweepReport {
+  /** How many orphans it found. */
+  readonly found: number;
+  /** How many of them it deleted. */
+  readonly deleted: number;
+  /** How many objects remain, because they can still become a result or could not be deleted. */
+  readonly left: number;
+  /** How many jobs it could not sweep. Each is reported as `sweep-failed` or `row-malformed`, and stays due. */
+  readonly failed: number;
+  /** How many jobs it deleted because their `retention` was over. Their objects don't count as orphans. */
+  readonly expired: number;
+}
+
+/** The sweeper stops this long before its deadline, and leaves the remaining jobs to its next run. */
+const deadlineMargin = seconds(5);
+
+/** A job with more orphans takes several runs, so that it doesn't use up the time of the others. */
+const maxOrphansPerJob = 1_000;
+
+/** All 8 shards together stay within the 50 sockets of an AWS SDK client. */
+const concurrencyPerShard = 6;
+
+/**
+ * Creates the Lambda handler that cleans up after ended jobs. It deletes *orphans*, which are uploaded objects that no
+ * job needs, and the jobs with objects or children whose `retention` is over.
+ *
+ * The handler works on any schedule, and several invocations can run at the same time.
+ */
+export function sweepHandler(backend: Backend): Handler<unknown, SweepReport> {
+  const { store, bucket, clock } = backend;
+  const observe = ignoreObserverErrors(backend.observe);
+  const getDeployedJobs = readDeployedJobs(backend);
+  return traceInvocation(observe, async (_event, context) => {
+    const report = { found: 0, deleted: 0, left: 0, failed: 0, expired: 0 };
+    const scope = new LambdaInvocationScope(context, clock);
+    const isOutOfTime = () => isNearDeadline(context, deadlineMargin);
+    const deployed = await getDeployedJobs();
+    const sweep = { store, bucket, clock, observe, deployed, isOutOfTime, scope, report };
+    const shards = listDueKeys('clean').map((dueKey) => sweepShard(sweep, dueKey));
+    // A shard that can't be read fails the invocation only after the others have finished and were counted.
+    await Promise.allSettled(shards);
+    if (report.expired > 0)
+      observe({ kind: 'jobs-deleted', at: clock.now(), count: report.expired });
+    if (report.deleted > 0)
+      observe({ kind: 'orphans-collected', at: clock.now(), count: report.deleted });
+    await Promise.all(shards);
+    return report;
+  });
+}
+
+/** One invocation of the sweeper, and what it has done so far. */
+export interface Sweep extends Pick<Backend, 'store' | 'bucket' | 'clock' | 'observe'> {
+  readonly deployed: DeployedJobs;
+  readonly scope: InvocationScope;
+  readonly report: Record<keyof SweepReport, number>;
+  isOutOfTime(): boolean;
+}
+
+function sweepShard(sweep: Sweep, dueKey: string): Promise<void> {
+  return forEachConcurrently(findDueRows(sweep, dueKey), concurrencyPerShard, (entry) => {
+    const inputKey = findUploadedInput(entry);
+    const work = inputKey ? sweepInput(sweep, entry, inputKey) : sweepJob(sweep, entry);
+    return work.catch((error: unknown) => reportFailedSweep(sweep, parseJobId(entry), error));
+  });
+}
+
+async function* findDueRows(sweep: Sweep, dueKey: string): AsyncGenerator<Row> {
+  const now = sweep.clock.now();
+  let isFirst = true;
+  const query = { index: dueIndex.index, pk: dueKey, endAt: now };
+  for await (const entry of sweep.store.query(tables.jobs, query)) {
+    const oldest = elapsed(entry['dueAt'] as Instant, now);
+    if (isFirst && oldest >= days(1)) sweep.observe({ kind: 'jobs-overdue', at: now, oldest });
+    isFirst = false;
+    if (sweep.isOutOfTime()) return;
+    yield entry;
+  }
+}
+
+/** Deletes a large input that was uploaded a day ago, unless its job has it. See stored-input.ts. */
+async function sweepInput(sweep: Sweep, entry: Row, inputKey: string): Promise<void> {
+  const { store, bucket, scope, report } = sweep;
+  const job = await readJobOrThrow(store, parseJobId(entry));
+  if (job?.inputKey !== inputKey) {
+    report.found += 1;
+    await bucket.delete(inputKey, scope);
+    report.deleted += 1;
+  }
+  const key = { pk: String(entry['pk']), sk: String(entry['sk']) };
+  await store.commit([{ table: tables.jobs, key, when: [], kind: 'delete' }], scope);
+}
+
+async function sweepJob(sweep: Sweep, entry: Row): Promise<void> {
+  const { store, clock, scope, report } = sweep;
+  const now = clock.now();
+  // The index can be out of date, so the row itself decides.
+  const row = await store.read(tables.jobs, jobRowKey(parseJobId(entry)));
+  if (row === undefined || row['dueKey'] !== entry['dueKey'] || Number(row['dueAt']) > now) return;
+  // A malformed row could make the job's result look like an orphan.
+  const job = parseJobRowOrReport(sweep, row);
+  if (job === undefined || !hasEnded(job)) {
+    report.failed += 1;
+    await store.commit([buildPostponement(row, addDuration(now, durations.resweepDelay))], scope);
+    return;
+  }
+  await cleanUp(sweep, job, now);
+}
+
+async function cleanUp(sweep: Sweep, job: JobRow, now: Instant): Promise<void> {
+  if (job.mayHaveOrphans) {
+    if (await deleteOrphans(sweep, job)) await mark(sweep, job, countSweep(job, now));
+    return;
+  }
+  const retention = findRetention(sweep.deployed, job.kind) ?? Number.POSITIVE_INFINITY;
+  // If the retention was raised or removed since the job ended, the mark finds its new time.
+  if (job.expiredAt === undefined && elapsed(job.changedAt, now) < retention)
+    await mark(sweep, job, {});
+  else if (await expireJob(sweep, job)) sweep.report.expired += 1;
+}
+
+/** A job is swept twice, because an upload may still be in flight during the first sweep. */
+export function countSweep({ sweptAt }: JobRow, now: Instant): ChangedFields {
+  if (sweptAt === undefined) return { sweptAt: now };
+  const isSecond = elapsed(sweptAt, now) >= durations.resweepDelay;
+  return isSecond ? { mayHaveOrphans: undefined, sweptAt: undefined } : {};
+}
+
+async function mark(sweep: Sweep, job: JobRow, done: ChangedFields): Promise<void> {
+  const retention = findRetention(sweep.deployed, job.kind);
+  const write = buildMark(job, done, { now: sweep.clock.now(), retention });
+  if (write !== undefined) await sweep.store.commit([write], sweep.scope);
+}
+
+function reportFailedSweep({ clock, observe, report }: Sweep, id: JobId, error: unknown): void {
+  const { failure } = classifyOwnError(error);
+  // The invocation has timed out, which is no fault of this job.
+  if (failure.code === 'invocation-over') throw error;
+  report.failed += 1;
+  observe({ kind: 'sweep-failed', at: clock.now(), job: id, failure });
+}
+
+/** Returns whether it got through all objects. If one can't be deleted, it deletes the others before it throws. */
+async function deleteOrphans(sweep: Sweep, job: JobRow): Promise<boolean> {
+  const { bucket, scope, report } = sweep;
+  const errors: unknown[] = [];
+  let found = 0;
+  let isFinished = true;
+  for await (const { key, mayDelete } of listObjects(sweep, job)) {
+    isFinished = found < maxOrphansPerJob && !sweep.isOutOfTime();
+    if (!isFinished) break;
+    if (!mayDelete) {
+      report.left += 1;
+      continue;
+    }
+    found += 1;
+    report.found += 1;
+    try {
+      await bucket.delete(key, scope);
+      report.deleted += 1;
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  report.left += errors.length;
+  if (errors.length > 0) throw errors[0];
+  return isFinished;
+}
+
+/** Lists a job's uploads except those that it needs. If an operator erased its data, it lists the inputs too. */
+async function* listObjects({ bucket }: Sweep, job: JobRow) {
+  const neededKeys = new Set(listNeededKeys(job));
+  for await (const key of bucket.list(getIncarnationPrefix(job)))
+    if (!neededKeys.has(key) && parseCandidateKey(key))
+      yield { key, mayDelete: isOrphan(key, job) };
+  if (job.erasedAt !== undefined)
+    for await (const key of bucket.list(inputPrefix(job))) yield { key, mayDelete: true };
+}

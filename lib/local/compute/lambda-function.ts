@@ -1,0 +1,191 @@
+import type { Handler } from '../../batch/sqs-handler.ts';
+import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
+import { withClock } from '../../invocation/system-clock.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { createLambdaContext } from '../../worker/lambda-protocol.ts';
+import { FaultGate } from '../faults/fault-gate.ts';
+import type { FaultInjector } from '../faults/faults.ts';
+import { type EffectListener, type MemoryBackend, recordEffects } from '../recorder.ts';
+import { runInSandbox } from '../time/test-clock.ts';
+import type { ActivityCounter } from '../time/time-driver.ts';
+import { createSandboxBackend, type SandboxContext } from './sandbox.ts';
+
+/** Creates the handler of a new sandbox, as a cold start does. */
+export type CreateHandler<Event, Response = unknown> = (
+  backend: Backend,
+  gate: FaultGate,
+) => Handler<Event, Response>;
+
+export interface LambdaFunctionSettings<Event, Response> {
+  readonly name: string;
+  readonly createHandler: CreateHandler<Event, Response>;
+  readonly workers: number;
+  readonly timeout: Duration;
+  /** Such a function runs no code that could be slow, so it doesn't make the time driver wait for a hanging handler again. */
+  readonly isBuiltIn?: boolean;
+  readonly backend: MemoryBackend;
+  readonly faults: FaultInjector;
+  readonly activity: ActivityCounter;
+  readonly clockSkews?: readonly number[];
+  readonly latency?: (() => Duration | undefined) | undefined;
+  readonly onEffect?: EffectListener | undefined;
+}
+
+export interface SandboxStatus<Event> {
+  /** For example `relay 1`, and `relay 1 (2)` for its replacement. */
+  readonly name: string;
+  readonly worker: number;
+  readonly state: 'idle' | 'working' | 'frozen';
+  /** Whether the sandbox was frozen at its timeout, and so became a zombie. */
+  readonly hasTimedOut: boolean;
+  /** The event of the last invocation. */
+  readonly event: Event | undefined;
+}
+
+interface Sandbox<Event, Response> {
+  readonly name: string;
+  readonly gate: FaultGate;
+  readonly handler: Handler<Event, Response>;
+  /** Counts this sandbox and the earlier ones of its worker. */
+  readonly coldStarts: number;
+  isRunning: boolean;
+  event?: Event;
+}
+
+/**
+ * A Lambda function with a fixed number of workers, each with one sandbox (Lambda's execution environment).
+ *
+ * A sandbox that crashes or times out is replaced. If it is frozen at its timeout, it survives as a zombie: it has been
+ * replaced, but its code continues after the thaw.
+ */
+export class LambdaFunction<Event = unknown, Response = unknown> {
+  readonly name: string;
+  readonly #settings: LambdaFunctionSettings<Event, Response>;
+  readonly #sandboxes: Sandbox<Event, Response>[] = [];
+  readonly #zombies = new Set<Sandbox<Event, Response>>();
+
+  constructor(settings: LambdaFunctionSettings<Event, Response>) {
+    this.name = settings.name;
+    this.#settings = settings;
+    for (let worker = 1; worker <= settings.workers; worker++) this.#startSandbox(worker);
+  }
+
+  /** Runs the handler in a free sandbox. Rejects if there is none, or if the handler throws, crashes or times out. */
+  async invoke(event: Event): Promise<Response> {
+    const { activity } = this.#settings;
+    const sandbox = this.#sandboxes.find(isFree);
+    if (sandbox === undefined) throw new Error(`${this.name} is throttled: all workers are busy`);
+    activity.count += 1;
+    sandbox.isRunning = true;
+    sandbox.event = event;
+    sandbox.gate.resume();
+    try {
+      return await this.#runWithTimeout(sandbox, event);
+    } finally {
+      activity.count += 1;
+      sandbox.isRunning = false;
+      if (sandbox.gate.state === 'open') sandbox.gate.suspend();
+      else this.#startSandbox(sandbox.gate.worker);
+    }
+  }
+
+  freeWorkers(): number {
+    return this.#sandboxes.filter(isFree).length;
+  }
+
+  /** Whether any handler, even a zombie, can make progress while the clock stands still. */
+  isBusy(hasOpenResource = false): boolean {
+    const running = this.#sandboxes.filter(({ isRunning }) => isRunning);
+    return [...running, ...this.#zombies].some(({ gate }) => gate.canProgress(hasOpenResource));
+  }
+
+  sandboxes(): readonly SandboxStatus<Event>[] {
+    return [...this.#sandboxes, ...this.#zombies].map((sandbox) => {
+      const { name, gate, event } = sandbox;
+      const hasTimedOut = this.#zombies.has(sandbox);
+      const status = { name, worker: gate.worker, event, hasTimedOut };
+      if (gate.state === 'frozen') return { ...status, state: 'frozen' };
+      return { ...status, state: hasTimedOut || sandbox.isRunning ? 'working' : 'idle' };
+    });
+  }
+
+  /** Kills all sandboxes, which also cancels their alarms. */
+  close(): void {
+    for (const { gate } of [...this.#sandboxes, ...this.#zombies]) gate.kill();
+  }
+
+  #startSandbox(worker: number): void {
+    const coldStarts = (this.#sandboxes[worker - 1]?.coldStarts ?? 0) + 1;
+    const { name, gate, backend } = createSandbox(this.#settings, worker, coldStarts);
+    const ownHandler = this.#settings.createHandler(backend, gate);
+    const handler: Handler<Event, Response> = (event, lambdaContext) =>
+      ownHandler(event, withClock(lambdaContext, backend.clock));
+    this.#sandboxes[worker - 1] = { name, gate, handler, coldStarts, isRunning: false };
+  }
+
+  /** Settles as soon as the handler ends, the timeout expires or the sandbox is killed. */
+  #runWithTimeout(sandbox: Sandbox<Event, Response>, event: Event): Promise<Response> {
+    const { gate, name: actor } = sandbox;
+    const { backend, timeout, onEffect } = this.#settings;
+    const { clock } = backend;
+    const deadline = addDuration(clock.now(), timeout);
+    return new Promise((resolve, reject) => {
+      const abort = (reason: 'crashed' | 'timed out') => {
+        onEffect?.({ kind: 'invocation-lost', time: clock.now(), actor, reason });
+        reject(new Error(`${this.name} ${reason}`));
+      };
+      const cleanUp = () => {
+        cancelTimeout();
+        unsubscribe();
+        this.#zombies.delete(sandbox);
+      };
+      const cancelTimeout = clock.alarm(deadline, () => {
+        abort('timed out');
+        if (gate.state === 'frozen') {
+          this.#zombies.add(sandbox);
+        } else {
+          cleanUp();
+          gate.kill();
+        }
+      });
+      const unsubscribe = gate.onKill(() => {
+        cleanUp();
+        abort('crashed');
+      });
+
+      const response = this.#callHandler(sandbox, event, deadline);
+      response.then(cleanUp, cleanUp);
+      response.then(resolve, (error) =>
+        reject(error instanceof Error ? error : new Error(String(error))),
+      );
+    });
+  }
+
+  /** This method is async, so that a handler that throws synchronously causes a rejection too. */
+  async #callHandler({ gate, handler }: Sandbox<Event, Response>, event: Event, deadline: Instant) {
+    const { clock, random } = this.#settings.backend;
+    const names = { functionName: this.name, requestId: random.ulid(), logStreamName: 'local' };
+    const context = createLambdaContext(names, () => elapsed(clock.now(), deadline));
+    if (!this.#settings.isBuiltIn) gate.beginInvocation();
+    return runInSandbox(gate, () => handler(event, context));
+  }
+}
+
+/** Creates the gate and the backend of a worker. `starts` counts this sandbox and the worker's earlier ones. */
+export function createSandbox(
+  settings: Omit<LambdaFunctionSettings<never, never>, 'createHandler' | 'timeout'>,
+  worker: number,
+  starts: number,
+): { name: string; gate: FaultGate; backend: Backend; context: SandboxContext } {
+  const { faults, activity, latency, clockSkews, onEffect } = settings;
+  const gate = new FaultGate(settings.name, worker, faults, activity);
+  const name = starts === 1 ? gate.name : `${gate.name} (${starts})`;
+  const clockSkew = Math.round(clockSkews?.[worker - 1] ?? 0);
+  const context = { gate, faults, clock: settings.backend.clock, clockSkew, latency };
+  const backend = createSandboxBackend(recordEffects(settings.backend, name, onEffect), context);
+  return { name, gate, backend, context };
+}
+
+function isFree<Event, Response>({ isRunning, gate }: Sandbox<Event, Response>): boolean {
+  return !isRunning && (gate.state === 'open' || gate.state === 'suspended');
+}

@@ -1,0 +1,151 @@
+/*
+ * On AWS, EventBridge rules invoke the built-in functions at fixed intervals. The rules here leave out the invocations
+ * that would find nothing to do, so that days without work pass at almost no cost.
+ */
+
+import { canaryJobName, dueIndex, durations, tables } from '../../core/resources.ts';
+import { type Duration, hours, type Instant, minutes } from '../../core/time.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Schedule } from '../../timer/schedule.ts';
+import { decideScheduleStep, parseScheduleRow, scheduleRowKey } from '../../timer/submit-ticks.ts';
+import type { LocalParts } from '../assemble.ts';
+import { commandQueueName } from '../queue-definitions.ts';
+import { AlarmSet } from '../time/virtual-clock.ts';
+import { LambdaFunction } from './lambda-function.ts';
+
+interface Rule {
+  readonly interval: Duration;
+  /** Returns the time from which the function has work, as the tables are now. */
+  findDueTime(): number;
+  invoke(): void;
+}
+
+const never = Number.POSITIVE_INFINITY;
+
+/** Starts all recurring work of an environment. Close the result to stop it. */
+export function startRules(parts: LocalParts): AlarmSet {
+  const { clock, store } = parts;
+  const alarms = new AlarmSet(clock);
+  for (const createRule of [createSweeperRule, createTimerRule, createScheduleRule]) {
+    const checkAgain = startRule(createRule(parts), clock, alarms);
+    store.listen(tables.jobs, checkAgain);
+    store.listen(tables.messages, checkAgain);
+  }
+  alarms.repeat(hours(6), () => store.deleteExpired(clock.now() / 1_000));
+  // One function both sends the canary and receives it from the queue.
+  const canary = parts.queueWorkers.get(commandQueueName(canaryJobName))?.lambda;
+  if (canary instanceof LambdaFunction)
+    alarms.repeat(durations.canaryInterval, () => invoke(canary));
+  return alarms;
+}
+
+/** Checks a rule at the end of each interval in which it may be due. Call the result when its due time may have changed. */
+function startRule(rule: Rule, clock: Clock, alarms: AlarmSet): () => void {
+  const start = clock.now();
+  let nextCheck = { time: never, cancel() {} };
+
+  function planCheck(dueTime: number): void {
+    const intervals = Math.ceil((Math.max(dueTime, clock.now() + 1) - start) / rule.interval);
+    const time = (start + intervals * rule.interval) as Instant;
+    if (time >= nextCheck.time) return;
+    nextCheck.cancel();
+    nextCheck = { time, cancel: alarms.add(time, check) };
+  }
+
+  function check(): void {
+    const dueTime = rule.findDueTime();
+    nextCheck.time = never;
+    planCheck(dueTime);
+    if (dueTime <= clock.now()) rule.invoke();
+  }
+
+  check();
+  return () => planCheck(clock.now());
+}
+
+function createSweeperRule(parts: LocalParts): Rule {
+  return {
+    interval: parts.hooks.sweepInterval ?? minutes(15),
+    findDueTime: () =>
+      Math.min(
+        ...listFirstDueRows(parts).map(({ partition, dueAt }) =>
+          partition === 'clean' ? dueAt : never,
+        ),
+      ),
+    invoke: () => invoke(parts.sweeper),
+  };
+}
+
+function createTimerRule(parts: LocalParts): Rule {
+  const { clock, deployed } = parts;
+  let lastRun = Number.NEGATIVE_INFINITY;
+
+  const isRead = ({ partition, kind }: DueRow) =>
+    partition !== 'clean' && (kind === undefined || Object.hasOwn(deployed, kind));
+
+  function findTime({ partition, dueAt }: DueRow): number {
+    if (partition === 'wake') return dueAt - durations.timerLookAhead;
+    if (partition === 'held') return dueAt >= lastRun ? dueAt : findNextAudit(clock.now());
+    if (partition !== 'blocked') return dueAt;
+    return findNextAudit(Math.max(clock.now(), dueAt + durations.auditInterval));
+  }
+
+  return {
+    interval: durations.timerInterval,
+    findDueTime: () => Math.min(...listFirstDueRows(parts).filter(isRead).map(findTime)),
+    invoke() {
+      if (parts.faults.isDown('timer')) return;
+      lastRun = clock.now();
+      invoke(parts.timer);
+    },
+  };
+}
+
+/** Returns the start of the hour whose first minute has not passed at this time. */
+function findNextAudit(time: number): number {
+  const { auditInterval, timerInterval } = durations;
+  return Math.ceil((time - timerInterval + 1) / auditInterval) * auditInterval;
+}
+
+function createScheduleRule(parts: LocalParts): Rule {
+  const interval = durations.timerInterval;
+  return {
+    interval,
+    findDueTime() {
+      const times = parts.schedules.map((schedule) => findScheduleDueTime(parts, schedule));
+      // An invocation waits for the ticks that become due before the next one.
+      return Math.min(...times) - interval + 1;
+    },
+    invoke() {
+      if (!parts.faults.isDown('timer')) invoke(parts.scheduler);
+    },
+  };
+}
+
+export function findScheduleDueTime(
+  { store, clock }: LocalParts,
+  schedule: Schedule,
+  now: Instant = clock.now(),
+): Instant {
+  const row = store.rawRow(tables.messages, scheduleRowKey(schedule.job.name, schedule.name));
+  return decideScheduleStep(schedule, parseScheduleRow(row), now).time;
+}
+
+interface DueRow {
+  readonly partition: string | undefined;
+  readonly kind: string | undefined;
+  readonly dueAt: number;
+}
+
+/** Describes the first row in each shard of the index `due`. */
+function listFirstDueRows({ store }: LocalParts): readonly DueRow[] {
+  return store.firstIndexRows(tables.jobs, dueIndex.index).map(({ dueKey, dueAt }) => {
+    const [partition, kind] = String(dueKey).split('#').slice(0, -1);
+    return { partition, kind, dueAt: Number(dueAt) };
+  });
+}
+
+/** If the invocation is throttled or fails, the next one does its work. */
+function invoke<Event>(lambda: LambdaFunction<Event>, event = {} as Event): void {
+  if (lambda.freeWorkers() > 0) lambda.invoke(event).catch(() => {});
+}

@@ -1,0 +1,349 @@
+import { queueNameFromArn } from '../../batch/sqs-messages.ts';
+import { permanent } from '../../core/failure.ts';
+import type { InvocationScope } from '../../core/invocation-scope.ts';
+import { markAsOwn } from '../../core/own-errors.ts';
+import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
+import type { Attempt } from '../../jobs/define/define-job.ts';
+import type { Backend } from '../../ports/backend.ts';
+import type { Bucket, CreateResult } from '../../ports/bucket.ts';
+import type { Clock, Random } from '../../ports/clock.ts';
+import type { EntryResult, Receiver } from '../../ports/receiver.ts';
+import type { Sender } from '../../ports/sender.ts';
+import {
+  type CommitResult,
+  contentionFailure,
+  maxSends,
+  pickResendDelay,
+  type Row,
+  type RowQuery,
+  type Store,
+  type Write,
+} from '../../ports/store.ts';
+import type { Visibility } from '../../ports/visibility.ts';
+import type { MemoryStore } from '../dynamodb/memory-store.ts';
+import { type HeldRow, RowHeldError, releaseGradually } from '../dynamodb/open-transaction.ts';
+import type { FaultGate } from '../faults/fault-gate.ts';
+import { type FaultPoint, findCommitPoints, findUploadPoints } from '../faults/fault-points.ts';
+import type { FaultInjector, Service } from '../faults/faults.ts';
+
+export interface SandboxContext {
+  readonly gate: FaultGate;
+  readonly faults: FaultInjector;
+  /** The environment's clock, without skew. */
+  readonly clock: Clock;
+  /** Milliseconds by which the sandbox's clock is ahead. */
+  readonly clockSkew: number;
+  readonly latency?: (() => Duration | undefined) | undefined;
+}
+
+interface SandboxBackend extends Backend {
+  readonly gate: FaultGate;
+}
+
+interface ServiceCall<T> {
+  readonly service: Service;
+  readonly points?: readonly FaultPoint[];
+  send(): Promise<T>;
+  /** Creates the result for a lost response. Calls that are safe to repeat leave it out, and never lose a response. */
+  readonly onLostResponse?: (response?: T) => T;
+  /** Creates the result during an outage. Without it, the call throws. */
+  readonly onOutage?: () => T;
+}
+
+/** Wraps the backend for one sandbox, so that its calls pass the sandbox's gate and are subject to injected faults. */
+export function createSandboxBackend(backend: Backend, sandbox: SandboxContext): SandboxBackend {
+  return {
+    gate: sandbox.gate,
+    store: wrapStore(backend.store, sandbox, backend.random),
+    bucket: wrapBucket(backend.bucket, sandbox),
+    sender: wrapSender(backend.sender, sandbox),
+    visibility: wrapVisibility(backend.visibility, sandbox),
+    clock: wrapClock(sandbox),
+    random: backend.random,
+    observe: backend.observe,
+  };
+}
+
+/**
+ * Kills a worker from inside its handler, as running out of memory would. The promise never resolves, and the worker's
+ * batch returns after the visibility timeout.
+ *
+ * @param worker - the argument of a job's `run`, or the backend that `startLocal` passed to a handler's factory
+ * @throws Failure `fault-invalid` for anything else
+ */
+export async function crashWorker(
+  worker: Backend | Pick<Attempt<unknown>, 'context'>,
+): Promise<never> {
+  const { gate }: Partial<SandboxBackend> = Object(worker);
+  if (gate === undefined)
+    throw permanent(
+      'fault-invalid',
+      "this belongs to no local worker. Pass the argument of your job's run, or the backend that startLocal gave to your handler",
+    );
+  gate.kill();
+  return new Promise(() => {});
+}
+
+function wrapStore(store: Store, sandbox: SandboxContext, random: Random): Store {
+  return {
+    knows: (table) => store.knows(table),
+    read: (table, key) =>
+      callService(sandbox, { service: 'dynamodb', send: () => store.read(table, key) }),
+    async commit(writes, scope) {
+      for (let sends = 1; !isClosed(scope); sends++) {
+        const result = await sendCommit(store, writes, sandbox, random).catch(ignoreHeldRow);
+        if (result !== undefined) return result;
+        if (sends === maxSends) throw contentionFailure('conflict', writes);
+        await sleepAndPass(sandbox, pickResendDelay(sends, random));
+      }
+      return store.commit(writes, scope);
+    },
+    query: (table, query) => requestPages(sandbox, store.query(table, query), query),
+    scan: (table, segment) => streamItems(sandbox, 'dynamodb', store.scan(table, segment)),
+  };
+}
+
+/** @throws RowHeldError if the commit meets an open transaction */
+async function sendCommit(
+  store: Pick<MemoryStore, 'commit'>,
+  writes: readonly Write[],
+  sandbox: SandboxContext,
+  random: Random,
+): Promise<CommitResult> {
+  const { faults, gate, clock } = sandbox;
+  const points = findCommitPoints(writes);
+  let transactionEnd: Instant | undefined;
+
+  function split() {
+    const fault = faults.trigger('splitTransaction', points, gate.name);
+    if (fault === undefined) return undefined;
+    transactionEnd = addDuration(clock.now(), fault.delay);
+    return (rows: readonly HeldRow[]) => releaseGradually(rows, fault.delay, clock, random);
+  }
+
+  const result = await callService<CommitResult>(sandbox, {
+    service: 'dynamodb',
+    points,
+    async send() {
+      if (faults.trigger('conflict', points, gate.name))
+        throw contentionFailure('conflict', writes);
+      return store.commit(writes, undefined, { split });
+    },
+    onLostResponse: () => ({ kind: 'unconfirmed' }),
+  });
+  // A caller whose response is lost goes on at once, and can meet its own transaction.
+  if (result.kind === 'committed' && transactionEnd !== undefined && transactionEnd > clock.now())
+    await sleepAndPass(sandbox, elapsed(clock.now(), transactionEnd));
+  return result;
+}
+
+function ignoreHeldRow(error: unknown): undefined {
+  if (!(error instanceof RowHeldError)) throw error;
+}
+
+/** Makes a request of each page. The store reads a page when it is asked for its first row. */
+async function* requestPages(sandbox: SandboxContext, rows: AsyncIterable<Row>, query: RowQuery) {
+  const { limit = Number.POSITIVE_INFINITY, pageSize = limit } = query;
+  const iterator = rows[Symbol.asyncIterator]();
+  const send = () => iterator.next();
+  for (let index = 0; index < limit; index++) {
+    const isNewPage = index % pageSize === 0;
+    const next = await (isNewPage ? callService(sandbox, { service: 'dynamodb', send }) : send());
+    if (next.done) return;
+    yield next.value;
+  }
+}
+
+/**
+ * If the invocation has ended, the adapter gets its scope and refuses the call. Otherwise it gets none: the request
+ * counts as sent, and arrives even after a long freeze. Then only the conditions of the write protect the data.
+ */
+function isClosed(scope: InvocationScope | undefined): boolean {
+  return scope?.isOpen() === false;
+}
+
+function wrapBucket(bucket: Bucket, sandbox: SandboxContext): Bucket {
+  const service = 's3';
+  return {
+    name: bucket.name,
+    create: (key, chunks, metadata) =>
+      callService<CreateResult>(sandbox, {
+        service,
+        points: findUploadPoints(key),
+        send: () => bucket.create(key, streamItems(sandbox, service, chunks), metadata),
+        onLostResponse(response) {
+          if (response?.kind !== 'created') return { kind: 'unconfirmed' };
+          // The uploader knows the size and checksum of its bytes without a response.
+          const { size, checksum } = response.stored;
+          return { kind: 'unconfirmed', sent: { size, checksum } };
+        },
+      }),
+    head: (key) => callService(sandbox, { service, send: () => bucket.head(key) }),
+    open: (key) => streamItems(sandbox, service, bucket.open(key)),
+    url: (key, expiresIn) => bucket.url(key, expiresIn),
+    list: (prefix) => streamItems(sandbox, service, bucket.list(prefix)),
+    delete(key, scope) {
+      if (isClosed(scope)) return bucket.delete(key, scope);
+      return callService(sandbox, { service, points: ['sweep'], send: () => bucket.delete(key) });
+    },
+  };
+}
+
+function wrapSender(sender: Sender, sandbox: SandboxContext): Sender {
+  return {
+    knows: (target) => sender.knows(target),
+    countMessages: (target) =>
+      callService(sandbox, {
+        service: 'sqs',
+        send: () => sender.countMessages(target),
+        onOutage: () => undefined,
+      }),
+    send(target, messages, scope) {
+      if (isClosed(scope)) return sender.send(target, messages, scope);
+      const failAll = (reason: string) => messages.map(() => ({ kind: 'outage' as const, reason }));
+      return callService(sandbox, {
+        service: 'sqs',
+        points: ['publish'],
+        send: () => sender.send(target, messages),
+        onLostResponse: () => failAll('the response was lost'),
+        onOutage: () => failAll('sqs is unavailable'),
+      });
+    },
+  };
+}
+
+function wrapVisibility(visibility: Visibility, sandbox: SandboxContext): Visibility {
+  return {
+    changeVisibility: (queue, changes) =>
+      callService(sandbox, {
+        service: 'sqs',
+        send: () => visibility.changeVisibility(queue, changes),
+        onOutage: () => changes.map(() => 'outage' as const),
+      }),
+  };
+}
+
+export function wrapReceiver(receiver: Receiver, sandbox: SandboxContext): Receiver {
+  const service = 'sqs';
+  const queue = queueNameFromArn(receiver.arn);
+  const deleteOne = async (handle: string): Promise<readonly EntryResult[]> =>
+    sandbox.faults.trigger('deliverTwice', [queue], queue) ? ['done'] : receiver.delete([handle]);
+  return {
+    ...receiver,
+    receive: (request) => callService(sandbox, { service, send: () => receiver.receive(request) }),
+    delete: (handles) =>
+      callService(sandbox, {
+        service,
+        send: async () => (await Promise.all(handles.map(deleteOne))).flat(),
+      }),
+    changeVisibility: (changes) =>
+      callService(sandbox, { service, send: () => receiver.changeVisibility(changes) }),
+  };
+}
+
+/** Adds the clock skew, and cancels alarms and sleeps when the sandbox is killed. */
+function wrapClock(sandbox: SandboxContext): Clock {
+  const { gate, clock, clockSkew } = sandbox;
+  return {
+    now: () => (clock.now() + clockSkew) as Instant,
+    alarm(time, callback) {
+      // The flag cancels an alarm that is already due but still blocked at the gate.
+      let isCancelled = false;
+      const cancel = clock.alarm((time - clockSkew) as Instant, () => {
+        unsubscribe();
+        gate.fireAlarm(() => {
+          if (!isCancelled) callback();
+        });
+      });
+      const unsubscribe = gate.onKill(cancel);
+      return () => {
+        isCancelled = true;
+        unsubscribe();
+        cancel();
+      };
+    },
+    async sleep(duration, signal) {
+      await gate.pass([], 'before');
+      await sleep(sandbox, duration, signal);
+      await gate.pass([], 'after');
+    },
+  };
+}
+
+/** Sends a request, and applies the faults that can affect it on the way to the service and back. */
+async function callService<T>(sandbox: SandboxContext, call: ServiceCall<T>): Promise<T> {
+  const { gate, faults } = sandbox;
+  const { service, points = [], onLostResponse, onOutage } = call;
+  await gate.pass(points, 'before');
+  await applyLatency(sandbox, points);
+  if (faults.isDown(service)) {
+    if (onOutage !== undefined) return onOutage();
+    throw unavailableError(service);
+  }
+  if (onLostResponse !== undefined) {
+    const isLate = sendLaterIfInjected(sandbox, call, 'arriveLate');
+    sendLaterIfInjected(sandbox, call, 'arriveTwice');
+    if (isLate) return onLostResponse();
+  }
+
+  const response = await call.send();
+  await gate.pass(points, 'after');
+  const isLost = onLostResponse && faults.trigger('loseResponse', points, gate.name);
+  return isLost ? onLostResponse(response) : response;
+}
+
+async function applyLatency(sandbox: SandboxContext, points: readonly FaultPoint[]): Promise<void> {
+  const { gate, faults, latency } = sandbox;
+  const delay = faults.trigger('slow', points, gate.name)?.delay ?? latency?.();
+  if (delay !== undefined) await sleepAndPass(sandbox, delay);
+}
+
+async function sleepAndPass(sandbox: SandboxContext, duration: Duration): Promise<void> {
+  await sleep(sandbox, duration);
+  await sandbox.gate.pass([], 'after');
+}
+
+async function sleep({ gate, clock }: SandboxContext, duration: Duration, signal?: AbortSignal) {
+  const kill = new AbortController();
+  const unsubscribe = gate.onKill(() => kill.abort('killed'));
+  gate.sleepingCalls += 1;
+  await clock.sleep(duration, signal ? AbortSignal.any([signal, kill.signal]) : kill.signal);
+  gate.sleepingCalls -= 1;
+  unsubscribe();
+}
+
+/** Returns whether the fault triggered. The delayed request arrives even if the sandbox is dead by then. */
+function sendLaterIfInjected<T>(
+  { faults, gate, clock }: SandboxContext,
+  { points = [], send }: ServiceCall<T>,
+  kind: 'arriveLate' | 'arriveTwice',
+): boolean {
+  const fault = faults.trigger(kind, points, gate.name);
+  if (fault === undefined) return false;
+  clock.alarm(addDuration(clock.now(), fault.delay), () => void send().catch(() => {}));
+  return true;
+}
+
+/** Passes the gate before each item, because a worker can stop between any two. */
+async function* streamItems<T>(sandbox: SandboxContext, service: Service, items: AsyncIterable<T>) {
+  const { gate, faults } = sandbox;
+  await gate.pass([], 'before');
+  if (faults.isDown(service)) throw unavailableError(service);
+  const iterator = items[Symbol.asyncIterator]();
+  // A real process closes its files when it is killed, so a killed sandbox must close the source too.
+  const unsubscribe = gate.onKill(() => void iterator.return?.().catch(() => {}));
+  try {
+    for await (const item of { [Symbol.asyncIterator]: () => iterator }) {
+      yield item;
+      await gate.pass([], 'before');
+    }
+  } finally {
+    unsubscribe();
+  }
+}
+
+/** Creates the error that the AWS SDK throws during an outage. */
+function unavailableError(service: Service): Error {
+  const error = markAsOwn(new Error(`${service} is unavailable`));
+  return Object.assign(error, { name: 'ServiceUnavailable', $metadata: { httpStatusCode: 503 } });
+}

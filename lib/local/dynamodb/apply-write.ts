@@ -1,0 +1,134 @@
+import { assertNever } from '../../core/assert-never.ts';
+import { checkNestingDepth, type RowValue } from '../../core/dynamodb-json.ts';
+import {
+  addDecimals,
+  formatNumber,
+  isNumeric,
+  isStorableNumber,
+  type Numeric,
+  parseJsonNumber,
+  parseNumber,
+} from '../../core/dynamodb-number.ts';
+import { type Failure, permanent } from '../../core/failure.ts';
+import { isBytes, mapValues } from '../../core/json.ts';
+import type { Condition, Row, Write } from '../../ports/store.ts';
+import { compareKeyValues } from '../../ports/table.ts';
+
+type FieldValue = Row[string];
+
+/** Evaluates a condition as DynamoDB does: a comparison with a missing field or with another type is false, except for `differs`. */
+export function evaluateCondition(condition: Condition, row: Row | undefined): boolean {
+  switch (condition.kind) {
+    case 'absent':
+    case 'present': {
+      const value = condition.field === undefined ? row : row?.[condition.field];
+      return condition.kind === 'absent' ? value === undefined : value !== undefined;
+    }
+    case 'equals':
+      return compareValues(row?.[condition.field], condition.value) === 0;
+    case 'differs':
+      return compareValues(row?.[condition.field], condition.value) !== 0;
+    case 'at-most':
+      return Number(compareValues(row?.[condition.field], condition.value)) <= 0;
+    case 'at-least':
+      return Number(compareValues(row?.[condition.field], condition.value)) >= 0;
+    case 'less':
+      return compareValues(row?.[condition.field], condition.value) === -1;
+    case 'greater':
+      return compareValues(row?.[condition.field], condition.value) === 1;
+    case 'any':
+      return condition.alternatives.some((conditions) =>
+        conditions.every((inner) => evaluateCondition(inner, row)),
+      );
+    default:
+      return assertNever(condition);
+  }
+}
+
+/** Returns -1, 0 or 1, or `undefined` if the types differ. */
+function compareValues(actual: FieldValue, expected: RowValue): number | undefined {
+  if (actual === expected) return 0;
+  const isComparable =
+    (typeof actual === 'string' && typeof expected === 'string') ||
+    (isNumeric(actual) && isNumeric(expected)) ||
+    (isBytes(actual) && isBytes(expected));
+  return isComparable ? compareKeyValues(actual, expected) : undefined;
+}
+
+/**
+ * Returns the row after a write, or `undefined` if there is none. It does not check the write's conditions.
+ *
+ * @throws Failure `write-invalid` if DynamoDB could not apply the write to this row
+ */
+export function applyWrite(write: Write, row: Row | undefined): Row | undefined {
+  switch (write.kind) {
+    case 'put':
+      return copyRow({ ...(write.fields as Row), ...write.key });
+    case 'update':
+      return applyUpdate(write, row);
+    case 'delete':
+      return undefined;
+    case 'check':
+      return row;
+    default:
+      return assertNever(write);
+  }
+}
+
+function applyUpdate(write: Extract<Write, { kind: 'update' }>, row?: Row): Row | undefined {
+  const { key, set = {}, add = {}, remove = [], append = {} } = write;
+  const changes = {
+    ...copyRow(set as Row),
+    ...mapValues(add as Record<string, number>, (amount, field) =>
+      addToField(field, row?.[field], amount),
+    ),
+    ...mapValues(copyRow(append as Row), (items, field) => [
+      ...requireList(field, row?.[field]),
+      ...requireList(field, items),
+    ]),
+  };
+  // An UpdateItem that only removes fields does not create a missing row.
+  if (row === undefined && Object.keys(changes).length === 0) return undefined;
+  const remainingFields = { ...row };
+  for (const field of remove) delete remainingFields[field];
+  return { ...remainingFields, ...copyRow(key), ...changes };
+}
+
+/** Adds in decimal, as DynamoDB does. */
+function addToField(field: string, value: FieldValue, amount: number): Numeric {
+  if (value !== undefined && !isNumeric(value)) throw wrongTypeFailure(field, 'a number', value);
+  const sum = addDecimals(value ?? 0, amount);
+  if (isStorableNumber(sum)) return parseNumber(sum);
+  throw permanent('write-invalid', `"${field}" would exceed DynamoDB's limit of 38 digits`);
+}
+
+function requireList(field: string, value: FieldValue): readonly RowValue[] {
+  if (value === undefined) return [];
+  if (Array.isArray(value)) return value;
+  throw wrongTypeFailure(field, 'a list', value);
+}
+
+function wrongTypeFailure(field: string, expected: string, value: unknown): Failure {
+  const type = value === null ? 'null' : typeof value;
+  return permanent('write-invalid', `"${field}" must be ${expected} for this update, got ${type}`);
+}
+
+/**
+ * Returns a deep copy of a row as DynamoDB would return it. Undefined fields are left out.
+ *
+ * @throws Failure `number-invalid` or `value-too-deep`
+ */
+export function copyRow(row: Row): Record<string, FieldValue> {
+  return mapValues(row, (value) => copyValue(value, 1));
+}
+
+function copyValue(value: RowValue, depth: number): RowValue {
+  checkNestingDepth(depth);
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  // Adding 0 turns -0 into 0.
+  if (typeof value === 'number' && Number.isSafeInteger(value)) return value + 0;
+  if (isNumeric(value)) return (depth === 1 ? parseNumber : parseJsonNumber)(formatNumber(value));
+  if (isBytes(value)) return new Uint8Array(value);
+  const copyItem = (item: FieldValue) => copyValue(item ?? null, depth + 1);
+  return Array.isArray(value) ? Array.from(value, copyItem) : mapValues(value as Row, copyItem);
+}

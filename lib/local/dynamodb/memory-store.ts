@@ -1,0 +1,332 @@
+import { compareUtf8 } from '../../core/compare-utf8.ts';
+import { countRowBytes } from '../../core/dynamodb-json.ts';
+import { permanent, unavailable } from '../../core/failure.ts';
+import { ensureScopeOpen, type InvocationScope } from '../../core/invocation-scope.ts';
+import { type IndexDefinition, jobIndexes, tables } from '../../core/resources.ts';
+import { checkWrites } from '../../ports/check-writes.ts';
+import type { CommitResult, Row, RowQuery, Store, Write } from '../../ports/store.ts';
+import {
+  checkKey,
+  defaultKeySchema,
+  findKeyMismatch,
+  type KeySchema,
+  listKeyValues,
+  type PrimaryKey,
+  resolveTable,
+  type TableReference,
+} from '../../ports/table.ts';
+import { applyWrite, copyRow, evaluateCondition } from './apply-write.ts';
+import { type ChangeStream, hashPartitionKey, type RowChange } from './change-stream.ts';
+import { checkIndexKeys, MemoryIndex } from './memory-index.ts';
+import { type CommitHooks, type HeldRow, RowHeldError } from './open-transaction.ts';
+
+interface TableSettings {
+  /** @default the strings `pk` and `sk` */
+  readonly keys?: KeySchema;
+  readonly indexes?: readonly IndexDefinition[];
+  stream?: ChangeStream | undefined;
+  /** The field that holds a row's expiry time, in epoch seconds. */
+  readonly ttl?: string;
+}
+
+interface Table extends Omit<TableSettings, 'keys'>, KeySchema {
+  readonly name: string;
+  /** By serialized key. */
+  readonly rows: Map<string, { readonly key: PrimaryKey; readonly row: Row }>;
+  /** The same rows in the order in which a query returns them. */
+  readonly primaryIndex: MemoryIndex;
+  readonly secondaryIndexes: ReadonlyMap<string, MemoryIndex>;
+  /** The rows of open transactions that are not visible yet, by serialized key. */
+  readonly heldRows: Map<string, HeldRow>;
+  /** While the indexes are paused: the serialized keys of the rows that have changed since. */
+  staleRows: Set<string> | undefined;
+  readonly listeners: (() => void)[];
+}
+
+/** DynamoDB's limits. Field names count towards them. */
+const maxRowBytes = 400 * 1024;
+const maxTransactionBytes = 4 * 1024 * 1024;
+
+/** Creates a store with the tables that `lanekeeper/infra` deploys, and the user's tables. */
+export function createMemoryStore(
+  stream: ChangeStream,
+  userTables: readonly TableReference[],
+): MemoryStore {
+  const store = new MemoryStore({ [tables.jobs]: { stream, indexes: jobIndexes, ttl: 'ttl' } });
+  for (const table of [tables.messages, ...userTables]) store.createPlainTable(table);
+  return store;
+}
+
+/** DynamoDB in memory. A commit is atomic, because it checks its conditions and writes without an `await`. */
+export class MemoryStore implements Store {
+  readonly #tables = new Map<string, Table>();
+  #indexPauses = 0;
+
+  constructor(definitions: Readonly<Record<string, TableSettings>>) {
+    for (const [name, settings] of Object.entries(definitions))
+      this.#tables.set(name, createTable(name, settings));
+  }
+
+  /** Creates an empty table without indexes or a stream. It replaces any table with the same name. */
+  createPlainTable(table: TableReference): void {
+    const { name, timeToLiveAttribute: ttl, ...keys } = resolveTable(table);
+    this.#tables.set(name, createTable(name, { keys, ttl }));
+  }
+
+  knows(table: string): boolean {
+    return this.#tables.has(table);
+  }
+
+  async read(table: string, key: PrimaryKey): Promise<Row | undefined> {
+    return this.peek(table, key);
+  }
+
+  /**
+   * Only a sandbox passes `hooks`. Any other caller can't wait for an open transaction, because the clock may stand
+   * still, so the rows that it needs become visible at once.
+   *
+   * @throws RowHeldError if there are hooks, the visible rows refuse nothing, and an open transaction holds one of them
+   */
+  async commit(
+    writes: readonly Write[],
+    scope?: InvocationScope,
+    hooks?: CommitHooks,
+  ): Promise<CommitResult> {
+    checkWrites(writes);
+    checkSizes(writes.map((write) => (write.kind === 'put' ? (write.fields as Row) : undefined)));
+    ensureScopeOpen(scope);
+
+    if (hooks === undefined) for (const row of this.#listHeldRows(writes)) row.release();
+    const oldRows = writes.map(({ table, key }) => findRow(this.#getTable(table), key));
+    const index = writes.findIndex(({ when }, i) =>
+      when.some((condition) => !evaluateCondition(condition, oldRows[i])),
+    );
+    if (index >= 0) return { kind: 'refused', index, ...includeRow(oldRows[index]) };
+    if (this.#listHeldRows(writes).length > 0) throw new RowHeldError();
+
+    const changes = writes.map((write, i) => ({
+      table: this.#getTable(write.table),
+      key: write.key,
+      oldRow: oldRows[i],
+      newRow: applyWrite(write, oldRows[i]),
+    }));
+    saveChanges(changes, hooks);
+
+    // DynamoDB returns no rows from a transaction, and a check is always sent as one.
+    if (writes.length > 1 || writes[0]?.kind === 'check') return { kind: 'committed' };
+    return { kind: 'committed', ...includeRow(changes[0]?.newRow) };
+  }
+
+  async *query(table: string, query: RowQuery): AsyncIterable<Row> {
+    const { primaryIndex, partitionKey, sortKey } = this.#getTable(table);
+    checkKey(table, { pk: query.pk });
+    const { pk, sk } = query.keyNames ?? { pk: 'pk', sk: 'sk' };
+    if (partitionKey.name !== pk || (sortKey?.name ?? sk) !== sk)
+      throw unavailable(
+        'key-mismatched',
+        `the keys of table "${table}" are not named ${pk} and ${sk}. Give their names as keyNames`,
+      );
+    const index = query.index === undefined ? primaryIndex : this.#getIndex(table, query.index);
+    for (const row of index.query(query)) yield copyRow(row);
+  }
+
+  async *scan(table: string, options: Parameters<Store['scan']>[1]): AsyncIterable<Row> {
+    const { segment, totalSegments, after } = options;
+    const { rows, partitionKey } = this.#getTable(table);
+    const entries = [...rows]
+      .filter(([, { key }]) => hashPartitionKey(key[partitionKey.name]) % totalSegments === segment)
+      .sort(([a], [b]) => compareUtf8(a, b));
+    for (const [id, { row }] of entries)
+      if (after === undefined || compareUtf8(id, serializeKey(after)) > 0) yield copyRow(row);
+  }
+
+  /** Like {@link read}, but synchronous. */
+  peek(table: string, key: PrimaryKey): Row | undefined {
+    const row = findRow(this.#getTable(table), key);
+    return row && copyRow(row);
+  }
+
+  /** Returns copies of all rows of a table. */
+  all(table: string): readonly Row[] {
+    return this.rawRows(table).map(copyRow);
+  }
+
+  /** Returns the stored row without copying it. The caller must not change it. */
+  rawRow(table: string, key: PrimaryKey): Row | undefined {
+    return this.#getTable(table).rows.get(serializeKey(key))?.row;
+  }
+
+  /** Like {@link rawRow}, but as if every open transaction were visible. */
+  decidedRow(table: string, key: PrimaryKey): Row | undefined {
+    const held = this.#findHeldRow(table, key);
+    return held === undefined ? this.rawRow(table, key) : held.newRow;
+  }
+
+  hasOpenTransactions(): boolean {
+    return [...this.#tables.values()].some(({ heldRows }) => heldRows.size > 0);
+  }
+
+  rawRows(table: string): readonly Row[] {
+    return [...this.#getTable(table).rows.values()].map(({ row }) => row);
+  }
+
+  /** Returns the stored rows that an index contains, in no particular order. */
+  rawIndexRows(table: string, index: string): readonly Row[] {
+    return this.#getIndex(table, index).rows();
+  }
+
+  /** Returns the stored row with the lowest sort key in each partition of an index. */
+  firstIndexRows(table: string, index: string): readonly Row[] {
+    return this.#getIndex(table, index).firstRows();
+  }
+
+  /** Calls the listener whenever a row of the table is created or changed. */
+  listen(table: string, listener: () => void): void {
+    this.#getTable(table).listeners.push(listener);
+  }
+
+  /** Stops the indexes from following their tables. Call the result once to let them catch up. */
+  pauseIndexes(): () => void {
+    this.#indexPauses += 1;
+    for (const table of this.#tables.values()) table.staleRows ??= new Set();
+    return () => {
+      if (--this.#indexPauses === 0)
+        for (const table of this.#tables.values()) resumeIndexes(table);
+    };
+  }
+
+  /** Gives a table a new stream, or none. The old stream stays readable until its records expire. */
+  replaceStream(table: string, stream: ChangeStream | undefined): void {
+    this.#getTable(table).stream = stream;
+  }
+
+  /** Deletes the rows whose TTL has passed, as DynamoDB does in the background. */
+  deleteExpired(epochSeconds: number): void {
+    for (const table of this.#tables.values()) {
+      const { ttl } = table;
+      if (ttl === undefined) continue;
+      for (const [id, { key, row }] of [...table.rows])
+        if (typeof row[ttl] === 'number' && row[ttl] <= epochSeconds && !table.heldRows.has(id))
+          saveChange(table, { key, oldRow: row, newRow: undefined, isTtlDeletion: true });
+    }
+  }
+
+  #listHeldRows(writes: readonly Write[]): readonly HeldRow[] {
+    return writes.flatMap(({ table, key }) => this.#findHeldRow(table, key) ?? []);
+  }
+
+  #findHeldRow(table: string, key: PrimaryKey): HeldRow | undefined {
+    const { heldRows } = this.#getTable(table);
+    return heldRows.size === 0 ? undefined : heldRows.get(serializeKey(key));
+  }
+
+  #getIndex(table: string, name: string): MemoryIndex {
+    const index = this.#getTable(table).secondaryIndexes.get(name);
+    if (index !== undefined) return index;
+    throw permanent('index-unknown', `table "${table}" has no index "${name}"`);
+  }
+
+  #getTable(name: string): Table {
+    const table = this.#tables.get(name);
+    if (table !== undefined) return table;
+    const names = [...this.#tables.keys()].join(', ');
+    throw unavailable('table-unknown', `table "${name}" does not exist. Use one of: ${names}`);
+  }
+}
+
+function createTable(name: string, { keys = defaultKeySchema, ...settings }: TableSettings): Table {
+  return {
+    ...settings,
+    ...keys,
+    name,
+    rows: new Map(),
+    primaryIndex: new MemoryIndex({ pk: keys.partitionKey.name, sk: keys.sortKey?.name ?? '' }),
+    secondaryIndexes: new Map(
+      settings.indexes?.map(({ index, key, projects }) => [index, new MemoryIndex(key, projects)]),
+    ),
+    heldRows: new Map(),
+    staleRows: undefined,
+    listeners: [],
+  };
+}
+
+function checkSizes(rows: readonly (Row | undefined)[]): void {
+  const sizes = rows.map((row) => (row === undefined ? 0 : countRowBytes(row)));
+  const largest = Math.max(...sizes);
+  if (largest > maxRowBytes)
+    throw permanent('row-too-large', `a row can have at most ${maxRowBytes} bytes, got ${largest}`);
+  const total = sizes.reduce((sum, size) => sum + size, 0);
+  if (total > maxTransactionBytes)
+    throw permanent(
+      'commit-too-large',
+      `a commit can have at most ${maxTransactionBytes} bytes, got ${total}`,
+    );
+}
+
+/** @throws Failure if the key is invalid or does not match the table's key schema */
+function findRow(table: Table, key: PrimaryKey): Row | undefined {
+  checkKey(table.name, key, table.sortKey?.name);
+  const mismatch = findKeyMismatch(table, key);
+  if (mismatch !== undefined) throw unavailable('key-mismatched', mismatch);
+  return table.rows.get(serializeKey(key))?.row;
+}
+
+function serializeKey(key: PrimaryKey): string {
+  return JSON.stringify(listKeyValues(key));
+}
+
+function includeRow(row: Row | undefined): { readonly row?: Row } {
+  return row === undefined ? {} : { row: copyRow(row) };
+}
+
+/** @throws Failure if a new row is invalid. Nothing is saved then */
+function saveChanges(
+  changes: readonly (RowChange & { table: Table })[],
+  hooks?: CommitHooks,
+): void {
+  checkSizes(changes.map(({ newRow }) => newRow));
+  for (const { table, newRow = {} } of changes)
+    for (const definition of table.indexes ?? []) checkIndexKeys(definition, newRow);
+
+  const isSplittable = changes.filter(({ oldRow, newRow }) => oldRow !== newRow).length > 1;
+  const releaseGradually = isSplittable ? hooks?.split() : undefined;
+  if (releaseGradually) releaseGradually(changes.map((change) => holdRow(change.table, change)));
+  else for (const change of changes) saveChange(change.table, change);
+}
+
+function holdRow(table: Table, change: RowChange): HeldRow {
+  const id = serializeKey(change.key);
+  const held: HeldRow = {
+    newRow: change.newRow,
+    isChanged: change.newRow !== change.oldRow,
+    release() {
+      if (table.heldRows.get(id) !== held) return;
+      table.heldRows.delete(id);
+      saveChange(table, change);
+    },
+  };
+  table.heldRows.set(id, held);
+  return held;
+}
+
+function saveChange(table: Table, change: RowChange): void {
+  const { key, newRow } = change;
+  const id = serializeKey(key);
+  if (newRow === undefined) table.rows.delete(id);
+  else table.rows.set(id, { key: { ...key }, row: newRow });
+  table.primaryIndex.save(id, newRow);
+  if (table.staleRows === undefined) updateIndexes(table, id);
+  else table.staleRows.add(id);
+  table.stream?.append(change);
+  if (newRow !== undefined) for (const listener of table.listeners) listener();
+}
+
+function updateIndexes({ rows, secondaryIndexes }: Table, id: string): void {
+  for (const index of secondaryIndexes.values()) index.save(id, rows.get(id)?.row);
+}
+
+function resumeIndexes(table: Table): void {
+  for (const id of table.staleRows ?? []) updateIndexes(table, id);
+  table.staleRows = undefined;
+  for (const listener of table.listeners) listener();
+}

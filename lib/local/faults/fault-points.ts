@@ -1,0 +1,88 @@
+import { tables } from '../../core/resources.ts';
+import type { Row, Write } from '../../ports/store.ts';
+
+/**
+ * A named place in the work of a function.
+ *
+ * - `commit`: any write to DynamoDB
+ * - `submit`, `claim`, `complete`: the commit that creates a job, starts it, or ends it
+ * - `save`: the commit that saves a step or the outcome of a wait
+ * - `wait`, `wake`: the commit that makes a job wait, also for a retry, and the one that queues it again
+ * - `grant`: the commit that gives a waiting job the turn of its group, or a slot of its limit
+ * - `mark`: the commit that records that a job's events are published and its slots are passed on
+ * - `handle`: the job's own code
+ * - `write`, `sweep`: the upload to S3 by `job.writeFile`, and the deletion of an object
+ * - `publish`: a request that sends messages
+ * - `expire`: the commit with which the sweeper begins to delete a job after its `retention`
+ */
+export type FaultPoint =
+  | 'submit'
+  | 'claim'
+  | 'handle'
+  | 'write'
+  | 'commit'
+  | 'complete'
+  | 'save'
+  | 'wait'
+  | 'wake'
+  | 'grant'
+  | 'mark'
+  | 'publish'
+  | 'expire'
+  | 'sweep';
+
+/** The simulation picks from this list by position, so reordering it changes the plan of every seed. */
+export const faultPoints: readonly FaultPoint[] = [
+  'submit',
+  'claim',
+  'handle',
+  'write',
+  'commit',
+  'complete',
+  'save',
+  'wait',
+  'wake',
+  'grant',
+  'mark',
+  'publish',
+  'expire',
+  'sweep',
+];
+
+/** Whether the point is a commit or a publication. Only these requests can arrive late or twice. */
+export const canArriveLate = (point: FaultPoint): boolean =>
+  !['handle', 'write', 'sweep'].includes(point);
+
+/** The commits. Only they can meet a transaction, or be one. */
+export const conflictPoints: readonly FaultPoint[] = faultPoints.filter(
+  (point) => canArriveLate(point) && point !== 'publish',
+);
+
+/** Returns the fault points of a commit, the most specific one first. They depend on its first write to a job. */
+export function findCommitPoints(writes: readonly Write[]): readonly FaultPoint[] {
+  const ownWrites = writes.filter(({ table }) => table === tables.jobs);
+  const write = ownWrites.find(({ key }) => key['sk'] === 'job');
+  if (write?.kind === 'put') return ['expiredAt' in write.fields ? 'expire' : 'submit', 'commit'];
+  if (write?.kind !== 'update') return ['commit'];
+  const takesSlot = ownWrites.some(
+    ({ kind, key }) => kind === 'put' && String(key['sk']).startsWith('slot#'),
+  );
+  if (takesSlot) return ['grant', 'commit'];
+  return [...findJobPoints(Object(write.set), write.remove), 'commit'];
+}
+
+function findJobPoints(fields: Row, removed: readonly string[] = []): readonly FaultPoint[] {
+  if ('expiredAt' in fields) return ['expire'];
+  const status = String(fields['status']);
+  if (status === 'running') return ['claim'];
+  if (status === 'queued') return ['wake'];
+  if (status === 'waiting') return ['wait'];
+  if (['succeeded', 'failed', 'cancelled'].includes(status)) return ['complete'];
+  if (Object.keys(fields).some((field) => /^(step|wait)#/.test(field))) return ['save'];
+  const isMark =
+    'published' in fields || ['needsRelay', 'toRelease'].some((name) => removed.includes(name));
+  return isMark ? ['mark'] : [];
+}
+
+export const findUploadPoints = (key: string): readonly FaultPoint[] =>
+  key.startsWith('results/') ? ['write'] : [];

@@ -1,0 +1,273 @@
+import type { SQSRecord } from 'aws-lambda';
+import { compareUtf8 } from '../../core/compare-utf8.ts';
+import { durations } from '../../core/resources.ts';
+import { addDuration, type Duration, days, type Instant, zero } from '../../core/time.ts';
+import type { Clock, Random } from '../../ports/clock.ts';
+import { SortedList } from '../sorted-list.ts';
+import {
+  DeduplicationWindow,
+  type MessageGroup,
+  MessageGroups,
+  type MessageInput,
+  type StoredMessage,
+  toSqsRecord,
+  validateMessage,
+} from './queue-messages.ts';
+
+export interface MemoryQueueSettings {
+  /** A name that ends in `.fifo` creates a FIFO queue. A standard queue neither orders nor deduplicates. */
+  readonly name: string;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly visibilityTimeout: Duration;
+  /** The receive that would exceed `maxReceiveCount` moves the message to `deadLetters` instead. */
+  readonly redrive?: { readonly deadLetters: MemoryQueue; readonly maxReceiveCount: number };
+}
+
+/** The longest retention that SQS allows. */
+const retention = days(14);
+
+/** An SQS queue in memory, with group locks, visibility timeouts, receive counts, deduplication and redrive. */
+export class MemoryQueue {
+  readonly name: string;
+  readonly arn: string;
+  readonly isFifo: boolean;
+  readonly maxReceiveCount: number;
+  readonly #settings: MemoryQueueSettings;
+  /** By message id, in order of arrival. */
+  readonly #messages = new Map<string, StoredMessage>();
+  readonly #groups = new MessageGroups((message) => this.#isVisible(message));
+  /** The messages that are in flight or delayed, by when they become visible. */
+  readonly #hidden = new SortedList<StoredMessage>(
+    (a, b) => a.visibleAt - b.visibleAt || compareUtf8(a.sequenceNumber, b.sequenceNumber),
+  );
+  readonly #deduplication: DeduplicationWindow;
+  readonly #listeners = new Set<() => void>();
+  /** By message id: the function that cancels the alarm at the end of its visibility timeout. */
+  readonly #cancelAlarms = new Map<string, () => void>();
+  #lastSequence = 0;
+  #isPaused = false;
+  /** No message was sent before this time, so most receives can skip the search for expired messages. */
+  #oldestSentAt = Number.POSITIVE_INFINITY;
+
+  constructor(settings: MemoryQueueSettings) {
+    this.name = settings.name;
+    this.arn = `arn:aws:sqs:local:000000000000:${settings.name}`;
+    this.isFifo = settings.name.endsWith('.fifo');
+    this.maxReceiveCount = settings.redrive?.maxReceiveCount ?? Number.POSITIVE_INFINITY;
+    this.#settings = settings;
+    this.#deduplication = new DeduplicationWindow(settings.clock);
+  }
+
+  /** Drops a duplicate, and returns the original's id for it. @throws Failure if SQS would refuse the message */
+  send(message: MessageInput): { readonly messageId: string } {
+    validateMessage(message, this.isFifo);
+    const originalId = this.#deduplication.findOriginal(message);
+    if (originalId !== undefined) return { messageId: originalId };
+    const { clock, random } = this.#settings;
+    const id = random.ulid();
+    if (this.isFifo) this.#deduplication.add(message, id);
+    this.#append({ ...message, id, receiveCount: 0, sentAt: clock.now() });
+    return { messageId: id };
+  }
+
+  /** Takes up to `limit` messages from the heads of the groups. An invisible message blocks those behind it. */
+  receive(
+    limit: number,
+    timeout: Duration = this.#settings.visibilityTimeout,
+  ): readonly SQSRecord[] {
+    if (this.#isPaused) return [];
+    this.#removeExpired();
+    this.#revealMessages();
+    const messages: StoredMessage[] = [];
+    for (const group of this.#groups.inRandomOrder(this.#settings.random)) {
+      messages.push(...this.#receiveFromGroup(group, limit - messages.length, timeout));
+      if (messages.length === limit) break;
+    }
+    return messages.map((message) => toSqsRecord(message, this.arn, this.isFifo));
+  }
+
+  /** Needs the handle of the last receive. A FIFO queue also refuses it once the visibility timeout has ended. */
+  delete(receiptHandle: string): 'deleted' | 'expired' {
+    const message = this.#findByHandle(receiptHandle);
+    if (message === undefined || (this.isFifo && this.#isVisible(message))) return 'expired';
+    this.remove(message.id);
+    this.#notifyListeners();
+    return 'deleted';
+  }
+
+  /** The timeout counts from now, and must end within 12 hours of the receive. */
+  changeVisibility(receiptHandle: string, timeout: Duration): 'hidden' | 'lost' {
+    const message = this.#findByHandle(receiptHandle);
+    if (message?.receivedAt === undefined || this.#isVisible(message)) return 'lost';
+    const visibleAt = addDuration(this.#settings.clock.now(), timeout);
+    if (visibleAt > addDuration(message.receivedAt, durations.maxVisibilityTimeout)) return 'lost';
+    this.#setVisibleAt(message, visibleAt);
+    return 'hidden';
+  }
+
+  /** Removes and returns a message, even if it is in flight. */
+  remove(id: string): Readonly<StoredMessage> | undefined {
+    const message = this.#messages.get(id);
+    if (message === undefined) return undefined;
+    this.#messages.delete(id);
+    this.#hidden.delete(message);
+    this.#groups.delete(this.#getGroupKey(message), message);
+    this.#cancelAlarms.get(id)?.();
+    this.#cancelAlarms.delete(id);
+    return message;
+  }
+
+  /** Appends a message from another queue. It keeps its id, and only a FIFO queue restarts its retention. */
+  acceptRedrive(message: StoredMessage): void {
+    const { id, body, group, attributes, traceHeader, receiveCount } = message;
+    const sentAt = this.isFifo ? this.#settings.clock.now() : message.sentAt;
+    const content = {
+      body,
+      group,
+      ...(attributes && { attributes }),
+      ...(traceHeader && { traceHeader }),
+    };
+    this.#append({ ...content, id, dedupId: id, receiveCount, sentAt });
+  }
+
+  /** Returns all messages in order, including those in flight. */
+  messages(): readonly Readonly<StoredMessage>[] {
+    this.#removeExpired();
+    return [...this.#messages.values()];
+  }
+
+  peek(id: string): Readonly<StoredMessage> | undefined {
+    return this.#messages.get(id);
+  }
+
+  isEmpty(): boolean {
+    return this.#messages.size === 0;
+  }
+
+  hasAvailableMessages(): boolean {
+    this.#revealMessages();
+    return !this.#isPaused && this.#groups.hasAvailable();
+  }
+
+  /** A paused queue delivers nothing. That stands in for a disabled mapping, whoever reads the queue. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#notifyListeners();
+  }
+
+  isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Like SQS's `ApproximateNumberOfMessages`, it includes those that wait behind a hidden message of their group. */
+  countVisible(): number {
+    this.#removeExpired();
+    this.#revealMessages();
+    return this.#messages.size - this.#hidden.size;
+  }
+
+  /** Calls the listener whenever a message may have become available. Returns a function that unsubscribes it. */
+  listen(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  close(): void {
+    for (const cancel of this.#cancelAlarms.values()) cancel();
+    this.#cancelAlarms.clear();
+  }
+
+  #append(fields: Omit<StoredMessage, 'sequenceNumber' | 'visibleAt'>): void {
+    const sequenceNumber = `1${String(++this.#lastSequence).padStart(19, '0')}`;
+    const message = { ...fields, sequenceNumber, visibleAt: this.#settings.clock.now() };
+    this.#messages.set(message.id, message);
+    this.#groups.add(this.#getGroupKey(message), message);
+    const { delay = zero } = message;
+    if (delay > 0) this.#setVisibleAt(message, addDuration(message.visibleAt, delay));
+    this.#oldestSentAt = Math.min(this.#oldestSentAt, message.sentAt);
+    this.#notifyListeners();
+  }
+
+  /** In a standard queue, each message is a group of its own, so that none blocks another. */
+  #getGroupKey({ group, id }: StoredMessage): string {
+    return this.isFifo ? group : id;
+  }
+
+  #removeExpired(): void {
+    const cutoff = this.#settings.clock.now() - retention;
+    if (this.#oldestSentAt > cutoff) return;
+    this.#oldestSentAt = Number.POSITIVE_INFINITY;
+    const countBefore = this.#messages.size;
+    for (const { id, sentAt } of this.#messages.values()) {
+      if (sentAt <= cutoff) this.remove(id);
+      else this.#oldestSentAt = Math.min(this.#oldestSentAt, sentAt);
+    }
+    if (this.#messages.size < countBefore) this.#notifyListeners();
+  }
+
+  #revealMessages(): void {
+    for (
+      let next = this.#hidden.first();
+      next && this.#isVisible(next);
+      next = this.#hidden.first()
+    ) {
+      this.#hidden.delete(next);
+      this.#groups.refresh(this.#getGroupKey(next));
+    }
+  }
+
+  #receiveFromGroup(
+    group: MessageGroup,
+    limit: number,
+    timeout: Duration,
+  ): readonly StoredMessage[] {
+    const { redrive } = this.#settings;
+    const messages: StoredMessage[] = [];
+    while (messages.length < limit) {
+      const message = group.get(messages.length);
+      if (message === undefined || !this.#isVisible(message)) break;
+      if (redrive !== undefined && message.receiveCount >= redrive.maxReceiveCount) {
+        this.remove(message.id);
+        redrive.deadLetters.acceptRedrive(message);
+      } else {
+        this.#markInFlight(message, timeout);
+        messages.push(message);
+      }
+    }
+    return messages;
+  }
+
+  #markInFlight(message: StoredMessage, timeout: Duration): void {
+    const now = this.#settings.clock.now();
+    message.receiveCount += 1;
+    message.firstReceivedAt ??= now;
+    message.receivedAt = now;
+    message.receiptHandle = `${message.id}#${message.receiveCount}`;
+    this.#setVisibleAt(message, addDuration(now, timeout));
+  }
+
+  #setVisibleAt(message: StoredMessage, time: Instant): void {
+    this.#hidden.delete(message);
+    message.visibleAt = time;
+    this.#hidden.add(message);
+    this.#groups.refresh(this.#getGroupKey(message));
+    this.#cancelAlarms.get(message.id)?.();
+    const cancel = this.#settings.clock.alarm(time, () => this.#notifyListeners());
+    this.#cancelAlarms.set(message.id, cancel);
+  }
+
+  #findByHandle(receiptHandle: string): StoredMessage | undefined {
+    const [id = ''] = receiptHandle.split('#', 1);
+    const message = this.#messages.get(id);
+    return message?.receiptHandle === receiptHandle ? message : undefined;
+  }
+
+  #isVisible({ visibleAt }: StoredMessage): boolean {
+    return visibleAt <= this.#settings.clock.now();
+  }
+
+  #notifyListeners(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}

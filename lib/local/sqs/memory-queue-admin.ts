@@ -1,0 +1,46 @@
+import { permanent } from '../../core/failure.ts';
+import { zero } from '../../core/time.ts';
+import { inspectionTimeout, type QueueAdmin } from '../../ports/queue-admin.ts';
+import type { MemoryQueue } from './fifo-queue.ts';
+
+interface QueuePair {
+  readonly queue: MemoryQueue;
+  readonly deadLetters: MemoryQueue;
+}
+
+/**
+ * Creates the {@link QueueAdmin} for queues in memory. Each has one mapping, which has the queue's name.
+ *
+ * @param listPairs - is called for each request, because a reload of `lanekeeper dev` can add queues
+ */
+export function createMemoryQueueAdmin(listPairs: () => Iterable<QueuePair>): QueueAdmin {
+  function find(address: string): { queue: MemoryQueue; deadLetters?: MemoryQueue } {
+    const isMeant = ({ name, arn }: MemoryQueue) => address === name || address === arn;
+    for (const pair of listPairs()) {
+      if (isMeant(pair.queue)) return pair;
+      if (isMeant(pair.deadLetters)) return { queue: pair.deadLetters };
+    }
+    throw permanent('queue-unknown', `there is no queue "${address}"`);
+  }
+
+  return {
+    async describe(address) {
+      const { queue, deadLetters } = find(address);
+      const waiting = queue.countVisible();
+      const inFlight = queue.messages().length - waiting;
+      return { arn: queue.arn, waiting, inFlight, deadLetterQueue: deadLetters?.arn };
+    },
+    receive: async (address) => find(address).queue.receive(10, inspectionTimeout),
+    delete: async (address, handle) => void find(address).queue.delete(handle),
+    async makeVisible(address, handles) {
+      const { queue } = find(address);
+      for (const handle of handles) queue.changeVisibility(handle, zero);
+    },
+    async listMappings(address) {
+      const { queue, deadLetters } = find(address);
+      const state = queue.isPaused() ? 'Disabled' : 'Enabled';
+      return deadLetters ? [{ id: queue.name, functionArn: queue.name, state }] : [];
+    },
+    setMappingEnabled: async (id, isEnabled) => find(id).queue.setPaused(!isEnabled),
+  };
+}

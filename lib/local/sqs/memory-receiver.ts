@@ -1,0 +1,28 @@
+import type { SQSRecord } from 'aws-lambda';
+import type { Receiver } from '../../ports/receiver.ts';
+import type { MemoryQueue } from './fifo-queue.ts';
+
+/** Creates a {@link Receiver} that never waits for messages. Only its last receive can be repeated. */
+export function createMemoryReceiver(queue: MemoryQueue): Receiver {
+  let last: { attemptId: string; records: readonly SQSRecord[] } | undefined;
+  return {
+    arn: queue.arn,
+    maxReceiveCount: queue.maxReceiveCount,
+    async receive({ limit, visibilityTimeout, attemptId }) {
+      const earlier = queue.isFifo && last?.attemptId === attemptId ? last.records : [];
+      const repeated = earlier.filter(
+        ({ receiptHandle }) =>
+          queue.changeVisibility(receiptHandle, visibilityTimeout) === 'hidden',
+      );
+      if (repeated.length > 0) return repeated;
+      last = { attemptId, records: queue.receive(limit, visibilityTimeout) };
+      return last.records;
+    },
+    delete: async (receiptHandles) =>
+      receiptHandles.map((handle) => (queue.delete(handle) === 'deleted' ? 'done' : 'lost')),
+    changeVisibility: async (changes) =>
+      changes.map(({ receiptHandle, timeout }) =>
+        queue.changeVisibility(receiptHandle, timeout) === 'hidden' ? 'done' : 'lost',
+      ),
+  };
+}

@@ -1,0 +1,226 @@
+import type { SQSRecord } from 'aws-lambda';
+import { permanent } from '../../core/failure.ts';
+import { md5, parseGroupId } from '../../core/ids.ts';
+import { mapValues } from '../../core/json.ts';
+import { sizeLimits } from '../../core/resources.ts';
+import { addDuration, type Duration, type Instant, minutes } from '../../core/time.ts';
+import type { Clock, Random } from '../../ports/clock.ts';
+import {
+  countMessageBytes,
+  type MessageAttributes,
+  maxAttributes,
+  type OutgoingMessage,
+  toTypedAttribute,
+} from '../../ports/sender.ts';
+
+export interface MessageInput {
+  readonly body: string;
+  readonly group: string;
+  readonly dedupId: string;
+  readonly attributes?: MessageAttributes;
+  readonly traceHeader?: string | undefined;
+  readonly lineage?: Lineage;
+  /** How long the message is hidden at first. */
+  readonly delay?: Duration;
+}
+
+/** The queues whose functions led to a message, oldest first. On AWS, the X-Ray trace header carries this. */
+export type Lineage = readonly string[];
+
+export interface StoredMessage extends MessageInput {
+  readonly id: string;
+  readonly sequenceNumber: string;
+  readonly sentAt: Instant;
+  receiveCount: number;
+  firstReceivedAt?: Instant;
+  /** The time and handle of the last receive. */
+  receivedAt?: Instant;
+  receiptHandle?: string;
+  visibleAt: Instant;
+}
+
+export function toMessageInput(
+  message: OutgoingMessage & Pick<MessageInput, 'lineage'>,
+): MessageInput {
+  const { id, groupId, body, attributes, traceHeader, tenantId, lineage, delay } = message;
+  return {
+    body,
+    group: tenantId ?? groupId,
+    dedupId: id,
+    ...(attributes && { attributes }),
+    ...(traceHeader && { traceHeader }),
+    ...(lineage && { lineage }),
+    ...(delay !== undefined && { delay }),
+  };
+}
+
+/** @throws Failure if SQS or SNS would refuse the message */
+export function validateMessage(
+  message: MessageInput,
+  isFifo: boolean,
+  maxBytes: number = sizeLimits.sqsMessage,
+): void {
+  const { group, body, dedupId } = message;
+  parseGroupId(group);
+  const size = countMessageBytes(message);
+  if (body === '' || size > maxBytes)
+    throw permanent(
+      'message-size-invalid',
+      `a message must have a body and at most ${maxBytes} bytes, got ${size}`,
+    );
+  const attributeCount = Object.keys(message.attributes ?? {}).length;
+  if (attributeCount > maxAttributes)
+    throw permanent(
+      'message-size-invalid',
+      `a message can have at most ${maxAttributes} attributes, got ${attributeCount}`,
+    );
+  if (isFifo && !/^[!-~]{1,128}$/.test(dedupId))
+    throw permanent(
+      'dedup-id-invalid',
+      `a deduplication id must have 1 to 128 letters, digits or punctuation marks, got ${JSON.stringify(dedupId.slice(0, 140))} (${dedupId.length} characters)`,
+    );
+}
+
+/** Formats a message as Lambda delivers it. A standard queue includes the group too, as SQS fair queues do. */
+export function toSqsRecord(message: StoredMessage, queueArn: string, isFifo: boolean): SQSRecord {
+  const { body, sequenceNumber, dedupId, attributes = {}, traceHeader } = message;
+  return {
+    messageId: message.id,
+    receiptHandle: message.receiptHandle ?? '',
+    body,
+    attributes: {
+      ApproximateReceiveCount: String(message.receiveCount),
+      SentTimestamp: String(message.sentAt),
+      SenderId: 'local',
+      ApproximateFirstReceiveTimestamp: String(message.firstReceivedAt),
+      MessageGroupId: message.group,
+      ...(traceHeader && { AWSTraceHeader: traceHeader }),
+      ...(isFifo && { SequenceNumber: sequenceNumber, MessageDeduplicationId: dedupId }),
+    },
+    messageAttributes: mapValues(attributes, (attribute) => ({ ...toTypedAttribute(attribute) })),
+    md5OfBody: md5(body),
+    eventSource: 'aws:sqs',
+    eventSourceARN: queueArn,
+    awsRegion: 'local',
+  };
+}
+
+const deduplicationInterval = minutes(5);
+
+/**
+ * Remembers each deduplication id for five minutes, even if its message is deleted. Ids apply per message group, as in
+ * SQS's high-throughput mode.
+ */
+export class DeduplicationWindow {
+  readonly #clock: Clock;
+  readonly #entries = new Map<string, { messageId: string; expiresAt: Instant }>();
+  #nextCleanup = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns the id of the message that this one duplicates, if any. */
+  findOriginal({ group, dedupId }: MessageInput): string | undefined {
+    const entry = this.#entries.get(`${group} ${dedupId}`);
+    return entry !== undefined && this.#clock.now() < entry.expiresAt ? entry.messageId : undefined;
+  }
+
+  add({ group, dedupId }: MessageInput, messageId: string): void {
+    const now = this.#clock.now();
+    const expiresAt = addDuration(now, deduplicationInterval);
+    this.#entries.set(`${group} ${dedupId}`, { messageId, expiresAt });
+    if (now < this.#nextCleanup) return;
+    for (const [key, entry] of this.#entries) if (entry.expiresAt <= now) this.#entries.delete(key);
+    this.#nextCleanup = expiresAt;
+  }
+}
+
+/**
+ * The non-empty groups of a queue. A group is available while its first message is visible. Adding a message, removing
+ * one and picking a random available group all take constant time.
+ */
+export class MessageGroups {
+  readonly #available: MessageGroup[] = [];
+  readonly #groupsByKey = new Map<string, MessageGroup>();
+  readonly #isVisible: (message: StoredMessage) => boolean;
+
+  constructor(isVisible: (message: StoredMessage) => boolean) {
+    this.#isVisible = isVisible;
+  }
+
+  add(key: string, message: StoredMessage): void {
+    const group = this.#groupsByKey.get(key) ?? new MessageGroup();
+    this.#groupsByKey.set(key, group);
+    group.add(message);
+    this.refresh(key);
+  }
+
+  delete(key: string, message: StoredMessage): void {
+    this.#groupsByKey.get(key)?.delete(message);
+    this.refresh(key);
+  }
+
+  /** Call this when a message of the group has become visible or hidden. */
+  refresh(key: string): void {
+    const group = this.#groupsByKey.get(key);
+    if (group === undefined) return;
+    const head = group.get(0);
+    if (head === undefined) this.#groupsByKey.delete(key);
+    const isAvailable = head !== undefined && this.#isVisible(head);
+    const wasAvailable = this.#available[group.index] === group;
+    if (isAvailable && !wasAvailable) this.#move(group, this.#available.length);
+    if (isAvailable || !wasAvailable) return;
+    // The last group fills its place.
+    const last = this.#available.pop();
+    if (last !== undefined && last !== group) this.#move(last, group.index);
+  }
+
+  hasAvailable(): boolean {
+    return this.#available.length > 0;
+  }
+
+  /** A lazy Fisher-Yates shuffle, as SQS guarantees no order between groups. The caller may change the current group. */
+  *inRandomOrder(random: Random): Generator<MessageGroup> {
+    for (let index = this.#available.length - 1; index >= 0; index--) {
+      const last = this.#available[index];
+      const choice = this.#available[Math.floor(random.fraction() * (index + 1))];
+      if (last === undefined || choice === undefined) return;
+      this.#move(last, choice.index);
+      this.#move(choice, index);
+      yield choice;
+    }
+  }
+
+  #move(group: MessageGroup, index: number): void {
+    this.#available[index] = group;
+    group.index = index;
+  }
+}
+
+/** The messages of one group, in order. With a plain array and `splice`, draining 100,000 would take many seconds. */
+export class MessageGroup {
+  /** The group's position among the available ones, while it is one of them. */
+  index = 0;
+  #slots: (StoredMessage | undefined)[] = [];
+  /** The slots before this one are empty. */
+  #head = 0;
+
+  get(offset: number): StoredMessage | undefined {
+    return this.#slots[this.#head + offset];
+  }
+
+  add(message: StoredMessage): void {
+    this.#slots.push(message);
+  }
+
+  /** Fills the gap by moving the few messages before it, instead of the many behind it. */
+  delete(message: StoredMessage): void {
+    this.#slots.copyWithin(this.#head + 1, this.#head, this.#slots.indexOf(message, this.#head));
+    this.#slots[this.#head] = undefined;
+    this.#head += 1;
+    if (this.#head < 1_000 || this.#head < this.#slots.length / 2) return;
+    this.#slots = this.#slots.slice(this.#head);
+    this.#head = 0;
+  }
+}

@@ -1,0 +1,114 @@
+import { isFailure } from '../../core/failure.ts';
+import { sizeLimits } from '../../core/resources.ts';
+import type { Clock } from '../../ports/clock.ts';
+import {
+  checkSendRequest,
+  findTimingProblem,
+  type OutgoingMessage,
+  type Sender,
+  type SendResult,
+} from '../../ports/sender.ts';
+import type { Visibility } from '../../ports/visibility.ts';
+import type { FaultInjector } from '../faults/faults.ts';
+import type { MemoryQueue } from './fifo-queue.ts';
+import {
+  DeduplicationWindow,
+  type MessageInput,
+  toMessageInput,
+  validateMessage,
+} from './queue-messages.ts';
+
+export type SendTarget = MemoryQueue | MemoryTopic;
+
+export function createMemorySender(
+  targets: ReadonlyMap<string, SendTarget>,
+  faults?: FaultInjector,
+): Sender {
+  return {
+    knows: (name) => targets.has(name),
+    async countMessages(name) {
+      const target = targets.get(name);
+      if (target === undefined || target instanceof MemoryTopic) return undefined;
+      return faults?.isDown(getServiceName(name, target)) ? undefined : target.countVisible();
+    },
+    async send(name, messages, scope) {
+      checkSendRequest(messages);
+      const target = targets.get(name);
+      if (target === undefined)
+        return messages.map(() => ({ kind: 'outage', reason: `target "${name}" does not exist` }));
+      if (faults?.isDown(getServiceName(name, target)))
+        return messages.map(() => ({ kind: 'outage', reason: `target "${name}" is unavailable` }));
+      if (scope?.isOpen() === false)
+        return messages.map(() => ({ kind: 'outage', reason: 'the invocation has ended' }));
+
+      const failsPartially =
+        messages.length > 1 && faults?.trigger('failPartially', ['publish'], name);
+      const rejectsFirst = faults?.trigger('rejectMessage', ['publish'], name);
+      return messages.map((message, index) => {
+        if (rejectsFirst && index === 0)
+          return { kind: 'refused', reason: 'the message is invalid' };
+        if (failsPartially && index % 2 === 0)
+          return { kind: 'outage', reason: 'the service is overloaded' };
+        return sendMessage(name, target, message);
+      });
+    },
+  };
+}
+
+/** An outage of a shared queue affects the targets of all its jobs. */
+function getServiceName(name: string, target: SendTarget): string {
+  const isJobQueue = name.startsWith('commands-') && !(target instanceof MemoryTopic);
+  return isJobQueue ? target.name.replace(/\.fifo$/, '') : name;
+}
+
+function sendMessage(name: string, target: SendTarget, message: OutgoingMessage): SendResult {
+  const isFifo = target instanceof MemoryTopic || target.isFifo;
+  const reason = findTimingProblem(message, name, isFifo ? 'fifo' : 'standard-queue');
+  if (reason !== undefined) return { kind: 'refused', reason };
+  try {
+    target.send(toMessageInput(message));
+    return { kind: 'sent' };
+  } catch (error) {
+    if (isFailure(error)) return { kind: 'refused', reason: error.message };
+    throw error;
+  }
+}
+
+/** An SNS FIFO topic in memory. It drops duplicates, and forwards all other messages to each subscriber in order. */
+export class MemoryTopic {
+  readonly #subscribers: readonly MemoryQueue[];
+  readonly #deduplication: DeduplicationWindow;
+  readonly #published: MessageInput[] | undefined;
+
+  /** Tests read all messages later. A process that runs for days turns off `keepsMessages`. */
+  constructor(clock: Clock, subscribers: readonly MemoryQueue[], { keepsMessages = true } = {}) {
+    this.#published = keepsMessages ? [] : undefined;
+    this.#subscribers = subscribers;
+    this.#deduplication = new DeduplicationWindow(clock);
+  }
+
+  /** @throws Failure if SNS would refuse the message */
+  send(message: MessageInput): void {
+    validateMessage(message, true, sizeLimits.snsMessage);
+    this.#published?.push(message);
+    if (this.#deduplication.findOriginal(message) !== undefined) return;
+    this.#deduplication.add(message, message.dedupId);
+    for (const queue of this.#subscribers) queue.send(message);
+  }
+
+  /** Returns all accepted messages in order, including duplicates. */
+  published(): readonly MessageInput[] {
+    return this.#published ?? [];
+  }
+}
+
+export function createMemoryVisibility(queues: readonly MemoryQueue[]): Visibility {
+  return {
+    async changeVisibility(queueArn, changes) {
+      const queue = queues.find(({ arn }) => arn === queueArn);
+      return changes.map(
+        ({ receiptHandle, timeout }) => queue?.changeVisibility(receiptHandle, timeout) ?? 'outage',
+      );
+    },
+  };
+}

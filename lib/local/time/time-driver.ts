@@ -1,0 +1,157 @@
+import { isMainThread } from 'node:worker_threads';
+import {
+  addDuration,
+  type Duration,
+  type Instant,
+  milliseconds,
+  seconds,
+} from '../../core/time.ts';
+import type { VirtualClock } from './virtual-clock.ts';
+
+/** Rises with every step of any sandbox. When it stops rising, all handlers are waiting. */
+export interface ActivityCounter {
+  count: number;
+  /** How often the driver's wait for a handler has timed out. A new invocation resets it, and so does advancing the time. */
+  timedOutWaits?: number;
+}
+
+/** How much real time a handler gets for its next step, depending on whether a file, socket or timer is open. */
+const maxWait = { withOpenResource: seconds(30), otherwise: milliseconds(150) } as const;
+
+/** If Node's thread pool has computed for this long, a handler is probably waiting for it, and gets more time. */
+const noticeablePoolTime = milliseconds(5);
+
+/**
+ * After this many timeouts, the driver stops waiting for the busy handlers. Otherwise it would wait before every alarm,
+ * and thousands of them can fire while a handler hangs in a container.
+ */
+const maxTimedOutWaits = 3;
+
+/**
+ * Advances a virtual clock, but only while no handler can make progress without it.
+ *
+ * It waits in real time for handlers that compute or use the disk or the network. It does not wait for handlers that
+ * sleep on the virtual clock, are frozen, or hang.
+ */
+export class TimeDriver {
+  readonly #clock: VirtualClock;
+  readonly #activity: ActivityCounter;
+  readonly #isBusy: () => boolean;
+  /** How many open resources belong to other code. Timers are not counted, because they can end at any moment. */
+  #unrelatedResources = countFilesAndSockets();
+  readonly #timersOfJest = countTimersOfJest();
+
+  constructor(
+    clock: VirtualClock,
+    activity: ActivityCounter,
+    isBusy: (hasOpenResource: boolean) => boolean,
+  ) {
+    this.#clock = clock;
+    this.#activity = activity;
+    this.#isBusy = () => isBusy(countFilesAndSockets() > this.#unrelatedResources);
+  }
+
+  async advance(duration: Duration): Promise<void> {
+    this.#activity.timedOutWaits = 0;
+    const end = addDuration(this.#clock.now(), duration);
+    do await this.waitForHandlers();
+    while (this.#clock.step(end));
+    await this.waitForHandlers();
+  }
+
+  /** Fires the next alarm. If none is due by `limit`, it advances to `limit` and returns false. */
+  async advanceToNextAlarm(limit: Instant): Promise<boolean> {
+    await this.waitForHandlers();
+    return this.#clock.step(limit);
+  }
+
+  /** Waits until the handlers have done all that they can do at the current virtual time. */
+  async waitForHandlers(): Promise<void> {
+    do await this.#drainEventLoop();
+    while (this.#isBusy() && (await this.#waitForProgress()));
+  }
+
+  async #drainEventLoop(): Promise<void> {
+    let countBefore: number;
+    do {
+      countBefore = this.#activity.count;
+      await hostTimers.yieldToEventLoop();
+      await hostTimers.yieldToEventLoop();
+    } while (countBefore !== this.#activity.count);
+  }
+
+  /** Returns false if no busy handler makes a step within {@link maxWait}. */
+  async #waitForProgress(): Promise<boolean> {
+    const countBefore = this.#activity.count;
+    const start = hostTimers.now();
+    let poolTime = measureThreadPool();
+    let quietSince = start;
+    const { timedOutWaits = 0 } = this.#activity;
+    const isHanging = timedOutWaits >= maxTimedOutWaits;
+    if (isHanging && countFilesAndSockets() <= this.#unrelatedResources) return false;
+    for (;;) {
+      await hostTimers.sleepBriefly();
+      if (this.#activity.count !== countBefore || !this.#isBusy()) return true;
+      if (measureThreadPool() - poolTime > noticeablePoolTime) {
+        poolTime = measureThreadPool();
+        quietSince = Math.min(hostTimers.now(), start + maxWait.withOpenResource);
+      }
+      const resources = listResources().length - this.#timersOfJest;
+      if (hostTimers.now() - quietSince <= this.#chooseMaxWait(resources)) continue;
+      // Waiting for these resources did not help, so they are ignored from now on.
+      this.#unrelatedResources = Math.max(this.#unrelatedResources, resources);
+      this.#activity.timedOutWaits = timedOutWaits + 1;
+      return false;
+    }
+  }
+
+  #chooseMaxWait(resources: number): Duration {
+    return resources > this.#unrelatedResources ? maxWait.withOpenResource : maxWait.otherwise;
+  }
+}
+
+/**
+ * Returns about how many milliseconds other threads have computed. Node.js lists no resource for `gzip` or `pbkdf2`.
+ *
+ * In a worker thread it is always 0, because other tests may run in the same process.
+ */
+function measureThreadPool(): number {
+  if (!isMainThread) return 0;
+  const { user, system } = process.cpuUsage();
+  // `eventLoopUtilization` would give the same, but it reads a clock that fake timers replace.
+  const mainThreadTime = hostTimers.now() - performance.nodeTiming.idleTime;
+  return (user + system) / 1000 - mainThreadTime;
+}
+
+function countFilesAndSockets(): number {
+  return listResources().filter((kind) => kind !== 'Timeout').length;
+}
+
+/** Leaves out the servers that listen, because a handler can only wait for one of their connections. */
+function listResources(): readonly string[] {
+  return process.getActiveResourcesInfo().filter((kind) => kind !== 'TCPServerWrap');
+}
+
+/**
+ * While a test runs, Jest has a timer for its timeout, and one for the reporter if that is in the same process. If we
+ * took them for timers of a handler, a mock that never settles would cost the longer {@link maxWait}.
+ */
+function countTimersOfJest(): number {
+  // biome-ignore lint/style/noProcessEnv: this is no setting. Jest sets it in every test.
+  if (process.env['JEST_WORKER_ID'] === undefined) return 0;
+  return Math.min(2, listResources().length - countFilesAndSockets());
+}
+
+/** Whether the process is waiting for the file system or a DNS lookup. Such requests always end by themselves. */
+export function hasPendingIo(): boolean {
+  return process.getActiveResourcesInfo().some((kind) => kind.includes('Req'));
+}
+
+const { performance, setImmediate, setTimeout } = globalThis;
+
+/** The real timers. They are captured when this module loads, so that a test's fake timers can't block the driver. */
+export const hostTimers = {
+  now: performance.now.bind(performance) as () => number,
+  yieldToEventLoop: (): Promise<void> => new Promise((resolve) => setImmediate(resolve)),
+  sleepBriefly: (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1)),
+};
