@@ -14,7 +14,7 @@ export type {
   DoneWithWritesAnswer,
   RetryLaterAnswer,
 } from './batch/answers.ts';
-export type { Handler, SqsHandler } from './batch/sqs-handler.ts';
+export type { SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
 export { type Config, defineConfig } from './config/config.ts';
 export { type ConsumerSettings, defineConsumer } from './consumers/define-consumer.ts';
@@ -30,6 +30,7 @@ export type { Schema } from './core/schema.ts';
 export type { TelemetryEvent } from './core/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
 export type { Consumer, Definition, Queue } from './definitions/definition.ts';
+export type { Handler } from './invocation/handler.ts';
 export type { HandlerContext } from './invocation/handler-context.ts';
 export type { Children } from './jobs/children/api.ts';
 export {

@@ -5,7 +5,7 @@ import type { SettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
 import type { Observer } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
-import { ignoreObserverErrors } from './telemetry.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 
 /** How a handler runs its batches. */
 export interface BatchSettings {

@@ -1,5 +1,6 @@
-import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
+import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { type Failure, permanent } from '../core/failure.ts';
+import { type Handler, traceInvocation } from '../invocation/handler.ts';
 import type { MessageContext } from '../invocation/handler-context.ts';
 import { findWorkerLink } from '../invocation/worker-link.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -8,11 +9,7 @@ import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from '.
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
 import { type Outcome, runBatch } from './run-batch.ts';
 import { isFifoRecord, type Message, parseSqsEvent, queueName } from './sqs-messages.ts';
-import { traceInvocation } from './telemetry.ts';
 import { createGroupDelayer, createWorkerDelayer } from './visibility.ts';
-
-/** A function that Lambda can call, and that middy can wrap. */
-export type Handler<Event, Response> = (event: Event, context: Context) => Promise<Response>;
 
 /** A Lambda handler for an SQS queue. Its event source mapping needs `ReportBatchItemFailures`. */
 export type SqsHandler = Handler<SQSEvent, SQSBatchResponse>;

@@ -2,9 +2,9 @@ import { assertNever } from '../core/assert-never.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import type { MessageFields, TelemetryEvent } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
-import type { Backend, Carrier, Observer, TracedWork } from '../ports/backend.ts';
+import type { Backend, Carrier, Observer } from '../ports/backend.ts';
+import { instrument } from '../telemetry/instrument.ts';
 import type { Outcome } from './run-batch.ts';
-import type { Handler } from './sqs-handler.ts';
 import { isRedriven } from './sqs-messages.ts';
 
 /** The parts of an SQS message or a stream record that telemetry uses. */
@@ -67,19 +67,6 @@ export function describeMessage(message: MessageInfo): Readonly<MessageFields> {
   return { queue: record.eventSourceARN, groupId, messageId: id, sequenceNumber };
 }
 
-/** Wraps a handler, so that the observer can trace each invocation. */
-export function traceInvocation<Event, Response>(
-  observe: Observer,
-  handler: Handler<Event, Response>,
-): Handler<Event, Response> {
-  return (event, context) =>
-    instrument(
-      observe,
-      () => ({ kind: 'invocation', requestId: context.awsRequestId }),
-      () => handler(event, context),
-    );
-}
-
 /** Runs the processing of a message, so that the observer can trace it. */
 export function traceMessage(
   observe: Observer,
@@ -92,38 +79,4 @@ export function traceMessage(
     () => ({ ...describeMessage(message), kind: 'message', attempt, record }),
     run,
   );
-}
-
-/**
- * Runs work inside the observer's instrumentation, such as a span, and returns the result of the work.
- *
- * The work runs exactly once, even if the instrumentation throws, never calls it, or calls it twice.
- */
-export function instrument<T>(
-  observe: Observer,
-  describeWork: () => TracedWork,
-  run: (trace?: TraceContext) => Promise<T>,
-): Promise<T> {
-  let result: Promise<T> | undefined;
-  const runOnce = (trace?: TraceContext): Promise<T> => {
-    result ??= run(trace);
-    return result;
-  };
-  ignoreErrors(() => observe.instrument?.(describeWork(), runOnce));
-  return runOnce();
-}
-
-/** Wraps an observer, so that neither its errors nor its rejected promises can change the outcome of a message. */
-export function ignoreObserverErrors(observe: Observer): Observer {
-  const emit = (event: TelemetryEvent): void => ignoreErrors(() => observe(event));
-  return Object.assign(emit, { instrument: observe.instrument });
-}
-
-function ignoreErrors(callObserver: () => unknown): void {
-  try {
-    const result = callObserver();
-    if (result instanceof Promise) result.catch(() => {});
-  } catch {
-    // The error can't be reported, because reporting is what failed.
-  }
 }

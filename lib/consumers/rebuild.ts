@@ -1,4 +1,3 @@
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
@@ -10,6 +9,7 @@ import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import { type Backend, overrideBackend } from '../ports/backend.ts';
 import type { Key, Row } from '../ports/store.ts';
 import { requireTable } from '../queue/options.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import {
   applyDelta,
   cursorKey,

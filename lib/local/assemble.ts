@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import type { DynamoDBStreamEvent, SQSEvent } from 'aws-lambda';
-import type { Handler } from '../batch/sqs-handler.ts';
 import { checkConfig, listDefinitions, listTables } from '../config/check-config.ts';
 import { settingFailure } from '../core/failure.ts';
 import { durations, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { type Duration, fromDate, type Instant } from '../core/time.ts';
+import type { Handler } from '../invocation/handler.ts';
 import { systemClock } from '../invocation/system-clock.ts';
 import { describeJobs } from '../jobs/define/deployment.ts';
 import { groupByQueue } from '../jobs/define/shared-queues.ts';

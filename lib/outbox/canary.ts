@@ -1,12 +1,13 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import type { Outcome } from '../batch/run-batch.ts';
-import { createSqsHandler, type Handler, type ProcessMessage } from '../batch/sqs-handler.ts';
+import { createSqsHandler, type ProcessMessage } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { type Envelope, parseEnvelope } from '../core/cloud-event.ts';
 import type { JobId } from '../core/ids.ts';
 import { canaryJobName, tables } from '../core/resources.ts';
 import { canaryKey } from '../core/table-keys.ts';
 import { elapsed, formatIsoTime, type Instant, parseIsoTime } from '../core/time.ts';
+import type { Handler } from '../invocation/handler.ts';
 import type { MessageContext } from '../invocation/handler-context.ts';
 import {
   createCommandProcessor,

@@ -1,11 +1,11 @@
 import type { Context } from 'aws-lambda';
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { permanent } from '../core/failure.ts';
 import { targets } from '../core/resources.ts';
 import { LambdaInvocationScope } from '../invocation/handler-context.ts';
 import { readDeployedJobs } from '../jobs/define/deployment.ts';
 import type { Engine } from '../jobs/follow-up/engine.ts';
 import type { Backend } from '../ports/backend.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { Publisher } from './publisher.ts';
 
 /**

@@ -1,10 +1,10 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import type { Handler } from '../batch/sqs-handler.ts';
-import { ignoreObserverErrors, traceInvocation } from '../batch/telemetry.ts';
 import { type Failure, permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { tables, targets } from '../core/resources.ts';
 import { addDuration, elapsed, type Instant, seconds } from '../core/time.ts';
+import type { Handler } from '../invocation/handler.ts';
+import { traceInvocation } from '../invocation/handler.ts';
 import type { Engine } from '../jobs/follow-up/engine.ts';
 import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
 import type { Send } from '../jobs/follow-up/send-batches.ts';
@@ -13,6 +13,7 @@ import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import type { Backend } from '../ports/backend.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { prepareEngine } from './prepare-engine.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children is left to the timer. */

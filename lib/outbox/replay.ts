@@ -1,4 +1,3 @@
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { createEnvelope } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
@@ -11,6 +10,7 @@ import { isJobRow, type JobRow, jobRowKey } from '../jobs/job-row.ts';
 import { parseJobRowOrReport, readWellFormedJob } from '../jobs/malformed-rows.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Row, Store } from '../ports/store.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { type EventPosition, readInCommitOrder } from './commit-order.ts';
 import { Publisher } from './publisher.ts';
 import { MeteredStore, type ReadUsage } from './read-usage.ts';

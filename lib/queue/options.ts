@@ -1,5 +1,4 @@
 import type { Message } from '../batch/sqs-messages.ts';
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import type { ClassifyError } from '../core/classify/classify-error.ts';
 import { isFailure, permanent, settingFailure } from '../core/failure.ts';
 import {
@@ -14,6 +13,7 @@ import { type Duration, formatDuration, hours, minutes, seconds } from '../core/
 import { type Backend, chooseObserver, type Observer, overrideBackend } from '../ports/backend.ts';
 import { resolveTable, type TableReference } from '../ports/table.ts';
 import type { Permissions } from '../tables/uses.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 
 /** How failed messages are retried, and what happens to those that can't be processed. */
 export interface DeliverySettings<Body = unknown> {

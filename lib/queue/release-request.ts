@@ -2,7 +2,7 @@
 // The message alone has no effect, because every sender of the queue could have made it.
 import type { Outcome } from '../batch/run-batch.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { describeMessage, ignoreObserverErrors } from '../batch/telemetry.ts';
+import { describeMessage } from '../batch/telemetry.ts';
 import { parseGroupId } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
 import type { TelemetryEvents } from '../core/telemetry-event.ts';
@@ -11,6 +11,7 @@ import type { Backend } from '../ports/backend.ts';
 import type { OutgoingMessage } from '../ports/sender.ts';
 import type { Key, Store, Write } from '../ports/store.ts';
 import { tryCommit } from '../store/commit.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import {
   type GroupLocation,
   groupKey,

@@ -9,13 +9,14 @@ import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../ba
 import { type BodyParser, bodyParserNames, checkBodyParser } from '../batch/parse-body.ts';
 import { type Outcome, runBatch } from '../batch/run-batch.ts';
 import { checkHandleFunction, SharedCall } from '../batch/shared-call.ts';
-import type { Handler } from '../batch/sqs-handler.ts';
 import { refusePipeEvent } from '../batch/sqs-messages.ts';
-import { describeMessage, type MessageInfo, traceInvocation } from '../batch/telemetry.ts';
+import { describeMessage, type MessageInfo } from '../batch/telemetry.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { Schema } from '../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
+import type { Handler } from '../invocation/handler.ts';
+import { traceInvocation } from '../invocation/handler.ts';
 import {
   type HandlerContext,
   hasTimeLeft,

@@ -1,7 +1,7 @@
-import type { Handler } from '../batch/sqs-handler.ts';
-import { traceInvocation } from '../batch/telemetry.ts';
 import { durations } from '../core/resources.ts';
 import { addDuration, type Duration } from '../core/time.ts';
+import type { Handler } from '../invocation/handler.ts';
+import { traceInvocation } from '../invocation/handler.ts';
 import { LambdaInvocationScope } from '../invocation/handler-context.ts';
 import { createEngine } from '../jobs/client/early-send.ts';
 import type { Job } from '../jobs/define/define-job.ts';

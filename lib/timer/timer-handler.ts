@@ -1,8 +1,8 @@
 import type { SQSEvent } from 'aws-lambda';
-import type { Handler } from '../batch/sqs-handler.ts';
-import { ignoreObserverErrors, traceInvocation } from '../batch/telemetry.ts';
 import { durations, tables } from '../core/resources.ts';
 import { add, elapsed, seconds } from '../core/time.ts';
+import type { Handler } from '../invocation/handler.ts';
+import { traceInvocation } from '../invocation/handler.ts';
 import { isNearDeadline } from '../invocation/handler-context.ts';
 import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
 import { parseWakeUp, type WakeUp } from '../jobs/follow-up/messages.ts';
@@ -12,6 +12,7 @@ import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
 import { reportFailedFollowUp } from '../jobs/telemetry.ts';
 import { prepareEngine } from '../outbox/prepare-engine.ts';
 import type { Backend } from '../ports/backend.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { auditBlockedJobs, isTimeForAudit, reportHeldGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';
 

@@ -1,7 +1,6 @@
 import { onAws } from '../aws/on-aws.ts';
 import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { findEcsAgent, setTaskProtection } from '../aws/task-protection.ts';
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { settingFailure } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
@@ -10,6 +9,7 @@ import type { Duration } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import type { Definition } from '../definitions/definition.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { protectTask } from './protect-task.ts';
 import { type QueueHandler, Worker, type WorkerQueue } from './worker.ts';
 

@@ -1,13 +1,13 @@
 import { setMaxListeners } from 'node:events';
 import type { Context, SQSEvent } from 'aws-lambda';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
-import { ignoreObserverErrors } from '../batch/telemetry.ts';
 import { Failure, settingFailure } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { durations } from '../core/resources.ts';
 import { addDuration, type Duration, type Instant, min, multiply, seconds } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Receiver } from '../ports/receiver.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import type { HeldMessage } from './held-message.ts';
 import { pollQueue } from './poll-queue.ts';
 import { Slots } from './slots.ts';

@@ -1,5 +1,5 @@
-import type { Handler } from '../../lib/batch/sqs-handler.ts';
 import { minutes } from '../../lib/core/time.ts';
+import type { Handler } from '../../lib/invocation/handler.ts';
 import {
   LambdaFunction,
   type LambdaFunctionSettings,

@@ -35,7 +35,7 @@ const canaryFile = 'test/outbox/canary.test.ts';
 export const coveredByTests: Readonly<Record<string, TestReference>> = {
   // The scenario has no tracing.
   'result jobs/client/client submission': tracingTest,
-  'result batch/telemetry invocation': tracingTest,
+  'result invocation/handler invocation': tracingTest,
   'result batch/telemetry message': tracingTest,
 
   // It has no canary, because one every five minutes would dominate a run of several days.

@@ -1,7 +1,6 @@
 import type { Outcome } from '../../batch/run-batch.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from '../../batch/sqs-handler.ts';
 import type { Message } from '../../batch/sqs-messages.ts';
-import { ignoreObserverErrors } from '../../batch/telemetry.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
 import { type Failure, isFailure, permanent, transient } from '../../core/failure.ts';
@@ -21,6 +20,7 @@ import {
   resolveRetryPolicy,
 } from '../../queue/options.ts';
 import { tryCommit } from '../../store/commit.ts';
+import { ignoreObserverErrors } from '../../telemetry/instrument.ts';
 import { createEngine } from '../client/early-send.ts';
 import type { Job, JobDefinition } from '../define/define-job.ts';
 import { describeJobs } from '../define/deployment.ts';

@@ -1,4 +1,3 @@
-import { instrument } from '../../batch/telemetry.ts';
 import type { TraceContext } from '../../core/cloud-event.ts';
 import { type Cursor, createCursor } from '../../core/cursor.ts';
 import { type Failure, permanent, settingFailure } from '../../core/failure.ts';
@@ -15,6 +14,7 @@ import {
 import type { Backend } from '../../ports/backend.ts';
 import type { Store } from '../../ports/store.ts';
 import { type InUses, type Permissions, requireUse } from '../../tables/uses.ts';
+import { instrument } from '../../telemetry/instrument.ts';
 import type { Job, JobRequest, TypesOf } from '../define/define-job.ts';
 import { listLineNames } from '../define/deployment.ts';
 import { getDefinition } from '../define/get-definition.ts';

@@ -1,10 +1,10 @@
-import { ignoreObserverErrors } from '../../batch/telemetry.ts';
 import { isFailure } from '../../core/failure.ts';
 import { redactMessage } from '../../core/failure-text.ts';
 import type { InvocationScope } from '../../core/invocation-scope.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';
 import type { Backend, DeployedJobs } from '../../ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../../ports/sender.ts';
+import { ignoreObserverErrors } from '../../telemetry/instrument.ts';
 import type { Engine } from '../follow-up/engine.ts';
 import { batchSends, failAll } from '../follow-up/send-batches.ts';
 

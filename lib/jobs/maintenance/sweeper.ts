@@ -1,14 +1,15 @@
-import type { Handler } from '../../batch/sqs-handler.ts';
-import { ignoreObserverErrors, traceInvocation } from '../../batch/telemetry.ts';
 import { classifyOwnError } from '../../core/classify/classify-own-error.ts';
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { InvocationScope } from '../../core/invocation-scope.ts';
 import { dueIndex, durations, tables } from '../../core/resources.ts';
 import { addDuration, days, elapsed, type Instant, seconds } from '../../core/time.ts';
+import type { Handler } from '../../invocation/handler.ts';
+import { traceInvocation } from '../../invocation/handler.ts';
 import { isNearDeadline, LambdaInvocationScope } from '../../invocation/handler-context.ts';
 import type { Backend, DeployedJobs } from '../../ports/backend.ts';
 import type { Row } from '../../ports/store.ts';
+import { ignoreObserverErrors } from '../../telemetry/instrument.ts';
 import { isOrphan, listNeededKeys, parseCandidateKey } from '../attempt/result-objects.ts';
 import { findRetention, readDeployedJobs } from '../define/deployment.ts';
 import { listDueKeys } from '../due.ts';

@@ -1,5 +1,5 @@
-import type { Handler } from '../../batch/sqs-handler.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
+import type { Handler } from '../../invocation/handler.ts';
 import { withClock } from '../../invocation/system-clock.ts';
 import type { Backend } from '../../ports/backend.ts';
 import { createLambdaContext } from '../../worker/lambda-protocol.ts';
