@@ -21,19 +21,15 @@ export interface PostgresAdapter<Tx> {
 export function fromPg<
   Tx extends {
     query(text: string, values?: string[]): Promise<{ rows: unknown[] }>;
-    on(event: 'error', listener: (error: Error) => void): unknown;
-    off(event: 'error', listener: (error: Error) => void): unknown;
     release(destroy: boolean): void;
   },
 >(pool: { connect(): Promise<Tx>; connect(callback: never): void }): PostgresAdapter<Tx> {
+  surviveLostConnections(pool);
   return {
     client: asTransaction(pool),
     call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
     async transaction(work) {
       const tx = await pool.connect();
-      // If the server ends the connection between two statements, an error without a listener would end the process.
-      const ignore = () => {};
-      tx.on('error', ignore);
       let isBroken = false;
       try {
         await tx.query('begin');
@@ -48,7 +44,6 @@ export function fromPg<
         );
         throw error;
       } finally {
-        if (!isBroken) tx.off('error', ignore);
         tx.release(isBroken);
       }
     },
@@ -94,6 +89,7 @@ export function fromDrizzle<Query, Tx extends { execute(query: Query): PromiseLi
   db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> },
   sql: { (parts: TemplateStringsArray, ...values: unknown[]): Query; raw(text: string): unknown },
 ): PostgresAdapter<Tx> {
+  surviveLostConnections(Object(db).$client);
   return {
     client: asTransaction(db),
     call: async (tx, name, request) =>
@@ -102,7 +98,12 @@ export function fromDrizzle<Query, Tx extends { execute(query: Query): PromiseLi
   };
 }
 
-/** Adapts a `Kysely` with a dialect for PostgreSQL. `tx` is a `Transaction`. */
+/**
+ * Adapts a `Kysely` with a dialect for PostgreSQL. `tx` is a `Transaction`.
+ *
+ * Kysely keeps its pool private, so this adapter can't listen for its errors. Without listeners, `pg` ends the process when
+ * it loses a connection. Add them with `pool.on('error', log).on('connect', (client) => client.on('error', log))`.
+ */
 export function fromKysely<Tx>(db: {
   transaction(): { execute<T>(work: (tx: Tx) => Promise<T>): Promise<T> };
 }): PostgresAdapter<Tx> {
@@ -153,6 +154,25 @@ interface KyselyMethods {
     }) => unknown,
   ): { execute(): Promise<unknown> };
 }
+
+/**
+ * When `pg` loses a connection, it emits an error on the pool, or on the client if that is in use. Without a listener, this
+ * ends the process, and a restart of the database would count as a crash of the message. Nothing is hidden by ignoring it:
+ * the transaction's next statement fails, and the pool opens a new connection.
+ */
+function surviveLostConnections(client: unknown): void {
+  const isPoolOfPg = 'totalCount' in Object(client);
+  if (!isPoolOfPg) return;
+  const listen = (emitter: Emitter) => emitter.off('error', ignore).on('error', ignore);
+  listen(client as Emitter).on('acquire', listen);
+}
+
+interface Emitter {
+  on(event: string, listener: (emitter: Emitter) => unknown): Emitter;
+  off(event: string, listener: () => void): Emitter;
+}
+
+function ignore(): void {}
 
 /** Every client has the method with which `call` runs a statement in its transactions. */
 function asTransaction<Tx>(client: object): Tx {

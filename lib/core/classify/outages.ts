@@ -71,21 +71,23 @@ const databaseCodes: readonly RegExp[] = [
   // PostgreSQL: https://www.postgresql.org/docs/current/errcodes-appendix.html
   /^(08[0P]0\d|53[0-4]00|57P0\d|25006|40001|40P01)$/,
   // Postgres.js
-  /^(CONNECTION_CLOSED|CONNECT_TIMEOUT)$/,
+  /^(CONNECTION_CLOSED|(CONNECT|QUEUE)_TIMEOUT)$/,
   // MySQL
   /^(PROTOCOL_CONNECTION_LOST|ER_(CON_COUNT_ERROR|TOO_MANY_USER_CONNECTIONS|SERVER_SHUTDOWN|READ_ONLY_MODE|LOCK_DEADLOCK|LOCK_WAIT_TIMEOUT))$/,
   // Prisma
   /^P(1001|1002|1017|2024|2034|2037)$/,
+  // TypeORM, in a transaction that has lost its connection between two statements
+  /^QueryRunnerAlreadyReleasedError$/,
   // MongoDB, Sequelize and ioredis
   /^(Mongo(ose)?(Network|NetworkTimeout|ServerSelection|PoolCleared|WaitQueueTimeout)|SequelizeConnection(AcquireTimeout|TimedOut)|MaxRetriesPerRequest)Error$/,
 ];
 
-/** These errors have no code of their own. Knex puts the statement before the driver's message. */
+/** These errors have no code, or share it with mistakes of the caller. Knex puts the statement before the driver's message. */
 const databaseMessages: readonly RegExp[] = [
   // node-postgres
   /(^timeout expired|Connection terminated (unexpectedly|due to connection timeout)|timeout exceeded when trying to connect|connection error and is not queryable)$/,
   // Knex, Prisma and MySQL
-  /^Knex: Timeout acquiring a connection|Can't reach database server at|running with the --(super-)?read-only option/,
+  /^Knex: Timeout acquiring a connection|Can't reach database server at|Unable to start a transaction in the given time|running with the --(super-)?read-only option/,
   // Redis and its clients
   /^((LOADING|READONLY|CLUSTERDOWN|MASTERDOWN) |Socket closed unexpectedly|The client is offline|Connection is closed\.$)/,
 ];

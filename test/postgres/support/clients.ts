@@ -1,0 +1,107 @@
+// Each client as an application would set it up, behind one interface, so that a test can run with all of them.
+import type { PGlite } from '@electric-sql/pglite';
+import { sql } from 'drizzle-orm';
+import { drizzle as drizzleOverPg } from 'drizzle-orm/node-postgres';
+import { drizzle as drizzleOverPglite } from 'drizzle-orm/pglite';
+import { drizzle as drizzleOverPostgresJs } from 'drizzle-orm/postgres-js';
+import {
+  CamelCasePlugin,
+  CompiledQuery,
+  Kysely,
+  ParseJSONResultsPlugin,
+  PostgresDialect,
+} from 'kysely';
+import { Pool } from 'pg';
+import postgresJs from 'postgres';
+import { DataSource } from 'typeorm';
+import { onTestFinished } from 'vitest';
+import {
+  fromDrizzle,
+  fromKysely,
+  fromPg,
+  fromPglite,
+  fromPostgresJs,
+  fromPrisma,
+  fromTypeOrm,
+  type PostgresAdapter,
+} from '../../../lib/postgres/adapters.ts';
+import { openPool } from './database.ts';
+import { openPrisma } from './prisma.ts';
+
+export interface TestClient<Tx = unknown> {
+  readonly adapter: PostgresAdapter<Tx>;
+  /** Runs a statement of the application's own. */
+  run(tx: Tx, text: string): PromiseLike<unknown>;
+}
+
+export interface PoolLimits {
+  readonly max?: number;
+  /** How long a transaction waits for a connection, in milliseconds. */
+  readonly connectionTimeoutMillis?: number;
+}
+
+type OpenClient = (url: string, limits?: PoolLimits) => Promise<TestClient>;
+
+/** The clients that connect to a server. Each is closed after the current test. */
+export const serverClients: Readonly<Record<string, OpenClient>> = {
+  pg: async (url, limits) =>
+    toClient(fromPg(openBarePool(url, limits)), (tx, text) => tx.query(text)),
+  'Postgres.js': async (url, limits) =>
+    toClient(fromPostgresJs(openPostgresJs(url, limits)), (tx, text) => tx.unsafe(text)),
+  async Prisma(url, limits) {
+    const prisma = openPrisma(url, { max: limits?.max });
+    onTestFinished(() => prisma.$disconnect());
+    const options = { timeout: 120_000, maxWait: limits?.connectionTimeoutMillis ?? 120_000 };
+    return toClient(fromPrisma(prisma, options), (tx, text) => tx.$executeRawUnsafe(text));
+  },
+  'Drizzle over pg': async (url, limits) =>
+    toClient(fromDrizzle(drizzleOverPg(openBarePool(url, limits)), sql), (tx, text) =>
+      tx.execute(text),
+    ),
+  'Drizzle over Postgres.js': async (url, limits) =>
+    toClient(fromDrizzle(drizzleOverPostgresJs(openPostgresJs(url, limits)), sql), (tx, text) =>
+      tx.execute(text),
+    ),
+  async Kysely(url, limits) {
+    const dialect = new PostgresDialect({ pool: openPool(url, limits) });
+    const db = new Kysely({
+      dialect,
+      plugins: [new CamelCasePlugin(), new ParseJSONResultsPlugin()],
+    });
+    return toClient(fromKysely(db), (tx, text) => tx.executeQuery(CompiledQuery.raw(text)));
+  },
+  async TypeORM(url, limits) {
+    const source = await new DataSource({ type: 'postgres', url, extra: limits }).initialize();
+    onTestFinished(() => source.destroy());
+    return toClient(fromTypeOrm(source), (tx, text) => tx.query(text));
+  },
+};
+
+export const pgliteClients: Readonly<Record<string, (db: PGlite) => TestClient>> = {
+  PGlite: (db) => toClient(fromPglite(db), (tx, text) => tx.query(text)),
+  'Drizzle over PGlite': (db) =>
+    toClient(fromDrizzle(drizzleOverPglite(db), sql), (tx, text) => tx.execute(text)),
+};
+
+function toClient<Tx>(adapter: PostgresAdapter<Tx>, run: TestClient<Tx>['run']): TestClient {
+  return { adapter, run };
+}
+
+/** Unlike that of `openPool`, this pool has no listeners for errors. The adapter must add them. */
+function openBarePool(connectionString: string, limits?: PoolLimits): Pool {
+  const pool = new Pool({ connectionString, ...limits });
+  onTestFinished(() => void pool.end());
+  return pool;
+}
+
+function openPostgresJs(url: string, { max = 10, connectionTimeoutMillis = 0 }: PoolLimits = {}) {
+  const client = postgresJs(url, {
+    max,
+    connect_timeout: connectionTimeoutMillis / 1_000,
+    queue_timeout: connectionTimeoutMillis / 1_000,
+    transform: postgresJs.pascal,
+    onnotice: () => {},
+  });
+  onTestFinished(() => client.end({ timeout: 0 }));
+  return client;
+}
