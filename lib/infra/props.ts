@@ -28,7 +28,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   readonly functionDefaults?: FunctionOptions;
   /**
    * An existing table for the jobs. It needs the string keys `pk` and `sk`, a stream with new images, `ttl` as its time
-   * to live, and the indexes that docs/guides/use-existing-resources.md lists.
+   * to live, and the indexes that docs/reference/resources.md lists.
    * @default a new table
    */
   readonly jobsTable?: dynamodb.ITable | dynamodb.Table | dynamodb.TableV2;

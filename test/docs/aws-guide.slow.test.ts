@@ -67,30 +67,21 @@ describe('the guides for an existing account', () => {
     synthesizeExample('caller-stack.ts').resourceCountIs('AWS::IAM::Policy', 1);
   });
 
-  it('subscribe another team’s queue, and let a schedule send to a queue', () => {
+  it('subscribe another team’s queue', () => {
     synthesizeExample('subscriber-stack.ts').hasResourceProperties('AWS::SNS::Subscription', {
       RawMessageDelivery: true,
       RedrivePolicy: {},
     });
-    synthesizeExample('nightly-stack.ts').hasResourceProperties('AWS::SQS::Queue', {
-      ContentBasedDeduplication: true,
-    });
   });
 });
 
-describe('"Connect other apps"', () => {
-  it('lets a bucket notify a queue', () => {
-    synthesizeExample('uploads-stack.ts').resourceCountIs('Custom::S3BucketNotifications', 1);
-  });
-});
-
-describe('"Change the stack without losing data"', () => {
+describe('"Change the encryption key"', () => {
   it('keeps both keys', () => {
     synthesizeExample('new-key-stack.ts').resourceCountIs('AWS::KMS::Key', 2);
   });
 });
 
-describe('"Deploy many jobs"', () => {
+describe('"Share a queue"', () => {
   it('creates one queue for both jobs', () => {
     const jobs = Object.values(loadExample<Record<string, Job>>('mails.ts'));
     const template = toTemplate(cdk.Stack.of(createLanekeeper({ jobs, consumers: [] })));

@@ -8,14 +8,14 @@ import * as backend from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import * as lanekeeper from '../../lib/index.ts';
 import * as local from '../../lib/local/index.ts';
-import { listFiles } from './pages.ts';
+import { listFiles, pages } from './pages.ts';
 
 export const guides = ['guides', 'migration', 'how-it-works'].flatMap((folder) =>
   listFiles(`docs/${folder}`, '.md'),
 );
 
 /** The code blocks that start with `// src/NAME`. Together they are one project, so they can import each other. */
-export const examples = guides.flatMap((page) =>
+export const examples = pages.flatMap((page) =>
   [...readFileSync(page, 'utf8').matchAll(/^```ts\n\/\/ src\/(\S+)\n([\s\S]*?)^```/gm)].map(
     ([, name = '', code = '']) => ({ name, code }),
   ),
@@ -33,7 +33,7 @@ interface LoadOptions {
 /** Runs an example and returns its exports. Each call runs it anew, as each Lambda environment would. */
 export function loadExample<Exports>(name: string, options: LoadOptions = {}): Exports {
   const source = examples.find((example) => example.name === name)?.code;
-  if (source === undefined) throw new Error(`no guide has an example src/${name}`);
+  if (source === undefined) throw new Error(`no page has an example src/${name}`);
   const packages: Record<string, object> = {
     lanekeeper,
     'lanekeeper/aws': { createHandler, onAws: () => options.backend },

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { examples, guides, loadExample } from './examples.ts';
+import { pages } from './pages.ts';
 
 describe('a guide', () => {
   it('has at most 150 lines', () => {
@@ -16,7 +17,7 @@ describe('a guide', () => {
   });
 
   it('checks the response of every fetch', () => {
-    const unchecked = guides.filter((page) => {
+    const unchecked = pages.filter((page) => {
       const text = readFileSync(page, 'utf8');
       return text.split('await fetch(').length > text.split('if (!response.ok').length;
     });
@@ -31,7 +32,7 @@ describe.each(['invoice.test.ts', 'refunds.test.ts'])('%s of "Test it"', (name) 
 
 describe('the test of "Simulate faults"', () => {
   it('fails with the trace that the page shows', async () => {
-    const page = readFileSync('docs/guides/simulate-faults.md', 'utf8');
+    const page = readFileSync('docs/reference/simulate.md', 'utf8');
     const [, trace = 'the page has no trace'] = /^```text\n([\s\S]*?)\n```/m.exec(page) ?? [];
 
     const run = new Promise((resolve) => {

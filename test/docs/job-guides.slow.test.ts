@@ -93,7 +93,7 @@ describe('"Call an API that fails"', () => {
   });
 });
 
-describe('"Start jobs from a job"', () => {
+describe('"Fan out to other jobs"', () => {
   it('bills each customer, and counts the invoice that failed', async () => {
     const { billingRun } = loadExample<{ billingRun: Job }>('billing-run.ts');
     const requests = fakeServer();
@@ -130,7 +130,7 @@ describe('"Start jobs from a job"', () => {
   });
 });
 
-describe('"Write a result file"', () => {
+describe('"Write result files"', () => {
   async function* breakOff() {
     yield Buffer.from('the who');
     throw new TypeError('terminated', { cause: { code: 'UND_ERR_SOCKET' } });
@@ -192,7 +192,7 @@ describe('"React to a finished job"', () => {
   });
 });
 
-describe('"Build a projection"', () => {
+describe('"Projections"', () => {
   const settings = { jobs: [invoice], tables: ['customers'] };
   const readCents = (local: LocalEnvironment) =>
     ['invoice#order-1', 'invoice#order-2', 'total'].map(

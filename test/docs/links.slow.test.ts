@@ -84,16 +84,15 @@ describe('a link', () => {
 });
 
 describe('a page of docs/', () => {
-  it('is linked from another page', () => {
-    const linkedPages = new Set(
-      pages.flatMap((page) =>
-        findLinks(page, readFileSync(page, 'utf8'))
-          .map(({ path }) => path)
-          .filter((path) => path !== page),
-      ),
+  it('is listed on the home page, from which the sidebar is made', () => {
+    const home = 'docs/index.md';
+    const listed = [home, ...findLinks(home, readFileSync(home, 'utf8')).map(({ path }) => path)];
+
+    const unlisted = pages.filter(
+      (page) => /^docs\/(?!decisions)/.test(page) && !listed.includes(page),
     );
 
-    expect(pages.filter((page) => page.startsWith('docs/') && !linkedPages.has(page))).toEqual([]);
+    expect(unlisted).toEqual([]);
   });
 });
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules } from '../../lib/cli/schedules.ts';
-import { type Consumer, days, hours, type Job } from '../../lib/index.ts';
+import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
@@ -264,7 +264,7 @@ describe('"Keep a customer\'s jobs in order"', () => {
   });
 });
 
-describe('"Limit jobs per customer"', () => {
+describe('"Set a concurrency or rate limit"', () => {
   it('spaces the starts of both kinds of jobs by a tenth of a second', async () => {
     const { addContact, addDeal } = loadExample<{ addContact: Job; addDeal: Job }>('crm-jobs.ts');
     fakePartner(...repeat(200, 20));
@@ -283,14 +283,53 @@ describe('"Limit jobs per customer"', () => {
   });
 });
 
+describe('"Let urgent jobs go first"', () => {
+  it('sends an urgent mail within a second, while the newsletters before it still wait', async () => {
+    const { bulkMail, urgentMail } = loadExample<{ bulkMail: Job; urgentMail: Job }>('urgent.ts');
+    const requests = fakePartner(...repeat(200, 41));
+    await using local = await startLocal({ jobs: [bulkMail, urgentMail] });
+    const mail = (key: string, template: string) => ({ key, input: { customerId: key, template } });
+
+    for (let i = 0; i < 40; i += 1) await local.jobs.submit(bulkMail, mail(`${i}`, 'news'));
+    await local.jobs.submit(urgentMail, mail('ada', 'reset'));
+    await local.clock.advance(seconds(1));
+
+    expect(await local.jobs.get(urgentMail, 'ada')).toMatchObject({ status: 'succeeded' });
+    expect(requests.length).toBeLessThanOrEqual(10);
+  });
+});
+
+describe('"Debounce"', () => {
+  it('indexes each document once, a quiet minute after its last save, despite a crash', async () => {
+    const { indexDocument } = loadExample<{ indexDocument: Job }>('debounce.ts');
+    const requests = fakePartner(...repeat(200, 6));
+    await using local = await startLocal({ jobs: [indexDocument] });
+    const save = (documentId: string, key: string) =>
+      local.jobs.submit(indexDocument, { key, input: { documentId } });
+    const listIndexed = () => requests.map(({ body }) => JSON.parse(String(body)).documentId);
+
+    await save('memo', 'memo-1');
+    for (const key of '12345') {
+      await save('novel', `novel-${key}`);
+      await local.clock.advance(seconds(40));
+    }
+    expect(listIndexed()).toEqual(['memo']);
+    local.faults.crash({ at: 'save', when: 'after' });
+    await local.clock.advance(minutes(30));
+
+    expect(local.triggeredFaults()).toHaveLength(1);
+    expect(listIndexed()).toEqual(['memo', 'novel']);
+  });
+});
+
 describe('"Start a job later"', () => {
   it('opens the trial on Monday, and reminds 14 days later', async () => {
     const { trial } = loadExample<{ trial: Job }>('trial.ts');
     const requests = fakePartner(200, 200);
     await using local = await startLocal({ jobs: [trial] });
-    const booking = { id: 'a', customerId: 'customer-7', start: '2026-01-05T09:00:00+01:00' };
+    const startAt = new Date('2026-01-05T09:00+01:00');
 
-    expect(await loadExample<Api>('book-trial.ts', local).handler(booking)).toBe('waiting');
+    await local.jobs.submit(trial, { key: 'a', input: { customerId: 'customer-7' }, startAt });
     await local.clock.advance(days(20));
 
     const times = local

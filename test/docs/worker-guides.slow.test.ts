@@ -18,7 +18,7 @@ function fakeNode() {
   };
 }
 
-describe('"Long jobs"', () => {
+describe('"Run long jobs in a container"', () => {
   it('renders for five hours in one attempt, and removes its folder', async () => {
     const packages = fakeNode();
     const { render } = loadExample<{ render: Job }>('render.ts', { packages });
@@ -36,9 +36,7 @@ describe('"Long jobs"', () => {
     });
     expect(packages['node:fs/promises'].rm).toHaveBeenCalledOnce();
   });
-});
 
-describe('"Run it in a container"', () => {
   it('gives the Fargate task its queue and permissions, and allows six hours in the alarm', () => {
     const { render } = loadExample<{ render: Job }>('render.ts', { packages: fakeNode() });
     const { stack } = loadExample<{ stack: cdk.Stack }>('render-stack.ts', {

@@ -9,7 +9,8 @@ import type { Config } from '../../lib/index.ts';
 import { readProject } from '../../lib/plan/read-project.ts';
 import { createApp, toTemplate } from './stacks.ts';
 
-const section = readFileSync('docs/guides/sample.md', 'utf8').split('## A second job')[1] ?? '';
+const section =
+  readFileSync('functions/export/README.md', 'utf8').split('## A second job')[1] ?? '';
 
 const getCodeBlock = (language: string): string =>
   new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(section)?.[1] ?? '';
@@ -64,7 +65,7 @@ function findTypeErrors(files: readonly string[]): readonly string[] {
 describe("the sample's second job", () => {
   let folder: string;
 
-  /** Follows the instructions of docs/guides/sample.md in a temporary folder inside this package. */
+  /** Follows the instructions of functions/export/README.md in a temporary folder inside this package. */
   beforeAll(() => {
     mkdirSync('reports', { recursive: true });
     folder = resolve(mkdtempSync('reports/second-job-'));
