@@ -2,11 +2,10 @@ import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import { type JobFilter, listJobs } from '../jobs/client/list.ts';
 import type { JobRow } from '../jobs/job-row.ts';
-import { formatAge, formatCount } from '../operations/format.ts';
+import { formatAge } from '../operations/format.ts';
 import { getLineName } from '../operations/jobs/phrases.ts';
 import { describeState } from '../operations/jobs/state.ts';
 import { formatText } from '../operations/text.ts';
-import { MeteredStore } from '../outbox/read-usage.ts';
 import type { Backend } from '../ports/backend.ts';
 import {
   defineAgeOptions,
@@ -18,7 +17,7 @@ import {
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { formatTable } from './format.ts';
-import { formatReadUsage } from './scan.ts';
+import { withReadProgress } from './read-progress.ts';
 
 const statuses = ['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled'] as const;
 
@@ -36,7 +35,7 @@ export const jobsList = defineCommand({
     limit: { type: 'string', value: 'N', default: '100', help: 'stop after this many jobs' },
     ...deploymentOptions,
   },
-  notes: `It reads an index until it has found enough jobs, and reports the cost.
+  notes: `It reads an index until it has found enough jobs.
 At --limit it has the newest jobs, except with the status queued, running or waiting.`,
   async run(shell, options, [kind = '']) {
     const filter = parseJobFilter(options);
@@ -67,15 +66,15 @@ export function parseJobFilter(options: OptionValues<typeof jobFilterOptions>): 
   };
 }
 
-/** Finds up to `limit` jobs of a kind, sorted by their last change, and reports the cost. */
+/** Finds up to `limit` jobs of a kind, sorted by their last change. */
 export async function findJobs(
-  { backend: { store: unmetered, clock }, log, progress }: Deployment,
+  deployment: Deployment,
   name: string,
   { matches, ...filter }: ListFilter,
   limit: number,
 ): Promise<readonly JobRow[]> {
-  const store = new MeteredStore(unmetered);
-  progress.setDetail(() => `read ${formatCount(store.cost.rows, 'row')}`);
+  const { log } = deployment;
+  const { store, clock } = withReadProgress(deployment);
   function observe(event: TelemetryEvent): void {
     if (event.kind === 'row-malformed')
       log(`the row ${event.key} is malformed: ${event.reason}. It is not listed`);
@@ -85,7 +84,6 @@ export async function findJobs(
   const jobs: JobRow[] = [];
   for await (const job of listJobs({ store, clock, observe }, { name, groupName }, filter))
     if (matches(job, clock.now()) && jobs.push(job) > limit) break;
-  log(formatReadUsage(store.cost));
   if (jobs.length > limit)
     log(`stopped at ${limit}. Add a filter, or raise --limit to include the others`);
   return jobs.slice(0, limit).sort((a, b) => a.changedAt - b.changedAt);

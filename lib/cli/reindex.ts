@@ -2,7 +2,7 @@ import { reindexJobs } from '../jobs/maintenance/reindex.ts';
 import { formatCount } from '../operations/format.ts';
 import { defineCommand, dryRunOption } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
-import { withReadProgress } from './scan.ts';
+import { withReadProgress } from './read-progress.ts';
 
 export const reindex = defineCommand({
   options: { 'dry-run': dryRunOption, ...deploymentOptions },

@@ -4,7 +4,7 @@ import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { jobArguments, parseJobArguments } from './jobs-show.ts';
-import { formatReadUsage, withReadProgress } from './scan.ts';
+import { withReadProgress } from './read-progress.ts';
 
 export const replay = defineCommand({
   arguments: { ...jobArguments, help: 'only events of this job (optional)', min: 0 },
@@ -28,7 +28,7 @@ export const replay = defineCommand({
     ...deploymentOptions,
   },
   notes: `Consumers that --for doesn't name ignore the events that they have already processed.
-Without a job, it scans the entire jobs table, and reports the cost.
+Without a job, it scans the entire jobs table.
 The exit code is 1 if a target didn't accept all events, or if a row is malformed or from a newer deployment.`,
   async run(shell, options, args) {
     const { group, kind, since, until, 'dry-run': dryRun } = options;
@@ -42,7 +42,6 @@ The exit code is 1 if a target didn't accept all events, or if a row is malforme
       { reprocessBy, rate, dryRun },
     );
     deployment.printResult({ ...report, dryRun }, formatReport(report, dryRun));
-    shell.log(formatReadUsage(report.cost));
     return report.unsent.length + report.unreadable === 0 ? 'succeeded' : 'failed';
   },
 });

@@ -1,6 +1,6 @@
 import { type Duration, type Instant, max, milliseconds, seconds } from '../core/time.ts';
+import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
-import { MeteredStore } from '../outbox/read-usage.ts';
 import { overrideBackend } from '../ports/backend.ts';
 import type { ConsoleSource } from './source.ts';
 
@@ -35,7 +35,7 @@ export async function readAnswer<Data>(
   const now = source.backend.clock.now();
   if (consoleSource.memory !== undefined)
     return { data, now, readUnits: undefined, pollAfter: memoryInterval };
-  const readUnits = Math.ceil(store.cost.units);
+  const readUnits = Math.ceil(store.units);
   const pollAfter = max(interval, seconds(Math.ceil(readUnits / maxUnitsPerSecond)));
   return { data, now, readUnits, pollAfter };
 }

@@ -3,7 +3,7 @@ import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { tables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
-import { milliseconds, parseIsoTime } from '../core/time.ts';
+import { type Instant, milliseconds, parseIsoTime } from '../core/time.ts';
 import { createMessage, getEventTarget } from '../jobs/follow-up/messages.ts';
 import type { Send } from '../jobs/follow-up/send-batches.ts';
 import { isJobRow, type JobRow, jobRowKey } from '../jobs/job-row.ts';
@@ -11,9 +11,7 @@ import { parseJobRowOrReport, readWellFormedJob } from '../jobs/malformed-rows.t
 import type { Backend } from '../ports/backend.ts';
 import type { Row, Store } from '../ports/store.ts';
 import { ignoreObserverErrors } from '../telemetry/instrument.ts';
-import { type EventPosition, readInCommitOrder } from './commit-order.ts';
 import { Publisher } from './publisher.ts';
-import { MeteredStore, type ReadUsage } from './read-usage.ts';
 
 /** Selects the events to replay. An event must match all fields. At least `job`, `group` or `since` is required. */
 export interface ReplayFilter {
@@ -59,12 +57,11 @@ export interface ReplayReport {
   readonly incomplete: readonly JobId[];
   /** The number of jobs that were skipped because a newer deployment wrote them, or their rows are malformed. */
   readonly unreadable: number;
-  readonly cost: ReadUsage;
 }
 
 const defaultRate = 100;
-/** One scan finds this many events to send, which take about 60 MB. */
-const eventsPerScan = 250_000;
+/** A replay sorts its events in memory, where this many take about 250 MB. */
+const maxEvents = 1_000_000;
 /** Limits the lists of a report, so that they don't fill the memory. */
 const maxListLength = 1_000;
 
@@ -77,20 +74,20 @@ interface Replay extends Pick<Backend, 'store' | 'clock' | 'random' | 'observe'>
 }
 
 /** An event without its data. */
-interface EventReference extends EventPosition {
+interface EventReference {
   readonly eventId: string;
   readonly jobId: JobId;
   readonly groupId: string;
+  readonly time: Instant;
 }
 
 /**
- * Publishes events again, by commit time and in each job's order.
+ * Publishes events again: those of a job in their order, and those of a group by time.
  *
  * Each event keeps its id and is marked as a replay. One that the relay has not published yet is left to it. Without
- * `filter.job` this scans the jobs table, once for every 250,000 events, which limits its memory. Each event costs one
- * more read.
+ * `filter.job` this scans the jobs table. Each event costs one more read.
  *
- * @throws Failure `replay-invalid` for invalid arguments, and `job-unknown` if `filter.job` doesn't exist
+ * @throws Failure `replay-invalid` for invalid arguments or over a million events, and `job-unknown` if `filter.job` doesn't exist
  */
 export async function replayEvents(
   backend: Backend,
@@ -120,22 +117,14 @@ export async function replayEvents(
       `since must be before until, got ${filter.since} and ${filter.until}`,
     );
 
-  const store = new MeteredStore(backend.store);
-  const replay = createReplay(backend, store, settings);
+  const replay = createReplay(backend, settings);
   const { counts, unsent, incomplete } = replay;
-  // Later scans meet the same jobs again, so their counts and telemetry are discarded.
-  const silent = { ...createReplay(backend, store, settings), observe() {} };
-  const scan = (isFirst: boolean) =>
-    findEvents(isFirst ? replay : silent, filter, { since, until });
-  for await (const events of readInCommitOrder(scan, eventsPerScan)) {
-    if (settings.dryRun) break;
-    await sendEvents(replay, events);
-    if (hasGivenUp(replay)) break;
-  }
+  const events = await findEvents(replay, filter, { since, until });
+  if (!settings.dryRun) await sendEvents(replay, events);
 
   if (counts.sent > 0)
     replay.observe({ kind: 'events-replayed', at: replay.clock.now(), count: counts.sent });
-  return { ...counts, unsent, incomplete, cost: store.cost };
+  return { ...counts, unsent, incomplete };
 }
 
 function findInvalidArgument(
@@ -168,25 +157,22 @@ function parseTime(name: string, text: string | undefined): number | undefined {
   );
 }
 
-function createReplay(
-  backend: Pick<Backend, 'sender' | 'clock' | 'random' | 'observe'>,
-  store: Store,
-  settings: ReplaySettings,
-): Replay {
-  const { clock, random } = backend;
+function createReplay(backend: Backend, settings: ReplaySettings): Replay {
+  const { store, clock, random } = backend;
   const observe = ignoreObserverErrors(backend.observe);
   const send = new Publisher(backend).open(undefined);
   const counts = { jobs: 0, events: 0, sent: 0, erased: 0, unreadable: 0 };
   return { store, clock, random, observe, send, settings, counts, unsent: [], incomplete: [] };
 }
 
-/** Yields the matching events of each job, and counts them. */
-async function* findEvents(
+/** Counts the matching events, and returns them sorted by time. */
+async function findEvents(
   replay: Replay,
   filter: ReplayFilter,
   { since, until }: Record<'since' | 'until', number>,
-): AsyncGenerator<readonly EventReference[]> {
+): Promise<readonly EventReference[]> {
   const { store, counts, incomplete } = replay;
+  const found: EventReference[] = [];
   for await (const row of selectRows(store, filter.job)) {
     const job = parseJobRowOrReport(replay, row);
     if (job === undefined) counts.unreadable += 1;
@@ -197,8 +183,18 @@ async function* findEvents(
     const events = listEvents(job).filter(({ time }) => time >= since && time < until);
     counts.jobs += Math.min(1, events.length);
     counts.events += events.length;
-    yield events;
+    found.push(...keepJobOrder(events));
+    checkEventCount(found.length);
   }
+  return found.sort((a, b) => a.time - b.time);
+}
+
+function checkEventCount(count: number): void {
+  if (count <= maxEvents) return;
+  throw permanent(
+    'replay-invalid',
+    `more than ${maxEvents} events match, and none was sent. Replay them in parts, with since and until`,
+  );
 }
 
 /** Reads the row of one job, or of all jobs if there is no id. */
@@ -221,7 +217,16 @@ function matchesFilter(job: JobRow, { kind, group }: ReplayFilter): boolean {
 function listEvents({ id: jobId, groupId, events, published }: JobRow): readonly EventReference[] {
   return events
     .filter(({ sequence }) => sequence <= published)
-    .map(({ id, sequence, time }) => ({ eventId: id, jobId, groupId, sequence, time }));
+    .map(({ id, time }) => ({ eventId: id, jobId, groupId, time }));
+}
+
+/** The clocks of workers differ. So an event that seems older than the one before it in its job gets that one's time. */
+function keepJobOrder(events: readonly EventReference[]): readonly EventReference[] {
+  let latest = 0 as Instant;
+  return events.map((event) => {
+    if (event.time > latest) latest = event.time;
+    return { ...event, time: latest };
+  });
 }
 
 const hasGivenUp = ({ unsent }: Replay): boolean => unsent.length >= maxListLength;

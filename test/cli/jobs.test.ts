@@ -27,7 +27,7 @@ const { backend, settings, lanekeeper } = await createCliDeployment();
 const missingId = createJobId('count', 'missing');
 
 describe('lanekeeper jobs list', () => {
-  it('filters jobs by status, group and age, and reports the cost', async () => {
+  it('filters jobs by status, group and age', async () => {
     const queuedId = await createQueuedJob(backend, 'list-queued');
     const doneId = await createSucceededJob(backend, 'list-done');
     const payout = defineJob({
@@ -48,9 +48,6 @@ describe('lanekeeper jobs list', () => {
     );
     expect(byStatus.stdout).toContain(`${queuedId}  queued  `);
     expect(byStatus.stdout).not.toContain(doneId);
-    expect(byStatus.stderr).toMatch(
-      /^read \d+ rows in \d+ requests for about [\d.]+ read units\n$/,
-    );
     expect(parseJsonLines(byGroup.stdout)).toMatchObject([
       { id: createJobId('payout', 'bob'), groupId: 'bob', generation: 0 },
     ]);

@@ -127,11 +127,7 @@ describe('lanekeeper replay', () => {
     const byGroup = await lanekeeper('replay', '--group', group, '--json');
 
     expect(dryRun).toMatchObject({ code: 0, stdout: 'would send 1 event from 1 job\n' });
-    expect(dryRun.stderr).toMatch(
-      /^read \d+ rows in \d+ requests? for about [\d.]+ read units?\n$/,
-    );
     expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
-    expect(byJob.stderr).toBe('read 2 rows in 2 requests for about 2 read units\n');
     expect(parseJsonLines(byGroup.stdout)).toMatchObject([
       { events: 1, sent: 1, unsent: [], dryRun: false },
     ]);

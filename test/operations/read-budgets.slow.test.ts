@@ -6,9 +6,9 @@ import { readJobs } from '../../lib/operations/jobs/list.ts';
 import { search } from '../../lib/operations/jobs/search.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readLimits } from '../../lib/operations/lines/limits.ts';
+import { MeteredStore } from '../../lib/operations/metered-store.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
 import type { Source } from '../../lib/operations/source.ts';
-import { MeteredStore } from '../../lib/outbox/read-usage.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { plantEndedJobs, plantLine, plantParent } from './plant.ts';
 import { requireValue, startProject, transfer, wrapStore } from './project.ts';
@@ -22,7 +22,7 @@ async function measure(source: Source, read: (source: Source) => Promise<unknown
   const page = await read({ ...source, backend: overrideBackend(source.backend, { store }) });
   // A scan would throw, and its section would then have failed.
   expect(JSON.stringify(page)).not.toContain('no page may scan');
-  return { requests, units: store.cost.units };
+  return { requests, units: store.units };
 }
 
 async function plantEverything() {

@@ -2,11 +2,13 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
 import { tables } from '../../lib/core/resources.ts';
-import { addDuration, formatIsoTime, milliseconds } from '../../lib/core/time.ts';
+import { addDuration, formatIsoTime, type Instant, milliseconds } from '../../lib/core/time.ts';
 import { type Backend, defineConsumer, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createTestBackend } from '../support/backend.ts';
+import { createCopyJobRow, storeJobs } from '../support/copy-job.ts';
+import { advanceUntilSettled } from '../support/count-job.ts';
 
 const countJob = defineJob({
   name: 'count',
@@ -60,6 +62,25 @@ describe('a replay', () => {
     expect(local.telemetry('events-replayed')).toMatchObject([{ count: 3 }]);
     const ids = local.events(countJob).map(({ id }) => id);
     expect(ids.slice(3)).toEqual(ids.slice(0, 3));
+  });
+
+  it('keeps the events of a job in order, even if a slow clock has dated a later one earlier', async () => {
+    const backend = createTestBackend();
+    const job = createCopyJobRow('a');
+    const events = job.events.map((event) => ({
+      ...event,
+      time: (1_000 - event.sequence) as Instant,
+    }));
+    await storeJobs(backend, { ...job, events });
+    const sent: string[] = [];
+    backend.sender.send = async (_, messages) => {
+      sent.push(...messages.map(({ body }) => JSON.parse(body).id));
+      return messages.map(() => ({ kind: 'sent' }));
+    };
+
+    await advanceUntilSettled(backend, replayEvents(backend, { job: job.id }));
+
+    expect(sent).toEqual(events.map(({ id }) => id));
   });
 
   it('is processed again only by the named consumers, once per name', async () => {
