@@ -1,7 +1,9 @@
 import { Stack } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { mapValues } from '../../lib/core/json.ts';
 import type { Lanekeeper } from '../../lib/infra/index.ts';
+import { formatTemplateValue, type TemplateValue } from '../../lib/infra/template-values.ts';
 import { createLargeLanekeeper, manyJobsStack } from './many-jobs.ts';
 import { formatValue } from './permissions.ts';
 import { defaultStack } from './stacks.ts';
@@ -38,6 +40,18 @@ describe('a stack with 60 jobs and 20 consumers', () => {
     expect(Math.max(...managed.map(measure))).toBeLessThan(6_144);
     for (const role of roles)
       expect(roles.filter((other) => other === role).length).toBeLessThanOrEqual(10);
+  });
+
+  it('keeps each environment within the quota of Lambda, even with the longest queue names', () => {
+    const longestUrl = `https://sqs.ap-southeast-1.amazonaws.com/123456789012/${'x'.repeat(80)}`;
+    const sizes = listProperties('AWS::Lambda::Function').map(({ Environment }) => {
+      const variables = mapValues<TemplateValue, string>(Environment?.Variables ?? {}, (value) =>
+        formatTemplateValue(value, () => longestUrl),
+      );
+      return JSON.stringify(variables).length;
+    });
+
+    expect(Math.max(...sizes)).toBeLessThan(4_096);
   });
 
   it('stores the queues of its jobs in the bucket, where the relay finds them', () => {

@@ -4,12 +4,11 @@ import { QueueFunction } from '../../lib/infra/index.ts';
 import { createApp, createStack, entry, toTemplate } from './stacks.ts';
 
 describe('the environment of a function', () => {
-  it('is measured as JSON with the deployed names, including variables that are added later', () => {
+  it('is measured as JSON, including variables that are added later', () => {
     const synthesizeWithSize = (bytes: number) => {
-      const stack = new Stack(createApp(), 'shop', { env: { region: 'eu-west-1' } });
+      const stack = createStack();
       const { function: worker } = new QueueFunction(stack, 'Orders', { entry, monitoring: false });
-      const url =
-        'https://sqs.eu-west-1.amazonaws.com/123456789012/shop-OrdersWorkerMessagesDeadLetters0A1B2C3D-1ABCDEFGHIJKL.fifo';
+      const url = 'x'.repeat(36);
       const deployed = {
         ...stack.resolve((worker.node.defaultChild as lambda.CfnFunction).environment).variables,
         LANEKEEPER_TARGETS: JSON.stringify({ 'dead-letters': url }),
@@ -21,7 +20,7 @@ describe('the environment of a function', () => {
     };
 
     expect(synthesizeWithSize(4_096)).not.toThrow();
-    expect(synthesizeWithSize(4_097)).toThrow(/about 4097 bytes.* The largest is TEXT/);
+    expect(synthesizeWithSize(4_097)).toThrow(/4097 bytes or more.* The largest is TEXT/);
   });
 });
 

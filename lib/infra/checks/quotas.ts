@@ -5,14 +5,9 @@ import { join } from 'node:path';
 import {
   attachCustomSynthesis,
   CfnResource,
-  aws_dynamodb as dynamodb,
   aws_iam as iam,
-  aws_lambda as lambda,
+  type aws_lambda as lambda,
   Stack,
-  aws_s3 as s3,
-  aws_sns as sns,
-  aws_sqs as sqs,
-  Token,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { countBytes, mapValues } from '../../core/json.ts';
@@ -28,8 +23,8 @@ const maxEnvironmentBytes = 4_096;
 /** For all inline policies of a role together ("IAM and AWS STS quotas"). */
 const maxInlinePolicyLength = 10_240;
 
-/** Stands for a value whose length is known only at deployment, such as a parameter. */
-const unknownValue = 'x'.repeat(50);
+/** Stands for a name or an address that is known only at deployment. Most are longer, so no function is refused in vain. */
+const unknownValue = 'x'.repeat(36);
 
 /** Fails the synthesis if AWS would refuse the function's environment, or the template of its stack. */
 export function addQuotaChecks(handler: lambda.Function): void {
@@ -110,14 +105,8 @@ function checkResourceCount(stack: Stack): string[] {
 
 /** Lambda measures the variables as one JSON object, which its error message quotes as "String measured". */
 function checkEnvironmentSize(handler: lambda.Function): string[] {
-  const stack = Stack.of(handler);
-  const resources = new Map(
-    listResources(stack).map((resource) => [stack.getLogicalId(resource), resource]),
-  );
   const variables = mapValues(readEnvironment(handler), (value) =>
-    formatTemplateValue(value, (logicalId = '') =>
-      predictReference(stack, resources.get(logicalId)),
-    ),
+    formatTemplateValue(value, () => unknownValue),
   );
   const bytes = countBytes(JSON.stringify(variables));
   if (bytes <= maxEnvironmentBytes) return [];
@@ -125,36 +114,11 @@ function checkEnvironmentSize(handler: lambda.Function): string[] {
     a[1].length >= b[1].length ? a : b,
   );
   return [
-    `the environment variables will have about ${bytes} bytes, but Lambda allows ${maxEnvironmentBytes}. The largest is ${largest}. Shorten your own variables, or list fewer tables`,
+    `the environment variables will have ${bytes} bytes or more, but Lambda allows ${maxEnvironmentBytes}. The largest is ${largest}. Shorten your own variables, or list fewer tables`,
   ];
 }
 
 function listResources(stack: Stack): CfnResource[] {
   const resources = stack.node.findAll().filter(CfnResource.isCfnResource);
   return resources.filter((resource) => resource.stack === stack);
-}
-
-/** Returns a text that is as long as a reference to the resource will be after deployment. */
-function predictReference(stack: Stack, resource: CfnResource | undefined): string {
-  // A stack without a region must also fit into those with the longest names.
-  const region = Token.isUnresolved(stack.region) ? 'ap-southeast-1' : stack.region;
-  const account = '123456789012';
-  if (resource instanceof sqs.CfnQueue)
-    return `https://sqs.${region}.amazonaws.com/${account}/${predictName(resource, resource.queueName, 75)}.fifo`;
-  if (resource instanceof sns.CfnTopic)
-    return `arn:aws:sns:${region}:${account}:${predictName(resource, resource.topicName, 256)}`;
-  if (resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable)
-    return predictName(resource, resource.tableName, 255);
-  if (resource instanceof s3.CfnBucket) return predictName(resource, resource.bucketName, 63);
-  if (resource instanceof lambda.CfnEventSourceMapping)
-    return '00000000-0000-0000-0000-000000000000';
-  return unknownValue;
-}
-
-/** CloudFormation builds a missing name from the stack's name, the logical id and up to 13 random characters. */
-function predictName(resource: CfnResource, name: string | undefined, maxLength: number): string {
-  const { stack } = resource;
-  const generated = `${stack.stackName}-${stack.getLogicalId(resource)}-${'X'.repeat(13)}`;
-  const value = stack.resolve(name) ?? stack.resolve(generated);
-  return formatTemplateValue(value, () => unknownValue).slice(0, maxLength);
 }
