@@ -2,7 +2,6 @@ import { type Failure, unavailable } from '../core/failure.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
-import type { Duration } from '../core/time.ts';
 import type { CatalogJob } from '../operations/source.ts';
 import type { Observer } from '../ports/backend.ts';
 
@@ -46,8 +45,6 @@ export interface AwsSettings {
 /** Options of `checkResources`. The resources have the same defaults as in `onAws`. */
 export interface ResourceCheckSettings
   extends Pick<AwsSettings, 'tables' | 'bucket' | 'targets' | 'endpoint'> {
-  /** The timeout of the function that reads each queue, by target name. @default visibility timeouts are not checked */
-  readonly timeouts?: Readonly<Record<string, Duration>>;
   /** The region of the resources. @default `AWS_REGION`, or the region of the profile */
   readonly region?: string;
 }
@@ -55,10 +52,6 @@ export interface ResourceCheckSettings
 export interface DoctorSettings extends ResourceCheckSettings {
   /** The ids of event source mappings, by name. @default the JSON object in `LANEKEEPER_MAPPINGS`, or none */
   readonly mappings?: NameMap;
-  /** The value of `--stack`. @default the stack's template is not checked */
-  readonly stack?: string;
-  /** Whether to test the caller's permissions, which may differ from those of the functions. @default false */
-  readonly checkPermissions?: boolean;
   /** Whether to look for overdue jobs, unpublished events and held groups, which have alarms too. @default false */
   readonly checkJobs?: boolean;
   /** @default alarms, waiting messages, dead letters and the metrics of functions are not checked */

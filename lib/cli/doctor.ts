@@ -16,8 +16,7 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
     await configureSdk(shell.env, options);
     const report = await runDoctor({
       ...(endpoint === undefined ? {} : { endpoint }),
-      ...(stack === undefined ? {} : { stack, ...(await readStack(shell, stack, endpoint)) }),
-      checkPermissions: true,
+      ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
       checkJobs: true,
     });
     const lines = options.json ? formatReportAsJsonLines(report) : formatReport(report);

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { checkQueueAttributes } from '../../lib/aws/doctor/check-resources.ts';
+import { checkQueueType } from '../../lib/aws/doctor/check-resources.ts';
 import { checkResources } from '../../lib/aws/index.ts';
 import { startServer, startStubEndpoint } from './support/stub-endpoint.ts';
 
@@ -253,27 +253,8 @@ describe('a target queue', () => {
     [fifo, {}, ['queue-not-fifo']],
     [fifo.replace('.fifo', ''), { FifoQueue: 'true' }, ['queue-not-fifo']],
   ])('must be FIFO by both its name and its attribute: %s %j', (id, attributes, codes) => {
-    const failures = checkQueueAttributes(attributes, { kind: 'queue', id, names: ['events'] }, []);
+    const failures = checkQueueType(attributes, { kind: 'queue', id, names: ['events'] });
 
     expect(failures.map(({ code }) => code)).toEqual(codes);
   });
-
-  it.each([
-    ['30', [], []],
-    ['30', [30_000, 10_000], []],
-    ['30', [10_000, 31_000], ['queue-visibility-short']],
-    ['0', [1_000], ['queue-visibility-short']],
-  ])(
-    'with a visibility timeout of %s s is compared with the longest of %j ms',
-    (visibility, timeouts, codes) => {
-      const attributes = { FifoQueue: 'true', VisibilityTimeout: visibility };
-      const failures = checkQueueAttributes(
-        attributes,
-        { kind: 'queue', id: fifo, names: [] },
-        timeouts,
-      );
-
-      expect(failures.map(({ code }) => code)).toEqual(codes);
-    },
-  );
 });

@@ -61,8 +61,6 @@ describe('the doctor’s check of alarms', () => {
   it.each([
     [[], {}],
     [['alarm-muted'], { ActionsEnabled: false }],
-    [['alarm-without-ok-action'], { OKActions: [] }],
-    [['alarm-without-runbook'], { AlarmDescription: 'Call Ada' }],
     [['alarms-silent'], { AlarmActions: [], OKActions: [] }],
   ])('finds %j in an alarm with %j', async (codes, changes) => {
     const construct = uniqueName();

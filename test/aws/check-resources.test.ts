@@ -9,7 +9,6 @@ import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { buildJobsTableInput } from '../../lib/aws/emulator/create-resources.ts';
 import { checkResources } from '../../lib/aws/index.ts';
 import type { ResourceCheckSettings } from '../../lib/aws/settings.ts';
-import { minutes } from '../../lib/core/time.ts';
 import { uniqueName } from './support/queues.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
@@ -203,21 +202,6 @@ describe('checkResources', () => {
       {
         code: 'queue-not-fifo',
         message: `the queue "${targets['commands-count']}" (configured as "commands-count") is a standard queue, which doesn't keep messages in order. Create a FIFO queue, whose name ends in .fifo, and put it into LANEKEEPER_TARGETS`,
-      },
-    ]);
-  });
-
-  it('reports a visibility timeout that is shorter than the timeout of the function', async () => {
-    const work = await createQueue({ FifoQueue: 'true', VisibilityTimeout: '60' });
-    const targets = { ...resources.settings.targets, work };
-    const checkWithTimeout = (timeout: number) =>
-      checkResources({ ...resources.settings, targets, timeouts: { work: minutes(timeout) } });
-
-    expect(await checkWithTimeout(1)).toEqual([]);
-    expect(await checkWithTimeout(2)).toMatchObject([
-      {
-        code: 'queue-visibility-short',
-        message: `the queue "${work}" (configured as "work") has a visibility timeout of 60 s, but its function may run for 120 s. Set it to 720 s`,
       },
     ]);
   });

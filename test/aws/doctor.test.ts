@@ -1,4 +1,3 @@
-import { DynamoDBClient, ScanCommand } from '@aws-sdk/client-dynamodb';
 import {
   DeleteEventSourceMappingCommand,
   LambdaClient,
@@ -8,7 +7,6 @@ import { SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
 import type { DoctorSettings } from '../../lib/aws/settings.ts';
-import { tables } from '../../lib/core/resources.ts';
 import type { Instant } from '../../lib/core/time.ts';
 import { buildCanarySentWrite } from '../../lib/outbox/canary.ts';
 import {
@@ -41,17 +39,12 @@ describe('the doctor', () => {
     mappings: { ...deployment.settings.mappings, [name]: id },
   });
 
-  it('finds nothing in a healthy stack, lists what it checked, and writes no row', async () => {
+  it('finds nothing in a healthy stack, lists what it checked', async () => {
     await using proxy = await startProxy();
-    const countRows = async () => {
-      const command = new ScanCommand({ TableName: deployment.settings.tables?.[tables.jobs] });
-      return (await new DynamoDBClient({}).send(command)).Count;
-    };
 
     const { findings, checked } = await runDoctor({
       ...deployment.settings,
       endpoint: proxy.url,
-      checkPermissions: true,
     });
 
     expect(findings).toEqual([]);
@@ -61,16 +54,11 @@ describe('the doctor', () => {
       'targets: events, commands-count, dead-letters, wake-ups',
       '3 event source mappings, with their queues and functions',
       'the sweeper is not behind',
-      '7 calls that change nothing, made with your own credentials',
       "this machine's clock: within 2 s of that of AWS",
     ]);
-    expect(await countRows()).toBe(0);
-    expect(proxy.requests.filter(({ operation }) => operation === 'PutItem')).toEqual(
-      Array(2).fill({ operation: 'PutItem', status: 400 }),
-    );
   });
 
-  it('sends no write unless permissions are checked', async () => {
+  it('sends no write', async () => {
     await using proxy = await startProxy();
 
     await runDoctor({ ...deployment.settings, endpoint: proxy.url });
@@ -211,30 +199,6 @@ describe('the doctor', () => {
     ]);
   });
 
-  it.each([
-    ['PutItem', 'dynamodb:PutItem', 2],
-    ['UpdateItem', 'dynamodb:UpdateItem', 2],
-    ['HeadObject', 's3:GetObject', 1],
-  ])(
-    'warns with the name of the permission if the caller is denied %s',
-    async (operation, action, count) => {
-      await using proxy = await startProxy();
-      proxy.deny(operation);
-
-      const { findings } = await runDoctor({
-        ...deployment.settings,
-        endpoint: proxy.url,
-        checkPermissions: true,
-      });
-
-      expect(findings).toHaveLength(count);
-      for (const { level, code, message } of findings) {
-        expect([level, code]).toEqual(['warning', 'call-denied']);
-        expect(message).toContain(`denies ${action} to the user or role that runs this check`);
-      }
-    },
-  );
-
   it('reports denied reads, and draws no conclusions about those resources', async () => {
     await using proxy = await startProxy();
     proxy.deny('event-source-mappings');
@@ -271,7 +235,6 @@ describe('the doctor', () => {
     const settings = {
       ...deployment.settings,
       endpoint: 'http://127.0.0.1:1',
-      checkPermissions: true,
     };
 
     expect(await runDoctor(settings)).toMatchObject({
@@ -280,7 +243,7 @@ describe('the doctor', () => {
     });
   });
 
-  it('prints JSON lines and sends no write when it runs as a Lambda function', async () => {
+  it('prints JSON lines when it runs as a Lambda function', async () => {
     const lines = await runDoctorFunction(withMapping('commands-count', 'gone'));
     const logLines = lines.filter((line) => !line.startsWith('{"_aws"'));
 
@@ -290,7 +253,6 @@ describe('the doctor', () => {
         kind: 'doctor-ran',
         errors: 1,
         warnings: 0,
-        checked: expect.not.arrayContaining([expect.stringContaining('calls that change nothing')]),
       },
     ]);
   });
@@ -298,8 +260,9 @@ describe('the doctor', () => {
   it('reports each missing table once', async () => {
     const missing = { ...deployment.settings.tables, jobs: 'missing', messages: 'missing-too' };
 
-    expect(
-      await findCodes({ ...deployment.settings, tables: missing, checkPermissions: true }),
-    ).toEqual(['error table-missing', 'error table-missing']);
+    expect(await findCodes({ ...deployment.settings, tables: missing })).toEqual([
+      'error table-missing',
+      'error table-missing',
+    ]);
   });
 });

@@ -86,7 +86,6 @@ describe('lanekeeper doctor for a stack', () => {
       'checked  3 event source mappings, with their queues and functions',
       'checked  the sweeper is not behind',
       'checked  overdue jobs, unpublished events and held groups',
-      'checked  7 calls that change nothing, made with your own credentials',
       "checked  this machine's clock: within 2 s of that of AWS",
       'errors: 0, warnings: 0',
     ]);

@@ -1,7 +1,6 @@
-import { aws_iam as iam, RemovalPolicy } from 'aws-cdk-lib';
+import { aws_iam as iam } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { findUnretainedDeadLetters } from '../../lib/aws/doctor/check-template.ts';
 import { formatValue } from './permissions.ts';
 import {
   basicStack,
@@ -22,7 +21,6 @@ const changedTemplate = memoize(() => {
     .addToResourcePolicy(
       new iam.PolicyStatement({ principals, actions: ['sqs:PurgeQueue'], resources: ['*'] }),
     );
-  lanekeeper.deadLetterQueue('audit').applyRemovalPolicy(RemovalPolicy.DESTROY);
   return toTemplate(stack);
 });
 
@@ -61,13 +59,6 @@ describe('dead letters', () => {
       'ConsumerauditMessagesDeadLetters',
     ]);
     expect(listRetained(temporaryStack().template)).toEqual([]);
-  });
-
-  it('are reported by the doctor if an override deletes them', () => {
-    expect(findUnretainedDeadLetters(temporaryStack().template.toJSON())).toEqual([]);
-    expect(findUnretainedDeadLetters(changedTemplate().toJSON())).toEqual([
-      'LanekeeperConsumerauditMessagesDeadLetters4EB17D77',
-    ]);
   });
 });
 

@@ -115,20 +115,13 @@ function checkAlarm(
       'does not exist, and a deployment does not restore it. Create it again with the settings in the stack’s template';
     return [toFinding('error', resourceFailure(resource, 'alarm-missing', problem))];
   }
-  const { AlarmActions = [], OKActions = [], AlarmDescription = '' } = alarm;
+  const { AlarmDescription = '' } = alarm;
   const reported = causes.length > 0 ? ` (in the last 3 hours: ${causes.join(', ')})` : '';
   const problems = {
     'alarm-firing': isFiring(alarm) && `is firing${reported}. ${AlarmDescription}`,
     'alarm-muted':
       alarm.ActionsEnabled === false &&
       `has its actions disabled. Run: aws cloudwatch enable-alarm-actions --alarm-names '${resource.id}'`,
-    'alarm-without-ok-action':
-      AlarmActions.length > 0 &&
-      OKActions.length === 0 &&
-      'has no OK action, so its incidents stay open. Add its alarm action as an OK action too',
-    'alarm-without-runbook':
-      !AlarmDescription.includes('alarms.md#') &&
-      'names no section of docs/reference/alarms.md. Restore its description',
   };
   return Object.entries(problems).flatMap(([code, problem]) =>
     problem ? toFinding('warning', resourceFailure(resource, code, problem)) : [],

@@ -7,7 +7,6 @@ import {
 import { ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { assertNever } from '../../core/assert-never.ts';
 import type { Failure } from '../../core/failure.ts';
-import { visibilityTimeoutFactor } from '../../core/queue-limits.ts';
 import {
   environmentVariables,
   type IndexDefinition,
@@ -212,27 +211,15 @@ async function checkTarget(context: DoctorContext, id: string, names: string[]) 
   }
 }
 
-async function checkQueue({ sqs, settings }: DoctorContext, queue: Resource): Promise<Failure[]> {
-  const timeouts = queue.names.map((name) => settings.timeouts?.[name] ?? 0);
-  return checkQueueAttributes(await readQueueAttributes(sqs, queue.id), queue, timeouts);
+async function checkQueue({ sqs }: DoctorContext, queue: Resource): Promise<Failure[]> {
+  return checkQueueType(await readQueueAttributes(sqs, queue.id), queue);
 }
 
-/** `timeouts` are those of the functions that read the queue, in milliseconds. */
-export function checkQueueAttributes(
-  attributes: QueueAttributes,
-  queue: Resource,
-  timeouts: readonly number[],
-): Failure[] {
+export function checkQueueType(attributes: QueueAttributes, queue: Resource): Failure[] {
   const failures = checkFifo(queue, attributes.FifoQueue);
   if (queue.names.includes(targets.wakeUps) && attributes.FifoQueue === 'true') {
     const problem = `is a FIFO queue, which can't delay a single message. Create a standard queue, and put it into ${environmentVariables.targets}`;
     failures.push(resourceFailure(queue, 'queue-not-standard', problem));
-  }
-  const visibility = Number(attributes.VisibilityTimeout);
-  const timeoutSeconds = Math.max(0, ...timeouts) / 1_000;
-  if (visibility < timeoutSeconds) {
-    const problem = `has a visibility timeout of ${visibility} s, but its function may run for ${timeoutSeconds} s. Set it to ${visibilityTimeoutFactor * timeoutSeconds} s`;
-    failures.push(resourceFailure(queue, 'queue-visibility-short', problem));
   }
   return failures;
 }

@@ -9,11 +9,10 @@ import {
   resolveTargets,
 } from '../settings.ts';
 import { clientSetupCodes } from './access-errors.ts';
-import { checkDataProtection } from './check-data-protection.ts';
 import { checkJobs, checkSweeper } from './check-due-work.ts';
+import { checkEncryption } from './check-encryption.ts';
 import { checkCanary, checkClock } from './check-health.ts';
 import { checkLifecycle } from './check-lifecycle.ts';
-import { checkPermissions } from './check-permissions.ts';
 import { checkResources } from './check-resources.ts';
 import { checkTimeToLive } from './check-time-to-live.ts';
 import { createDoctorContext, type DoctorContext, loadAllNames } from './context.ts';
@@ -29,7 +28,7 @@ const fatalCodes: ReadonlySet<string> = new Set([
 
 /**
  * Checks a deployment without changing it: its resources, its event source mappings, the sweeper, the canary, the clock
- * of this machine and, on request, the work that jobs have left and the permissions of the caller.
+ * of this machine and, on request, the work that jobs have left.
  *
  * docs/reference/cli.md lists the permissions that it needs.
  */
@@ -44,12 +43,11 @@ export async function runDoctor(options: DoctorSettings = {}): Promise<DoctorRep
     const reports = await Promise.all([
       checkLifecycle(context),
       loadAndCheckMappings(context),
-      checkDataProtection(context),
+      checkEncryption(context),
       checkTimeToLive(context),
       ...(canQueryJobs ? [checkSweeper(context)] : []),
       ...(canQueryJobs && settings.checkJobs ? [checkJobs(context)] : []),
       ...(hasCanary(settings) ? [checkCanary(context)] : []),
-      ...(settings.checkPermissions === true ? [checkPermissions(context)] : []),
     ]);
     // The clock is checked last, because it uses the responses to the other checks.
     reports.push(checkClock(context.requestHandler.clockReadings));
