@@ -137,6 +137,22 @@ describe('imports', () => {
   ])('are refused in %s: %s', (path, text) => {
     expect(findForbiddenImports(path, text)).toHaveLength(1);
   });
+
+  it('form no circle in lib/infra, not even those of types', () => {
+    const constructs = sourceFiles.filter(({ path }) => path.startsWith('lib/infra/'));
+
+    expect(findFilesInCircles(constructs)).toEqual([]);
+  });
+
+  it('are found to form a circle if two files name each other’s types', () => {
+    const files = [
+      { path: 'a.ts', text: "import type { B } from './b.ts';" },
+      { path: 'b.ts', text: "import type { A } from './a.ts';" },
+      { path: 'c.ts', text: "import { a } from './a.ts';" },
+    ];
+
+    expect(findFilesInCircles(files)).toEqual(['a.ts', 'b.ts']);
+  });
 });
 
 describe('mutable state at module level', () => {
@@ -207,6 +223,22 @@ function mayImportPackage(folder: string, name: string): boolean {
 
 function isInside(name: string, parent: string): boolean {
   return name === parent || name.startsWith(/[:/]$/.test(parent) ? parent : `${parent}/`);
+}
+
+/** Returns the files whose imports lead back to themselves. */
+function findFilesInCircles(files: typeof sourceFiles): readonly string[] {
+  const imports = new Map(
+    files.map(({ path, text }) => [
+      path,
+      ts.preProcessFile(text).importedFiles.map(({ fileName }) => join(dirname(path), fileName)),
+    ]),
+  );
+  return [...imports.keys()].filter((path) => {
+    // A loop over a set also visits what is added meanwhile.
+    const reached = new Set(imports.get(path));
+    for (const file of reached) for (const next of imports.get(file) ?? []) reached.add(next);
+    return reached.has(path);
+  });
 }
 
 /** Lists the top-level variables and static fields of a file that can be reassigned or modified. */

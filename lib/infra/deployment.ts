@@ -29,7 +29,7 @@ import { addSchedule, createBuiltInFunction } from './lambda/node-function.ts';
 import { Settings } from './lambda/settings.ts';
 import { Canary } from './monitoring/canary.ts';
 import { getConstructName } from './monitoring/metrics.ts';
-import { getMonitoringSettings, isMonitored } from './monitoring/monitoring.ts';
+import { getMonitoringSettings, isMonitored } from './monitoring/settings.ts';
 import type { HandlerTable, LanekeeperProps } from './props.ts';
 import { createFifoTopic, subscribe } from './queues/consumers.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';

@@ -34,7 +34,8 @@ import {
   lookUpLanekeeper,
 } from './imported-lanekeeper.ts';
 import { formatDimensions, getTotal } from './monitoring/metrics.ts';
-import { addMonitoring, getMonitoringSettings, isMonitored } from './monitoring/monitoring.ts';
+import { addMonitoring } from './monitoring/monitoring.ts';
+import { getMonitoringSettings, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
 import { readConstructProject } from './project.ts';
 import type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
@@ -88,7 +89,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     this.deployment = new Deployment(this, plan, props, project.file);
     const { bucket, sweeper } = this.deployment;
     this.bucket = bucket;
-    registerResources(this.deployment, props);
+    registerResources(this, this.deployment, props);
     if (props.trustedSenders !== undefined) restrictSenders(this.deployment, props.trustedSenders);
     if (sweeper && props.bucket === undefined) restrictDeletes(bucket, sweeper, props);
 

@@ -9,7 +9,6 @@ import type {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import type { FunctionOptions } from './lambda/function-options.ts';
-import type { Lanekeeper } from './lanekeeper.ts';
 
 /** Props of the `Lanekeeper` construct. */
 export interface LanekeeperProps extends SharedProps, MonitoringProps {
@@ -84,8 +83,8 @@ export interface LanekeeperAttributes {
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
 }
 
-/** Props of the `QueueFunction` construct. */
-export interface QueueFunctionProps
+/** The props of a `QueueFunction`, except `messageState`, which can be a construct. */
+export interface QueueFunctionSettings
   extends FunctionOptions,
     FunctionSize,
     QueueOptions,
@@ -101,12 +100,6 @@ export interface QueueFunctionProps
    * @default true
    */
   readonly fifo?: boolean;
-  /**
-   * Adds a table for failure counts, the inbox and parked groups, and a bucket for large parked messages. Pass a
-   * `Lanekeeper` to use its table and bucket instead, which a handler needs to submit its jobs.
-   * @default true with `tables`, because `done({ writes })` needs the inbox, and false without
-   */
-  readonly messageState?: boolean | Lanekeeper;
 }
 
 /** Settings for all resources of a construct. */

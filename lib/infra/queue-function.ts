@@ -16,13 +16,24 @@ import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules, listLocationRules } from './checks/existing-resources.ts';
 import { checkQueueSenders } from './checks/queue-senders.ts';
+import type { Lanekeeper } from './lanekeeper.ts';
 import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './monitoring/alarms.ts';
 import { formatDimensions, getConstructName } from './monitoring/metrics.ts';
-import { explainMissingAlarms, isMonitored } from './monitoring/monitoring.ts';
+import { explainMissingAlarms, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
-import type { QueueFunctionProps } from './props.ts';
+import type { QueueFunctionSettings } from './props.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';
 import { createResultBucket, createTableWithTtl } from './storage/storage.ts';
+
+/** Props of the `QueueFunction` construct. */
+export interface QueueFunctionProps extends QueueFunctionSettings {
+  /**
+   * Adds a table for failure counts, the inbox and parked groups, and a bucket for large parked messages. Pass a
+   * `Lanekeeper` to use its table and bucket instead, which a handler needs to submit its jobs.
+   * @default true with `tables`, because `done({ writes })` needs the inbox, and false without
+   */
+  readonly messageState?: boolean | Lanekeeper;
+}
 
 /**
  * Creates a queue, its dead-letter queue and one function, for a `fifoHandler`. It reads no config. The queues are FIFO

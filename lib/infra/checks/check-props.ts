@@ -12,7 +12,7 @@ import type {
   LanekeeperAttributes,
   LanekeeperProps,
   MonitoringProps,
-  QueueFunctionProps,
+  QueueFunctionSettings,
   QueueOptions,
   RelayProps,
   SharedProps,
@@ -63,7 +63,7 @@ const lanekeeperNames: SettingNames<LanekeeperProps> = {
   canary: true,
   functions: true,
 };
-const queueFunctionNames: SettingNames<QueueFunctionProps> = {
+const queueFunctionNames: SettingNames<QueueFunctionSettings & { messageState: unknown }> = {
   ...functionOptionNames,
   ...sizeNames,
   ...queueNames,
@@ -142,7 +142,7 @@ export function unknownName(
 
 function checkNamedFunction(
   name: string,
-  settings: Partial<QueueFunctionProps>,
+  settings: Partial<QueueFunctionSettings>,
   plan: Plan,
   config: string,
 ): void {
@@ -165,7 +165,7 @@ function checkNamedFunction(
 
 function checkWorker(
   path: string,
-  settings: Partial<QueueFunctionProps>,
+  settings: Partial<QueueFunctionSettings>,
   worker: PlannedWorker,
 ): void {
   refuseSize(path, settings, formatWorker(worker));
@@ -177,7 +177,7 @@ function checkWorker(
   checkQueueType({ ...settings, fifo: worker.fifo });
 }
 
-function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void {
+function checkBuiltIn(name: string, settings: Partial<QueueFunctionSettings>): void {
   checkFunction(`functions.${name}.`, settings, { ...functionOptionNames, ...sizeNames });
   if (name !== 'timer' && name !== 'schedules') return;
   const timeout = settings.timeout?.toMilliseconds() ?? durations.timerTimeout;
@@ -193,7 +193,7 @@ function refuseSize(path: string, settings: object, owner: string): void {
 }
 
 /** Does for a `QueueFunction` what {@link checkLanekeeperProps} does for a `Lanekeeper`. */
-export function checkQueueFunctionProps(props: QueueFunctionProps): void {
+export function checkQueueFunctionProps(props: QueueFunctionSettings): void {
   checkFunction('', props, queueFunctionNames);
   checkSharedValues(props);
   checkQueueType(props);
@@ -212,7 +212,7 @@ function checkSettings(path: string, props: object, names: object): void {
   checkResourceValues(path, props);
 }
 
-function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: object): void {
+function checkFunction(path: string, props: Partial<QueueFunctionSettings>, names: object): void {
   checkSettings(path, props, names);
   checkFunctionValues(path, props);
   const { environment = {}, tables: userTables = {} } = props;

@@ -6,7 +6,7 @@ import { assertRules, type Rule } from '../../core/queue-limits.ts';
 import { durations } from '../../core/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';
-import type { QueueFunctionProps, SharedProps } from '../props.ts';
+import type { QueueFunctionSettings, SharedProps } from '../props.ts';
 import { rangeRule } from '../queues/queue-limits.ts';
 
 /** In MiB (Lambda developer guide, "Lambda quotas"). */
@@ -27,7 +27,7 @@ const resourceSettings: readonly string[] = [
 
 /** Refuses a name or an ARN in place of a resource. `path` leads to the settings, as in `functions.export.`. */
 export function checkResourceValues(path: string, props: object): void {
-  const { formerEncryptionKeys = [], tables = {} }: Partial<QueueFunctionProps> = props;
+  const { formerEncryptionKeys = [], tables = {} }: Partial<QueueFunctionSettings> = props;
   if (!Array.isArray(formerEncryptionKeys))
     throw settingFailure('formerEncryptionKeys must be an array. Put the key in brackets');
   const resources = [
@@ -59,7 +59,7 @@ export function checkSharedValues(props: SharedProps): void {
 export function checkQueueType({
   fifo = true,
   contentBasedDeduplication,
-}: Partial<QueueFunctionProps>): void {
+}: Partial<QueueFunctionSettings>): void {
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
   assertRules([
@@ -71,7 +71,7 @@ export function checkQueueType({
 }
 
 /** `path` leads to the function's settings, as in `functions.export.`. */
-export function checkFunctionValues(path: string, props: Partial<QueueFunctionProps>): void {
+export function checkFunctionValues(path: string, props: Partial<QueueFunctionSettings>): void {
   const { memorySize, environment = {} } = props;
   checkDuration(`${path}timeout`, props.timeout);
   checkDuration(`${path}margin`, props.margin);

@@ -17,7 +17,6 @@ import { assertRules, type Rule } from '../../core/queue-limits.ts';
 import { type IndexDefinition, jobIndexes } from '../../core/resources.ts';
 import type { Plan, PlannedWorker } from '../../plan/plan.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
-import type { Deployment } from '../deployment.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';
 import { registerUse } from './resource-users.ts';
 
@@ -64,8 +63,19 @@ export function checkExistingResources(
 }
 
 /** Refuses a table, a bucket or a topic that can't be shared with the other `Lanekeeper` that uses it. */
-export function registerResources(deployment: Deployment, props: LanekeeperProps): void {
-  const { scope, jobsTable, bucket, topic } = deployment;
+export function registerResources(
+  scope: Construct,
+  {
+    jobsTable,
+    bucket,
+    topic,
+  }: {
+    readonly jobsTable: dynamodb.ITable | undefined;
+    readonly bucket: s3.IBucket;
+    readonly topic: sns.ITopic | undefined;
+  },
+  props: LanekeeperProps,
+): void {
   const canShare = props.trustedSenders === undefined;
   if (jobsTable)
     registerUse(scope, { setting: 'jobsTable', resource: jobsTable, name: jobsTable.tableName });

@@ -4,7 +4,6 @@
 import { NestedStack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { sha256 } from '../../core/ids.ts';
-import type { LambdaQueue } from '../queues/lambda-queue.ts';
 
 /** Each has up to 10 resources, and the rest of a `Lanekeeper` about 70. CloudFormation allows 500. */
 const maxFunctionsInOneStack = 40;
@@ -12,11 +11,11 @@ const maxFunctionsInOneStack = 40;
 /** A function needs about 6 of a stack's 200 parameters. Changing this number would move most functions. */
 const nestedStackCount = 8;
 
-/** Stands for a {@link LambdaQueue} in the nested stack that holds its function. */
+/** Stands for a `LambdaQueue` in the nested stack that holds its function. */
 export class NestedFunctionScope extends Construct {
-  readonly owner: LambdaQueue;
+  readonly owner: Construct;
 
-  constructor(stack: Construct, owner: LambdaQueue) {
+  constructor(stack: Construct, owner: Construct) {
     super(stack, owner.node.id);
     this.owner = owner;
   }
@@ -25,7 +24,7 @@ export class NestedFunctionScope extends Construct {
 /** Returns the scope for the function of a queue. Its nested stack depends only on its name, not on the other jobs. */
 export function chooseFunctionScope(
   parent: Construct,
-  owner: LambdaQueue,
+  owner: Construct,
   functionCount = 1,
 ): Construct {
   if (functionCount <= maxFunctionsInOneStack) return owner;

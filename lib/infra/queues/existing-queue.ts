@@ -1,6 +1,7 @@
 import { aws_sqs as sqs, Token } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
 import { permanent } from '../../core/failure.ts';
-import type { Rule } from '../../core/queue-limits.ts';
+import type { FunctionLimits, Rule } from '../../core/queue-limits.ts';
 import { sizeLimits } from '../../core/resources.ts';
 import { type Duration, formatDuration } from '../../core/time.ts';
 import {
@@ -10,14 +11,21 @@ import {
   mayBeFifo,
 } from '../checks/existing-resources.ts';
 import { registerUse } from '../checks/resource-users.ts';
-import type { HandlerQueue, HandlerQueueProps } from './handler-queue.ts';
+import type { QueuePairProps } from './queue-pair.ts';
+
+/** The construct of the handler that reads the queue. */
+interface QueueOwner extends Construct {
+  readonly queue: sqs.IQueue;
+  readonly deadLetters: sqs.IQueue;
+  readonly limits: FunctionLimits;
+}
 
 /** Returns the user's queue and its dead-letter queue. */
 export function useExistingQueue(
-  owner: HandlerQueue,
+  owner: QueueOwner,
   queue: sqs.IQueue,
-  props: HandlerQueueProps,
-): Pick<HandlerQueue, 'queue' | 'deadLetters'> {
+  props: QueuePairProps,
+): Pick<QueueOwner, 'queue' | 'deadLetters'> {
   const deadLetters = findDeadLetterQueue(props);
   if (deadLetters !== undefined) return { queue, deadLetters };
   throw permanent(
@@ -27,7 +35,7 @@ export function useExistingQueue(
 }
 
 /** Fails the synthesis if the user's queues belong to another handler, or contradict this one's limits. */
-export function checkExistingQueues(owner: HandlerQueue, props: HandlerQueueProps): void {
+export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): void {
   const { queue, fifo = true, contentBasedDeduplication } = props;
   const pair = { queue: owner.queue, deadLetterQueue: owner.deadLetters };
   for (const setting of ['queue', 'deadLetterQueue'] as const)
@@ -49,7 +57,7 @@ export function checkExistingQueues(owner: HandlerQueue, props: HandlerQueueProp
 }
 
 function listQueueRules(
-  owner: HandlerQueue,
+  owner: QueueOwner,
   setting: string,
   queue: sqs.IQueue | undefined,
   fifo: boolean,
@@ -75,7 +83,7 @@ function listQueueRules(
   ];
 }
 
-function listLimitRules({ limits, deadLetters }: HandlerQueue, queue: sqs.Queue): Rule[] {
+function listLimitRules({ limits, deadLetters }: QueueOwner, queue: sqs.Queue): Rule[] {
   // The defaults are those of SQS, in seconds.
   const { visibilityTimeout = 30, messageRetentionPeriod = 345_600 } = queue.node
     .defaultChild as sqs.CfnQueue;

@@ -3,14 +3,10 @@ import { Construct } from 'constructs';
 import type { FunctionLimits } from '../../core/queue-limits.ts';
 import { targets } from '../../core/resources.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
-import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
 import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
-import { QueuePair } from './queue-pair.ts';
+import { QueuePair, type QueuePairProps } from './queue-pair.ts';
 
-export interface HandlerQueueProps
-  extends SharedProps,
-    ExistingQueueProps,
-    Pick<QueueFunctionProps, 'fifo' | 'contentBasedDeduplication'> {
+export interface HandlerQueueProps extends QueuePairProps {
   /** The names of the tables and the bucket, as far as the handler uses them. */
   readonly storage: {
     readonly tables: Readonly<Record<string, string>>;

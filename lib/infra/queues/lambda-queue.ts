@@ -43,6 +43,6 @@ export class LambdaQueue extends HandlerQueue {
 
 /** Returns the construct that created a function, if it is a {@link LambdaQueue}. */
 export function findLambdaQueue({ node: { scope } }: lambda.Function): LambdaQueue | undefined {
-  if (scope instanceof NestedFunctionScope) return scope.owner;
-  return scope instanceof LambdaQueue ? scope : undefined;
+  const owner = scope instanceof NestedFunctionScope ? scope.owner : scope;
+  return owner instanceof LambdaQueue ? owner : undefined;
 }

@@ -1,7 +1,12 @@
 import { Duration, aws_iam as iam, RemovalPolicy, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct, Dependable } from 'constructs';
 import type { FunctionLimits } from '../../core/queue-limits.ts';
-import type { HandlerQueueProps } from './handler-queue.ts';
+import type { ExistingQueueProps, QueueFunctionSettings, SharedProps } from '../props.ts';
+
+export interface QueuePairProps
+  extends SharedProps,
+    ExistingQueueProps,
+    Pick<QueueFunctionSettings, 'fifo' | 'contentBasedDeduplication'> {}
 
 const highThroughputFifo: sqs.QueueProps = {
   fifo: true,
@@ -15,7 +20,7 @@ export class QueuePair extends Construct {
   readonly deadLetters: sqs.IQueue;
   readonly policy: sqs.QueuePolicy;
 
-  constructor(scope: Construct, id: string, limits: FunctionLimits, props: HandlerQueueProps) {
+  constructor(scope: Construct, id: string, limits: FunctionLimits, props: QueuePairProps) {
     super(scope, id);
     const {
       encryptionKey,
