@@ -24,6 +24,13 @@ const datasets = [
   'birdstrikes.csv',
 ];
 
+const bundling: nodejs.BundlingOptions = {
+  // The first condition bundles lanekeeper's sources. Naming it turns off esbuild's default, `module`.
+  esbuildArgs: { '--conditions': 'lanekeeper-source,module' },
+  banner: "import{createRequire}from'node:module';const require=createRequire(import.meta.url);",
+  externalModules: ['@aws-sdk/*'],
+};
+
 /** Overrides for tests. */
 export interface ExportStackOptions {
   /** @default 'lanekeeper.config.ts' */
@@ -47,7 +54,6 @@ export function createExportStack(
   });
   Tags.of(stack).add('project', 'lanekeeper');
   Tags.of(stack).add('stage', stage);
-  const bundling = getBundling(stage);
   const environment = timeout && { TIMEOUT_SECONDS: String(timeout.toSeconds()) };
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
     config,
@@ -57,11 +63,12 @@ export function createExportStack(
     ...(canary && { canary }),
     functionDefaults: { bundling, ...(environment && { environment }) },
     functions: {
-      export: { environment: { DATASETS_FOLDER: 'datasets' }, bundling: withDatasets(bundling) },
+      export: { environment: { DATASETS_FOLDER: 'datasets' }, bundling: withDatasets() },
     },
   });
   const api = createApiFunction(stack, lanekeeper, stage);
-  if (stage !== 'local') createHttpApi(stack, api, stage);
+  // LocalStack's core has no HTTP APIs.
+  if (process.env['LANEKEEPER_EMULATOR'] !== 'localstack') createHttpApi(stack, api, stage);
   return stack;
 }
 
@@ -69,17 +76,7 @@ function getRemovalPolicy(stage: Stage) {
   return stage === 'prod' ? RemovalPolicy.RETAIN : RemovalPolicy.DESTROY;
 }
 
-function getBundling(stage: Stage): nodejs.BundlingOptions {
-  return {
-    // The first condition bundles lanekeeper's sources. Naming it turns off esbuild's default, `module`.
-    esbuildArgs: { '--conditions': 'lanekeeper-source,module' },
-    banner: "import{createRequire}from'node:module';const require=createRequire(import.meta.url);",
-    // Lambda provides the AWS SDK, but an emulator may not.
-    externalModules: stage === 'local' ? [] : ['@aws-sdk/*'],
-  };
-}
-
-function withDatasets(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions {
+function withDatasets(): nodejs.BundlingOptions {
   return {
     ...bundling,
     commandHooks: {
@@ -106,7 +103,7 @@ function createApiFunction(stack: Stack, lanekeeper: Lanekeeper, stage: Stage): 
       format: nodejs.OutputFormat.ESM,
       minify: true,
       sourceMap: true,
-      ...getBundling(stage),
+      ...bundling,
     },
     logGroup: createLogGroup(stack, 'ApiLogs', stage),
   });

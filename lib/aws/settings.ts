@@ -4,6 +4,7 @@ import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
 import type { CatalogJob } from '../operations/source.ts';
 import type { Observer } from '../ports/backend.ts';
+import type { Emulator } from './emulator/emulators.ts';
 
 /** Options of `onAws`. The constructs of `lanekeeper/infra` set the `LANEKEEPER_…` variables for you. */
 export interface AwsSettings {
@@ -56,6 +57,8 @@ export interface DoctorSettings extends ResourceCheckSettings {
   readonly checkJobs?: boolean;
   /** @default alarms, waiting messages, dead letters and the metrics of functions are not checked */
   readonly monitoring?: MonitoringSettings | undefined;
+  /** Leaves out the findings that every stack has on this emulator. @default none are left out */
+  readonly emulator?: Emulator | undefined;
 }
 
 /** Makes the doctor also check waiting messages, dead letters and the metrics of functions. */
@@ -82,6 +85,8 @@ export interface ConstructResources {
   /** The value of `LANEKEEPER_CATALOG`. */
   readonly catalog?: readonly CatalogJob[];
   readonly monitoring?: MonitoringSettings;
+  /** The emulator for which the stack was built. */
+  readonly emulator?: Emulator;
 }
 
 export type EnvironmentVariables = Readonly<Record<string, string | undefined>>;

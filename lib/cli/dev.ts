@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
 import { connect } from 'node:net';
 import { extname, relative, resolve } from 'node:path';
 import { queueNameFromArn } from '../batch/sqs-messages.ts';
@@ -9,6 +8,7 @@ import { type DevEvent, formatDevEvent } from '../dev/events.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
 import type { Services, Variables } from '../dev/services.ts';
 import { quoteForShell } from '../operations/format.ts';
+import { isInstalled } from '../plan/own-files.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import {
   deploymentOptions,
@@ -125,14 +125,6 @@ async function openEmulator({ env }: Shell, url: string, prefix = 'dev'): Promis
   setEmulatorDefaults(env);
   const { createEmulatorServices } = await import('../dev/emulator/emulator-services.ts');
   return createEmulatorServices({ endpoint, prefix, env });
-}
-
-function isInstalled(name: string): boolean {
-  try {
-    return createRequire(import.meta.url).resolve(name) !== '';
-  } catch {
-    return false;
-  }
 }
 
 /** Even on another port, a second `dev` would replace the files through which apps and commands find the first. */

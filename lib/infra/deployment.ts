@@ -10,6 +10,7 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { DoctorEvent } from '../aws/doctor/doctor-handler.ts';
+import { readEmulator } from '../aws/emulator/emulators.ts';
 import type { NameMap } from '../aws/settings.ts';
 import {
   canaryJobName,
@@ -184,12 +185,13 @@ export class Deployment {
     this.doctor.addEnvironment(environmentVariables.mappings, stack.toJsonString(mappings));
     this.settings.grantRead(this.doctor);
     const monitoring = isMonitored(props) ? getMonitoringSettings(this) : undefined;
+    const doctorEvent = { monitoring, emulator: readEmulator() };
 
     for (const [name, planned] of Object.entries(this.plan.builtIns)) {
       const handler = this.builtIns[name as keyof Plan['builtIns']] as lambda.Function;
       this.#addVariables(planned, handler, jobs);
       this.#grantBuiltIn(planned, handler);
-      this.#addSchedule(planned, handler, handler === this.doctor ? { monitoring } : undefined);
+      this.#addSchedule(planned, handler, handler === this.doctor ? doctorEvent : undefined);
     }
   }
 

@@ -28,6 +28,7 @@ import { restrictSenders } from './access/trusted-senders.ts';
 import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
 import { checkExistingResources, registerResources } from './checks/existing-resources.ts';
 import { Deployment } from './deployment.ts';
+import { adaptToEmulator, adaptTopic } from './emulator.ts';
 import {
   createLookupParameter,
   ImportedLanekeeper,
@@ -70,9 +71,10 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   constructor(scope: Construct, id: string, props?: LanekeeperProps);
   /** Takes a config that has been read already. @internal */
   constructor(scope: Construct, id: string, props: LanekeeperProps, project: Project);
-  constructor(scope: Construct, id: string, props: LanekeeperProps = {}, givenProject?: Project) {
+  constructor(scope: Construct, id: string, given: LanekeeperProps = {}, givenProject?: Project) {
     super(scope, id);
-    checkLanekeeperProps(props);
+    checkLanekeeperProps(given);
+    const props = adaptToEmulator(this, given);
     const project = givenProject ?? readConstructProject(props);
     this.#config = project.file;
     this.#sendsEarly = props.trustedSenders === undefined;
@@ -90,6 +92,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const { bucket, sweeper } = this.deployment;
     this.bucket = bucket;
     registerResources(this, this.deployment, props);
+    adaptTopic(this, this.deployment.topic);
     if (props.trustedSenders !== undefined) restrictSenders(this.deployment, props.trustedSenders);
     if (sweeper && props.bucket === undefined) restrictDeletes(bucket, sweeper, props);
 

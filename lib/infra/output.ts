@@ -1,5 +1,6 @@
 import { CfnOutput, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { readEmulator } from '../aws/emulator/emulators.ts';
 import type { ConstructResources } from '../aws/settings.ts';
 
 /** Adds the output from which the command line learns a construct's resources, given only the name of its stack. */
@@ -14,6 +15,7 @@ export function addResourcesOutput(
     description: 'The names of the resources that lanekeeper created',
     value: stack.toJsonString({
       construct,
+      emulator: readEmulator(),
       ...resources,
       ...(alarms.length > 0 && { monitoring: { ...monitoring, alarms } }),
     }),

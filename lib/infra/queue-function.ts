@@ -16,6 +16,7 @@ import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules, listLocationRules } from './checks/existing-resources.ts';
 import { checkQueueSenders } from './checks/queue-senders.ts';
+import { adaptToEmulator } from './emulator.ts';
 import type { Lanekeeper } from './lanekeeper.ts';
 import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './monitoring/alarms.ts';
 import { formatDimensions, getConstructName } from './monitoring/metrics.ts';
@@ -54,9 +55,10 @@ export class QueueFunction extends Construct {
   readonly bucket: s3.IBucket | undefined;
   readonly alarms: readonly cloudwatch.Alarm[] = [];
 
-  constructor(scope: Construct, id: string, props: QueueFunctionProps) {
+  constructor(scope: Construct, id: string, given: QueueFunctionProps) {
     super(scope, id);
-    checkQueueFunctionProps(props);
+    checkQueueFunctionProps(given);
+    const props = adaptToEmulator(this, given);
     const { messageState = props.tables !== undefined, fifo = true } = props;
     if (messageState === true) {
       this.table = createTableWithTtl(this, 'Messages', props);

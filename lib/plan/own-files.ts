@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 /** Returns the absolute path of a module in `lib/`. It ends in `.ts` in this repository, and in `.js` in the package. */
@@ -8,4 +9,13 @@ export function getOwnFile(path: string): string {
 
 export function getBuiltInEntry(name: string): string {
   return getOwnFile(`infra/functions/${name}`);
+}
+
+/** Whether lanekeeper finds one of its optional peer dependencies. */
+export function isInstalled(name: string): boolean {
+  try {
+    return createRequire(import.meta.url).resolve(name) !== '';
+  } catch {
+    return false;
+  }
 }

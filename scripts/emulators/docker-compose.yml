@@ -9,7 +9,6 @@ services:
     ports: ["127.0.0.1:4566:4566"]
     environment:
       LOCALSTACK_AUTH_TOKEN: ${LOCALSTACK_AUTH_TOKEN:-}
-      SERVICES: sqs,sns,events,dynamodb,dynamodbstreams,s3,lambda,logs,iam,sts
       DISABLE_EVENTS: "1"
     volumes:
       # Functions run in containers of their own, which LocalStack starts.

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -57,6 +57,7 @@ export async function startEmulator(settings: EmulatorSettings): Promise<Emulato
 
 async function startOnPort(port: number, settings: EmulatorSettings): Promise<Emulator> {
   const folder = mkdtempSync(join(tmpdir(), `lanekeeper-${settings.name}-`));
+  provideSdk(folder);
   const logFile = join(folder, 'log');
   const log = openSync(logFile, 'w');
   const child = spawn(settings.python, ['-m', settings.module], {
@@ -91,6 +92,13 @@ async function startOnPort(port: number, settings: EmulatorSettings): Promise<Em
     await emulator.stop();
     throw new Error(`${settings.name} did not start. ${error}\n${logTail}`);
   }
+}
+
+/** Lambda provides the AWS SDK. The emulators unpack functions below `folder`, so Node finds it there. */
+function provideSdk(folder: string): void {
+  const sdk = join(import.meta.dirname, '../../node_modules/@aws-sdk');
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(sdk, join(folder, 'node_modules/@aws-sdk'));
 }
 
 async function waitUntilReady(child: ChildProcess, healthUrl: string, port: number): Promise<void> {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { buildClientEnv, type Deployment, deploy } from '../cdk.ts';
 import { waitForExit } from '../process.ts';
+import { buildClientEnv } from './client-env.ts';
 
 const vitest = ['node_modules/vitest/vitest.mjs', 'run'];
 
@@ -14,7 +14,7 @@ export function runAdapterTests(
   const child = spawn(
     process.execPath,
     [...vitest, '--project=localstack', '--outputFile=reports/localstack.json', ...folders],
-    { stdio: 'inherit', env: { ...buildClientEnv(endpoint), LANEKEEPER_EMULATOR: emulator } },
+    { stdio: 'inherit', env: { ...buildClientEnv(endpoint), TEST_EMULATOR: emulator } },
   );
   // A signal ends only the tests, so that this process can still stop the emulator. Ctrl-C reaches them directly.
   process.on('SIGINT', () => {});
@@ -24,7 +24,8 @@ export function runAdapterTests(
 
 /** Deploys the sample, runs test/deployed and returns its exit code. The tests destroy the stack. */
 export async function runSampleTests(endpoint: string, signal: AbortSignal): Promise<number> {
-  await deploy({ ...getSampleDeployment(endpoint), signal });
+  await runCdk(['bootstrap'], endpoint, signal);
+  await runCdk(['deploy', '--require-approval', 'never'], endpoint, signal);
   const child = spawn(
     process.execPath,
     [...vitest, '--project=deployed', '--outputFile=reports/deployed.json'],
@@ -33,11 +34,22 @@ export async function runSampleTests(endpoint: string, signal: AbortSignal): Pro
   return waitForExit(child);
 }
 
-/** Describes the sample with an extra consumer that stores every event. */
-export function getSampleDeployment(endpoint: string): Deployment {
-  return {
-    endpoint,
-    app: `${process.execPath} --conditions=lanekeeper-source test/deployed/app.ts`,
-    output: 'cdk.out/deployed',
-  };
+/** Runs the CDK CLI for LocalStack. Its app is the sample with a canary and short timeouts. */
+export async function runCdk(
+  command: readonly string[],
+  endpoint: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  const app = `${process.execPath} --conditions=lanekeeper-source test/deployed/app.ts`;
+  const child = spawn(
+    process.execPath,
+    ['node_modules/aws-cdk/bin/cdk', ...command, '--app', app, '--output', 'cdk.out/deployed'],
+    {
+      stdio: 'inherit',
+      env: { ...buildClientEnv(endpoint), LANEKEEPER_EMULATOR: 'localstack' },
+      signal,
+    },
+  );
+  const code = await waitForExit(child);
+  if (code !== 0) throw new Error(`cdk ${command[0]} exited with code ${code}`);
 }

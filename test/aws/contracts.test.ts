@@ -30,7 +30,7 @@ describe('the adapters of lanekeeper/aws', () => {
   limitsContract(
     'DynamoDB',
     async () => ({ store: resources.backend.store, prefix: 'limits' }),
-    deviations[process.env['LANEKEEPER_EMULATOR'] ?? ''],
+    deviations[process.env['TEST_EMULATOR'] ?? ''],
   );
   projectionContract('DynamoDB', async () => ({
     store: resources.backend.store,

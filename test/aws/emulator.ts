@@ -12,6 +12,6 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
 
   const emulator = await startMiniStack();
   process.env['AWS_ENDPOINT_URL'] = emulator.endpoint;
-  process.env['LANEKEEPER_EMULATOR'] = 'ministack';
+  process.env['TEST_EMULATOR'] = 'ministack';
   return () => emulator.stop();
 }

@@ -91,6 +91,6 @@ describe('the adapters of lanekeeper/aws', () => {
         delete: async (handle) => void (await deleteMessage(url, handle)),
       };
     },
-    deviations[process.env['LANEKEEPER_EMULATOR'] ?? ''],
+    deviations[process.env['TEST_EMULATOR'] ?? ''],
   );
 });

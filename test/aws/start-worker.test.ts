@@ -51,7 +51,7 @@ receiverContract(
     receiver: await openReceiver(sqs, await createQueueWith(...bodies)),
     pass: sleep,
   }),
-  deviations[process.env['LANEKEEPER_EMULATOR'] ?? ''],
+  deviations[process.env['TEST_EMULATOR'] ?? ''],
 );
 
 describe('startWorker', () => {

@@ -3,5 +3,5 @@ import { createExportStack } from '../../infra/export-stack.ts';
 
 /** Deploys the sample with a canary, and with a short timeout so that killed workers are replaced quickly. */
 const app = new App();
-createExportStack(app, 'local', { timeout: Duration.seconds(10), canary: {} });
+createExportStack(app, 'dev', { timeout: Duration.seconds(10), canary: {} });
 app.synth();

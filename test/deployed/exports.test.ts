@@ -16,8 +16,7 @@ import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs, type JobClient } from '../../lib/index.ts';
 import type { Overview } from '../../lib/operations/jobs/views.ts';
 import type { QueueView } from '../../lib/operations/queues/views.ts';
-import { destroy } from '../../scripts/cdk.ts';
-import { getSampleDeployment } from '../../scripts/emulators/suites.ts';
+import { runCdk } from '../../scripts/emulators/suites.ts';
 import { checkCompletions, checkResults, type FinishedJob } from '../kill/checks.ts';
 import { emulatorEndpoint, spawnCli } from '../support/cli.ts';
 import { unpackRow } from '../support/job-rows.ts';
@@ -234,7 +233,7 @@ describe('destroying the sample', { timeout: 300_000 }, () => {
   const belongsToStack = (name = ''): boolean => name.includes(stackName);
 
   it('leaves no stack, function, event source mapping or queue', async () => {
-    await destroy(getSampleDeployment(process.env['AWS_ENDPOINT_URL'] ?? ''));
+    await runCdk(['destroy', '--force'], emulatorEndpoint);
 
     const lambda = new LambdaClient({});
     const { Functions = [] } = await lambda.send(new ListFunctionsCommand({}));

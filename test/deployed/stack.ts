@@ -4,7 +4,7 @@ import {
   ListStackResourcesCommand,
 } from '@aws-sdk/client-cloudformation';
 
-export const stackName = 'lanekeeper-export-local';
+export const stackName = 'lanekeeper-export-dev';
 
 /** The physical names of the stack's resources. */
 export interface ResourceNames {

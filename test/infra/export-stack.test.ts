@@ -10,14 +10,12 @@ const synthesizeOnce = (stage: Stage) =>
 const templates = {
   prod: synthesizeOnce('prod'),
   dev: synthesizeOnce('dev'),
-  local: synthesizeOnce('local'),
 };
 
 describe('the sample’s stack', () => {
   it.each<[Stage, string, { alarms: boolean; dashboards: number }]>([
     ['prod', 'alarms and a dashboard', { alarms: true, dashboards: 1 }],
     ['dev', 'no monitoring', { alarms: false, dashboards: 0 }],
-    ['local', 'no monitoring', { alarms: false, dashboards: 0 }],
   ])('in the stage %s has %s', (stage, _, expected) => {
     const template = templates[stage]();
     const count = (type: string) => Object.keys(template.findResources(type)).length;

@@ -1,16 +1,8 @@
 // An account on its own MiniStack, whose CloudFormation deploys synthesized templates.
 
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 import {
   CloudFormationClient,
   CreateStackCommand,
@@ -79,11 +71,6 @@ export class Account {
     writeFileSync(join(this.folder, 'node'), script, { mode: 0o755 });
     vi.stubEnv('PATH', `${this.folder}${delimiter}${process.env['PATH']}`);
     this.#emulator = await startMiniStack().finally(vi.unstubAllEnvs);
-
-    // Lambda provides the SDK. MiniStack unpacks functions below this folder.
-    const modules = join(dirname(this.#emulator.logFile), 'node_modules');
-    mkdirSync(modules);
-    symlinkSync(resolve('node_modules/@aws-sdk'), join(modules, '@aws-sdk'));
 
     vi.stubEnv('AWS_ENDPOINT_URL', this.#emulator.endpoint);
     // MiniStack takes a key of 12 digits as the account.

@@ -6,6 +6,7 @@ import { sellers } from './sellers.ts';
 export const webhooks = defineQueue({
   name: 'webhooks',
   schema: z.discriminatedUnion('type', [
+    z.object({ type: z.literal('seller'), id: z.string(), sellerId: z.string() }),
     z.object({ type: z.literal('sale'), id: z.string(), sellerId: z.string(), cents: z.int() }),
     z.object({ type: z.literal('payout'), id: z.string(), sellerId: z.string(), cents: z.int() }),
     z.object({
@@ -18,6 +19,11 @@ export const webhooks = defineQueue({
   inbox: { id: ({ body }) => body.id },
   uses: [sellers, payout],
   async handle({ body }, { jobs, done }) {
+    if (body.type === 'seller') {
+      const key = { sellerId: body.sellerId };
+      // Adding 0 creates the row, and leaves the balance of a known seller as it is.
+      return done({ writes: [{ update: sellers, key, add: { balance: 0 } }] });
+    }
     if (body.type === 'sale') {
       const { sellerId, cents } = body;
       // A sale for an unknown seller is retried, and never creates the row.

@@ -1,6 +1,7 @@
 import { systemClock } from '../../invocation/system-clock.ts';
 import { importOptional } from '../clients.ts';
 import { writeMetric } from '../embedded-metrics.ts';
+import type { Emulator } from '../emulator/emulators.ts';
 import type { MonitoringSettings } from '../settings.ts';
 import { runDoctor } from './doctor.ts';
 import { type Finding, formatReportAsJsonLines } from './finding.ts';
@@ -9,12 +10,13 @@ import { type Finding, formatReportAsJsonLines } from './finding.ts';
 export interface DoctorEvent {
   /** @default only the settings of the resources are checked */
   readonly monitoring?: MonitoringSettings | undefined;
+  readonly emulator?: Emulator | undefined;
 }
 
 /** Creates the Lambda handler that runs the doctor, logs its findings and turns them into the metrics of alarms. */
 export function doctorHandler(): (event?: DoctorEvent) => Promise<void> {
-  return async ({ monitoring } = {}) => {
-    const report = await runDoctor({ monitoring });
+  return async ({ monitoring, emulator } = {}) => {
+    const report = await runDoctor({ monitoring, emulator });
     for (const line of formatReportAsJsonLines(report)) process.stdout.write(`${line}\n`);
     for (const finding of report.findings) writeFindingMetric(finding);
 

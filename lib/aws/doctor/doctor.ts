@@ -1,5 +1,6 @@
 import { canaryJobName, targets } from '../../core/resources.ts';
 import { importOptional } from '../clients.ts';
+import type { Emulator } from '../emulator/emulators.ts';
 import {
   type DoctorSettings,
   hasJobs,
@@ -26,6 +27,12 @@ const fatalCodes: ReadonlySet<string> = new Set([
   'setting-malformed',
 ]);
 
+/** An emulator's CloudFormation ignores the properties that would prevent these findings. */
+const emulatorCodes: Readonly<Record<Emulator, readonly string[]>> = {
+  localstack: ['recursion-terminated'],
+  ministack: ['recursion-terminated', 'time-to-live-off', 'topic-unencrypted'],
+};
+
 /**
  * Checks a deployment without changing it: its resources, its event source mappings, the sweeper, the canary, the clock
  * of this machine and, on request, the work that jobs have left.
@@ -51,8 +58,10 @@ export async function runDoctor(options: DoctorSettings = {}): Promise<DoctorRep
     ]);
     // The clock is checked last, because it uses the responses to the other checks.
     reports.push(checkClock(context.requestHandler.clockReadings));
+    findings.push(...reports.flatMap((report) => report.findings));
+    const expected = settings.emulator ? emulatorCodes[settings.emulator] : [];
     return {
-      findings: [...findings, ...reports.flatMap((report) => report.findings)],
+      findings: findings.filter(({ code }) => !expected.includes(code)),
       checked: [...listResources(settings), ...reports.flatMap((report) => report.checked)],
     };
   } finally {

@@ -17,6 +17,7 @@ import type { PlannedFunction } from '../../plan/plan.ts';
 import { acknowledgeRule, acknowledgeWildcard, grantVpcAccess } from '../access/grants.ts';
 import { grantFormerKeys } from '../access/keys.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
+import { adaptBundling } from '../emulator.ts';
 import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from '../props.ts';
 import { resolveBundling } from './bundling.ts';
 import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
@@ -56,7 +57,7 @@ export function createFunction(
   grantFormerKeys(role, props);
   if (vpc !== undefined) grantVpcAccess(role);
 
-  const bundling = resolveBundling(options, scope.node.path);
+  const bundling = adaptBundling(resolveBundling(options, scope.node.path));
   const sourceMaps = bundling.sourceMap ? sourceMapEnvironment : undefined;
   const handler = new nodejs.NodejsFunction(scope, 'Function', {
     architecture: lambda.Architecture.ARM_64,

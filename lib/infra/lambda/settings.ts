@@ -6,6 +6,7 @@ import {
   type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { readEmulator } from '../../aws/emulator/emulators.ts';
 import type { NameMap } from '../../aws/settings.ts';
 import { storedNames } from '../../core/resources.ts';
 import { getBuiltInEntry } from '../../plan/own-files.ts';
@@ -37,7 +38,8 @@ export class Settings extends Construct {
 
   /** Returns a short map unchanged. For a long one, it returns the entry that `loadNames` resolves at run time. */
   store(id: string, names: NameMap): NameMap {
-    if (Object.keys(names).length <= maxEntries) return names;
+    // LocalStack skips custom resources.
+    if (Object.keys(names).length <= maxEntries || readEmulator() === 'localstack') return names;
     this.#writer ??= this.#createWriter();
     const object = new CustomResource(this, id, {
       resourceType: 'Custom::LanekeeperSettings',

@@ -5,6 +5,7 @@ import { slowCanary } from '../../core/metrics.ts';
 import { durations } from '../../core/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import type { PlannedWorker } from '../../plan/plan.ts';
+import { adaptTopic } from '../emulator.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { createFifoTopic } from '../queues/consumers.ts';
 import type { HandlerQueueProps } from '../queues/handler-queue.ts';
@@ -33,6 +34,7 @@ export class Canary extends Construct {
     const construct = new LambdaQueue(this, 'Worker', { ...props, ...toFunctionProps(planned) });
     this.worker = { planned, construct };
     this.topic = createFifoTopic(this, 'Events', props);
+    adaptTopic(this, this.topic);
   }
 }
 

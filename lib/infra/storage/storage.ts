@@ -10,6 +10,7 @@ import {
   aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { readEmulator } from '../../aws/emulator/emulators.ts';
 import { permanent } from '../../core/failure.ts';
 import { jobIndexes } from '../../core/resources.ts';
 import { acknowledgeRule } from '../access/grants.ts';
@@ -90,11 +91,13 @@ function createPrivateBucket(
   { encryptionKey, removalPolicy = RemovalPolicy.RETAIN }: SharedProps,
   bucketProps: s3.BucketProps,
 ): s3.IBucket {
+  const emulator = readEmulator();
   const bucket = new s3.Bucket(scope, id, {
     blockPublicAccess: s3.BlockPublicAccess.BLOCK_ALL,
     enforceSSL: true,
-    removalPolicy,
-    autoDeleteObjects: removalPolicy === RemovalPolicy.DESTROY,
+    // CDK's function that empties a bucket runs on neither emulator, and only MiniStack deletes a bucket with objects.
+    removalPolicy: emulator === 'localstack' ? RemovalPolicy.RETAIN : removalPolicy,
+    autoDeleteObjects: removalPolicy === RemovalPolicy.DESTROY && emulator === undefined,
     encryption: encryptionKey ? s3.BucketEncryption.KMS : s3.BucketEncryption.S3_MANAGED,
     ...(encryptionKey && { encryptionKey }),
     ...bucketProps,

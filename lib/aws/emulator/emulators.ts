@@ -1,0 +1,30 @@
+import { permanent } from '../../core/failure.ts';
+
+/** The values of `LANEKEEPER_EMULATOR`. */
+export const emulators = ['localstack', 'ministack'] as const;
+export type Emulator = (typeof emulators)[number];
+
+/**
+ * Returns the emulator for which the app is synthesized, or undefined for AWS.
+ * @throws Failure `setting-invalid` for an unknown name, and `settings-conflict` if the stack would go to AWS
+ */
+export function readEmulator(): Emulator | undefined {
+  const name = process.env['LANEKEEPER_EMULATOR'];
+  if (!name) return undefined;
+  const emulator = emulators.find((known) => known === name);
+  if (emulator === undefined)
+    throw permanent(
+      'setting-invalid',
+      `LANEKEEPER_EMULATOR must be ${emulators.join(' or ')}, got ${JSON.stringify(name)}`,
+    );
+  if (!hasCustomEndpoint())
+    throw permanent(
+      'settings-conflict',
+      `LANEKEEPER_EMULATOR is ${name}, but AWS_ENDPOINT_URL is not set, so AWS would get a stack without alarms. Set both for an emulator, or neither`,
+    );
+  return emulator;
+}
+
+export function hasCustomEndpoint(): boolean {
+  return Boolean(process.env['AWS_ENDPOINT_URL']);
+}

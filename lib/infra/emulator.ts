@@ -1,0 +1,106 @@
+// What the constructs do differently if `LANEKEEPER_EMULATOR` is set. docs/guides/run-it-on-an-emulator.md lists it.
+
+import {
+  Annotations,
+  CustomResource,
+  Duration,
+  aws_lambda as lambda,
+  type aws_lambda_nodejs as nodejs,
+  type aws_sns as sns,
+} from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import {
+  type Emulator,
+  emulators,
+  hasCustomEndpoint,
+  readEmulator,
+} from '../aws/emulator/emulators.ts';
+import { permanent } from '../core/failure.ts';
+import { isInstalled } from '../plan/own-files.ts';
+import type { MonitoringProps } from './props.ts';
+
+const differences: Readonly<Record<Emulator, string>> = {
+  ministack:
+    'Its functions include the AWS SDK, and a custom resource makes its topics FIFO topics',
+  localstack:
+    'Its bucket stays when the stack is deleted, and long lists of names stay in variables',
+};
+
+/** On an emulator, makes the synthesis say what is left out, and returns the props without monitoring. */
+export function adaptToEmulator<Props extends MonitoringProps>(
+  scope: Construct,
+  props: Props,
+): Props {
+  const emulator = readEmulator();
+  if (emulator === undefined) {
+    if (hasCustomEndpoint())
+      Annotations.of(scope).addInfo(
+        `AWS_ENDPOINT_URL is set. If that is an emulator, set LANEKEEPER_EMULATOR to ${emulators.join(' or ')}, or the deployment may hang.`,
+      );
+    return props;
+  }
+  Annotations.of(scope).addInfo(
+    `Built for ${emulator}, without monitoring (alarms, metrics, the dashboard and the default canary) and without the function that empties the bucket. ${differences[emulator]}.`,
+  );
+  return { ...props, monitoring: false, alarmTopic: undefined, dashboard: undefined };
+}
+
+/** The relay and the doctor load these. The others are needed only for monitoring, an event bus or the command line. */
+const neededClients: readonly string[] = ['@aws-sdk/client-lambda', '@aws-sdk/client-sns'];
+const otherClients: readonly string[] = [
+  '@aws-sdk/client-cloudformation',
+  '@aws-sdk/client-cloudwatch',
+  '@aws-sdk/client-eventbridge',
+];
+
+/**
+ * Lambda provides the AWS SDK, but MiniStack doesn't. So there, a function's bundle includes it.
+ * @throws Failure `package-missing` if a client that must be bundled is not installed
+ */
+export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions {
+  if (readEmulator() !== 'ministack') return bundling;
+  const missing = neededClients.filter((name) => !isInstalled(name));
+  if (missing.length > 0)
+    throw permanent(
+      'package-missing',
+      `MiniStack has no AWS SDK, so the functions must include it. Run: npm install -D ${missing.join(' ')}`,
+    );
+  const externalModules = [
+    ...(bundling.externalModules ?? []).filter((name) => !name.startsWith('@aws-sdk/')),
+    ...otherClients.filter((name) => !isInstalled(name)),
+  ];
+  return { ...bundling, bundleAwsSDK: false, externalModules };
+}
+
+/** MiniStack checks no signature. It reads only the account, the region and the service from that header. */
+const setFifoAttribute = `
+exports.handler = async ({ RequestType, ResourceProperties: { TopicArn }, ResponseURL, StackId, RequestId, LogicalResourceId }) => {
+  const [, , , region, account] = TopicArn.split(':');
+  const response = await fetch(process.env.AWS_ENDPOINT_URL, {
+    method: 'POST',
+    headers: { authorization: 'AWS4-HMAC-SHA256 Credential=' + [account, '20260101', region, 'sns/aws4_request'].join('/') },
+    body: new URLSearchParams({ Action: 'SetTopicAttributes', TopicArn, AttributeName: 'FifoTopic', AttributeValue: 'true' }),
+  });
+  const Status = response.ok || RequestType === 'Delete' ? 'SUCCESS' : 'FAILED';
+  const answer = { Status, Reason: await response.text(), PhysicalResourceId: TopicArn, StackId, RequestId, LogicalResourceId };
+  await fetch(ResponseURL, { method: 'PUT', body: JSON.stringify(answer) });
+};`;
+
+/** MiniStack's CloudFormation ignores the property `FifoTopic`, so events would lose their message groups. */
+export function adaptTopic(scope: Construct, topic: sns.ITopic | undefined): void {
+  if (topic === undefined || readEmulator() !== 'ministack') return;
+  const { functionArn } = new lambda.SingletonFunction(scope, 'FifoTopicFunction', {
+    uuid: 'Lanekeeper',
+    lambdaPurpose: 'FifoTopics',
+    runtime: new lambda.Runtime('nodejs24.x', lambda.RuntimeFamily.NODEJS, {
+      supportsInlineCode: true,
+    }),
+    handler: 'index.handler',
+    code: lambda.Code.fromInline(setFifoAttribute),
+    timeout: Duration.minutes(1),
+  });
+  new CustomResource(scope, 'FifoTopic', {
+    serviceToken: functionArn,
+    properties: { TopicArn: topic.topicArn },
+  });
+}
