@@ -178,13 +178,13 @@ describe('checkResources', () => {
 
     expect(await withTables({ own: noSortKey })).toEqual([]);
     expect(await withTables({ messages: noSortKey })).toMatchObject([
-      { code: 'table-keys-wrong', message: expect.stringContaining('has the keys pk (S).') },
+      { code: 'table-keys-wrong', message: expect.stringContaining('has the keys pk (S), but') },
     ]);
     expect(await withTables({ own: wrongKeys })).toEqual([]);
     expect(await withTables({ messages: wrongKeys })).toMatchObject([
       {
         code: 'table-keys-wrong',
-        message: `the table "${wrongKeys}" (configured as "messages") has the keys id (S), at (S). Recreate it with pk (S), sk (S), since keys can't be changed`,
+        message: `the table "${wrongKeys}" (configured as "messages") has the keys id (S), at (S), but needs pk (S), sk (S). Recreate it, since keys can't be changed`,
       },
     ]);
   });

@@ -35,7 +35,7 @@ describe('the source queue of a function', () => {
       change: { VisibilityTimeout: '359' },
       code: 'queue-visibility-short',
       problem:
-        "has a visibility timeout of 359 s, less than 6 times its function's timeout of 60 s. Set it to 360 s",
+        'has a visibility timeout of 359 s, but the timeout of its function calls for 360 s. Change that',
       fix: { VisibilityTimeout: '360' },
     },
     {

@@ -178,19 +178,19 @@ describe('existing resources of a Lanekeeper', () => {
       (stack) => ({ jobsTable: createTable(stack, { dynamoStream: KEYS_ONLY }) }),
     ],
     [
-      'jobsTable has the keys id (S), sk (S), but jobs need pk (S), sk (S)',
+      'jobsTable has the keys id (S), sk (S), but needs pk (S), sk (S)',
       (stack) => ({
         jobsTable: createTable(stack, { partitionKey: { name: 'id', type: STRING } }),
       }),
     ],
     [
-      'index "due" with the keys dueKey (S), dueAt (N), but has none',
+      'has no index "due" with the keys dueKey (S), dueAt (N)',
       (stack) => ({
         jobsTable: new dynamodb.Table(stack, 'Table', { ...keys, stream: NEW_IMAGE }),
       }),
     ],
     [
-      `the index "due" of jobsTable doesn't project entry`,
+      `jobsTable has an index "due" that doesn't project entry`,
       (stack) => {
         const projectionType = dynamodb.ProjectionType.KEYS_ONLY;
         const globalSecondaryIndexes = indexes.map((index) => ({ ...index, projectionType }));
@@ -198,7 +198,7 @@ describe('existing resources of a Lanekeeper', () => {
       },
     ],
     [
-      'jobsTable has the timeToLiveAttribute expiresAt, so expired jobs would never be deleted',
+      'jobsTable has its time to live on "expiresAt", so expired rows stay',
       (stack) => ({ jobsTable: createTable(stack, { timeToLiveAttribute: 'expiresAt' }) }),
     ],
     [
@@ -303,7 +303,7 @@ describe('the queue of a handler', () => {
     ['queue and deadLetterQueue are both Test/Queue', withArn(arn('sqs', 'orders-dead.fifo'))],
     ['has no known dead-letter queue', (stack) => ({ queue: importQueues(stack, 'orders').queue })],
     [
-      'visibilityTimeout of 360 s, but its handler needs 720 s',
+      'visibility timeout of 360 s, but the timeout of its function calls for 720 s',
       (stack) => ({ queue: createQueue(stack, 'Queue'), timeout: Duration.minutes(2) }),
     ],
     [
@@ -324,11 +324,11 @@ describe('the queue of a handler', () => {
       },
     ],
     [
-      'retentionPeriod of 86400 s, but',
+      'deletes messages after 86400 s, but',
       (stack) => ({ queue: createQueue(stack, 'Queue', { retentionPeriod: Duration.days(1) }) }),
     ],
     [
-      'maxReceiveCount of 1000, but its handler expects 5',
+      'after 1000 receives, but its handler expects 5',
       (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
     ],
     [

@@ -1,20 +1,19 @@
-import {
-  DescribeTableCommand,
-  type KeySchemaElement,
-  type Projection,
-  type TableDescription,
-} from '@aws-sdk/client-dynamodb';
+import { DescribeTableCommand, type TableDescription } from '@aws-sdk/client-dynamodb';
 import { ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { assertNever } from '../../core/assert-never.ts';
 import type { Failure } from '../../core/failure.ts';
 import {
   environmentVariables,
   type IndexDefinition,
-  jobIndexes,
   needsFifo,
   tables,
   targets,
 } from '../../core/resources.ts';
+import {
+  findJobsTableProblems,
+  findKeyProblems,
+  type TableProblem,
+} from '../../core/table-rules.ts';
 import { isBuiltInTable } from '../../ports/table.ts';
 import { importOptional } from '../clients.ts';
 import { type QueueAttributes, readQueueAttributes } from '../queues.ts';
@@ -81,65 +80,39 @@ async function checkTable(context: DoctorContext, id: string, names: string[]): 
   const { Table = {} } = await context.access(table, 'dynamodb:DescribeTable', () =>
     context.dynamo.send(new DescribeTableCommand({ TableName: id })),
   );
-  const failures = checkKeys(Table, table);
-  if (!names.includes(tables.jobs)) return failures;
-  return [
-    ...failures,
-    ...checkStream(Table, table),
-    ...jobIndexes.flatMap((index) => checkIndex(Table, table, index)),
-  ];
+  // The user's own tables may have any keys.
+  if (!names.some(isBuiltInTable)) return [];
+  const findProblems = names.includes(tables.jobs) ? findJobsTableProblems : findKeyProblems;
+  return findProblems(Table).map((problem) =>
+    resourceFailure(table, problem.code, `${problem.text}. ${describeFix(problem, Table)}`),
+  );
 }
 
-/** The user's own tables may have any keys. */
-function checkKeys(description: TableDescription, table: Resource): Failure[] {
-  const expected = 'pk (S), sk (S)';
-  const keys = formatKeys(description, description.KeySchema);
-  if (keys === expected || !table.names.some(isBuiltInTable)) return [];
-  const problem = `has the keys ${keys}. Recreate it with ${expected}, since keys can't be changed`;
-  return [resourceFailure(table, 'table-keys-wrong', problem)];
+function describeFix(problem: TableProblem, table: TableDescription): string {
+  switch (problem.code) {
+    case 'table-keys-wrong':
+      return "Recreate it, since keys can't be changed";
+    case 'stream-off':
+      return describeStreamFix(table);
+    case 'index-missing':
+      return `Add it, once no other index is being built: ${formatCreateIndex(table, problem.index)}`;
+    case 'index-keys-wrong':
+    case 'index-projection-wrong':
+      return `Delete the index, and add it again: ${formatCreateIndex(table, problem.index)}`;
+    default:
+      return assertNever(problem);
+  }
 }
 
-function checkStream(description: TableDescription, table: Resource): Failure[] {
-  const expected = 'NEW_IMAGE';
-  const { StreamEnabled, StreamViewType } = description.StreamSpecification ?? {};
-  if (StreamEnabled && [expected, 'NEW_AND_OLD_IMAGES'].includes(StreamViewType ?? '')) return [];
+function describeStreamFix({ TableName = '', StreamSpecification }: TableDescription): string {
   const setStream = (stream: object) =>
     formatAwsCommand('dynamodb update-table', {
-      'table-name': table.id,
+      'table-name': TableName,
       'stream-specification': stream,
     });
-  const enable = setStream({ StreamEnabled: true, StreamViewType: expected });
-  const problem = StreamEnabled
-    ? `has a stream of type ${StreamViewType}, in which the relay can't find new events. Replace the stream, and give all its readers the new ARN: ${setStream({ StreamEnabled: false })} && aws dynamodb wait table-exists --table-name ${table.id} && ${enable}`
-    : `has no stream, so events and jobs would wait minutes for the timer. Enable it: ${enable}`;
-  return [resourceFailure(table, 'stream-off', problem)];
-}
-
-function checkIndex(
-  description: TableDescription,
-  table: Resource,
-  needed: IndexDefinition,
-): Failure[] {
-  const { index: name, key, sortKeyType } = needed;
-  const expected = `${key.pk} (S), ${key.sk} (${sortKeyType})`;
-  const index = description.GlobalSecondaryIndexes?.find(({ IndexName }) => IndexName === name);
-  if (index === undefined) {
-    const problem = `has no index "${name}", without which jobs can't be found. Add it, once no other index is being built: ${formatCreateIndex(description, needed)}`;
-    return [resourceFailure(table, 'index-missing', problem)];
-  }
-  const keys = formatKeys(description, index.KeySchema);
-  if (keys !== expected) {
-    const problem = `has an index "${name}" with the keys ${keys}. Recreate the index with ${expected}`;
-    return [resourceFailure(table, 'index-keys-wrong', problem)];
-  }
-  const missing = needed.projects.filter((field) => !isProjected(field, index.Projection));
-  if (missing.length === 0) return [];
-  const problem = `has an index "${name}" that doesn't project ${missing.join(', ')}. Delete the index, and add it again: ${formatCreateIndex(description, needed)}`;
-  return [resourceFailure(table, 'index-projection-wrong', problem)];
-}
-
-function isProjected(field: string, { ProjectionType, NonKeyAttributes = [] }: Projection = {}) {
-  return ProjectionType === 'ALL' || NonKeyAttributes.includes(field);
+  const enable = setStream({ StreamEnabled: true, StreamViewType: 'NEW_IMAGE' });
+  if (!StreamSpecification?.StreamEnabled) return `Enable it: ${enable}`;
+  return `Replace the stream, and give all its readers the new ARN: ${setStream({ StreamEnabled: false })} && aws dynamodb wait table-exists --table-name ${TableName} && ${enable}`;
 }
 
 function formatCreateIndex(
@@ -170,16 +143,6 @@ function formatCreateIndex(
     ],
     'global-secondary-index-updates': [{ Create }],
   });
-}
-
-/** Formats keys with their types and the partition key first, as in `pk (S), sk (S)`. */
-function formatKeys(description: TableDescription, schema: KeySchemaElement[] = []): string {
-  const attributes = description.AttributeDefinitions ?? [];
-  const types = new Map(attributes.map((field) => [field.AttributeName, field.AttributeType]));
-  return schema
-    .toSorted((a, b) => Number(b.KeyType === 'HASH') - Number(a.KeyType === 'HASH'))
-    .map(({ AttributeName }) => `${AttributeName} (${types.get(AttributeName) ?? '?'})`)
-    .join(', ');
 }
 
 async function checkBucket(context: DoctorContext): Promise<Failure[]> {

@@ -1,4 +1,5 @@
 import { DescribeTimeToLiveCommand } from '@aws-sdk/client-dynamodb';
+import { findTimeToLiveProblem } from '../../core/table-rules.ts';
 import { isBuiltInTable } from '../../ports/table.ts';
 import { resolveTables } from '../settings.ts';
 import { type DoctorContext, getTable } from './context.ts';
@@ -26,15 +27,14 @@ async function checkTable(context: DoctorContext, table: Resource): Promise<Doct
   );
   const { TimeToLiveStatus = '', AttributeName } = response.TimeToLiveDescription ?? {};
   const isOn = ['ENABLED', 'ENABLING'].includes(TimeToLiveStatus);
-  if (isOn && AttributeName === 'ttl') return { findings: [], checked: [] };
+  const problem = findTimeToLiveProblem(isOn ? AttributeName : undefined);
+  if (problem === undefined) return { findings: [], checked: [] };
 
   const command = formatAwsCommand('dynamodb update-time-to-live', {
     'table-name': table.id,
     'time-to-live-specification': { Enabled: true, AttributeName: 'ttl' },
   });
-  const problem = isOn
-    ? `has its time to live on "${AttributeName}", so expired rows stay. Disable that, wait an hour, and enable it on "ttl": ${command}`
-    : `has no time to live, so expired rows stay. Enable it: ${command}`;
-  const failure = resourceFailure(table, 'time-to-live-off', problem);
+  const fix = isOn ? 'Disable that, wait an hour, and enable it on "ttl"' : 'Enable it';
+  const failure = resourceFailure(table, 'time-to-live-off', `${problem}. ${fix}: ${command}`);
   return { findings: [toFinding('warning', failure)], checked: [] };
 }

@@ -1,5 +1,6 @@
 import { type FunctionLimits, visibilityTimeoutFactor } from '../../core/queue-limits.ts';
-import { sizeLimits } from '../../core/resources.ts';
+import { findQueueProblems, type QueueProblem } from '../../core/queue-rules.ts';
+import { seconds } from '../../core/time.ts';
 import { findDeadLetterArn, type QueueAttributes, readMaxReceiveCount } from '../queues.ts';
 import {
   type Finding,
@@ -10,11 +11,10 @@ import {
 } from './finding.ts';
 import { addDelivery, allowsDelivery, type Delivery } from './policies.ts';
 
-interface QueueRule {
+interface Problem {
   readonly code: string;
-  readonly holds: boolean;
   /** Continues a sentence that starts with the queue. */
-  readonly problem: string;
+  readonly text: string;
   /** The attributes that solve the problem. */
   readonly fix: QueueAttributes;
 }
@@ -31,80 +31,69 @@ export function checkSourceQueue(
   timeoutSeconds: number,
   limits: HandlerSettings = {},
 ): readonly Finding[] {
-  const visibility = Number(attributes.VisibilityTimeout ?? 0);
-  const recommended = visibilityTimeoutFactor * timeoutSeconds;
-  const retention = Number(attributes.MessageRetentionPeriod ?? 0);
-  const neededRetention = (limits.retention ?? 0) / 1_000;
-  return reportBrokenRules(queue, [
-    {
-      code: 'queue-visibility-short',
-      holds: visibility >= recommended,
-      problem: `has a visibility timeout of ${visibility} s, less than ${visibilityTimeoutFactor} times its function's timeout of ${timeoutSeconds} s. Set it to ${recommended} s`,
-      fix: { VisibilityTimeout: String(recommended) },
-    },
-    {
-      code: 'queue-retention-short',
-      holds: retention >= neededRetention,
-      problem: `deletes messages after ${retention} s, but its handler may let them wait for ${neededRetention} s. Keep them that long`,
-      fix: { MessageRetentionPeriod: String(neededRetention) },
-    },
-    buildRedriveRule(attributes, limits, queue.id.endsWith('.fifo')),
+  const shape = {
+    visibilitySeconds: Number(attributes.VisibilityTimeout ?? 0),
+    retentionSeconds: Number(attributes.MessageRetentionPeriod ?? 0),
+    maxReceiveCount: findDeadLetterArn(attributes) ? readMaxReceiveCount(attributes) : undefined,
+  };
+  // The function's timeout may have been changed by hand, so `limits.visibility` can be outdated.
+  const visibility = seconds(visibilityTimeoutFactor * timeoutSeconds);
+  return report(queue, [
+    ...findQueueProblems(shape, { ...limits, visibility }).map((found) =>
+      addFix(found, attributes),
+    ),
+    ...findDeadLetterProblems(attributes, limits, queue.id.endsWith('.fifo')),
   ]);
 }
 
-function buildRedriveRule(
+function addFix({ code, text, needed }: QueueProblem, attributes: QueueAttributes): Problem {
+  const fixes: Record<QueueProblem['code'], QueueAttributes> = {
+    'queue-visibility-short': { VisibilityTimeout: String(needed) },
+    'queue-retention-short': { MessageRetentionPeriod: String(needed) },
+    'queue-receive-count': redriveTo(findDeadLetterArn(attributes), needed),
+    'queue-messages-small': { MaximumMessageSize: String(needed) },
+  };
+  return { code, text: `${text}. Change that`, fix: fixes[code] };
+}
+
+function redriveTo(
+  deadLetterTargetArn: string | undefined,
+  maxReceiveCount: number | undefined,
+): QueueAttributes {
+  return { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }) };
+}
+
+function findDeadLetterProblems(
   attributes: QueueAttributes,
   limits: HandlerSettings,
   isFifo: boolean,
-): QueueRule {
+): readonly Problem[] {
   const deadLetterArn = findDeadLetterArn(attributes);
-  const receives = readMaxReceiveCount(attributes);
-  const { maxReceiveCount = receives } = limits;
-  const redriveTo = (deadLetterTargetArn: string) => ({
-    RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }),
-  });
+  const { maxReceiveCount = readMaxReceiveCount(attributes) } = limits;
   // SQS requires both queues to be in the same account and region, so only the name can differ.
   const ownName = limits.deadLetters?.split(/[/:]/).at(-1);
   const ownArn = ownName && deadLetterArn?.replace(/[^:]+$/, ownName);
-  if (ownArn && ownArn !== deadLetterArn)
-    return {
-      code: 'queue-dead-letters-differ',
-      holds: false,
-      problem: `has the dead-letter queue ${deadLetterArn}, but its handler sends dead letters to ${ownName}, where a redrive doesn't find them. Use the same for both`,
-      fix: redriveTo(ownArn),
-    };
-  if (deadLetterArn?.endsWith('.fifo') === isFifo)
-    return {
-      code: 'queue-receive-count',
-      holds: receives === maxReceiveCount,
-      problem: `dead-letters a message after ${receives} receives, but its handler expects ${maxReceiveCount}. Change its redrive policy`,
-      fix: redriveTo(deadLetterArn),
-    };
+  if (ownArn && ownArn !== deadLetterArn) {
+    const text = `has the dead-letter queue ${deadLetterArn}, but its handler sends dead letters to ${ownName}, where a redrive doesn't find them. Use the same for both`;
+    return [{ code: 'queue-dead-letters-differ', text, fix: redriveTo(ownArn, maxReceiveCount) }];
+  }
+  if (deadLetterArn?.endsWith('.fifo') === isFifo) return [];
   const [type, fate] = isFifo
     ? ['FIFO', 'blocks its group']
     : ['standard', 'is lost when it expires'];
   const problem = deadLetterArn
     ? `has the dead-letter queue ${deadLetterArn}, which is not ${type}`
     : `has no dead-letter queue, so a message that keeps failing ${fate}`;
-  return {
-    code: 'queue-without-dead-letters',
-    holds: false,
-    problem: `${problem}. Set a redrive policy with a ${type} queue`,
-    fix: redriveTo('DEAD_LETTER_QUEUE_ARN'),
-  };
+  const text = `${problem}. Set a redrive policy with a ${type} queue`;
+  const fix = redriveTo('DEAD_LETTER_QUEUE_ARN', maxReceiveCount);
+  return [{ code: 'queue-without-dead-letters', text, fix }];
 }
 
-/** Checks a source queue or a dead-letter queue. Terraform's default of 256 KiB is a quarter of what SQS allows. */
+/** Checks a source queue or a dead-letter queue. */
 export function checkMessageSize(attributes: QueueAttributes, queue: Resource): readonly Finding[] {
-  const bytes = Number(attributes.MaximumMessageSize ?? sizeLimits.sqsMessage);
-  return reportBrokenRules(queue, [
-    {
-      code: 'queue-messages-small',
-      holds: bytes >= sizeLimits.sqsMessage,
-      problem: `accepts messages of up to ${bytes} bytes, but a message grows when it is dead-lettered or redriven. Raise the limit`,
-      fix: { MaximumMessageSize: String(sizeLimits.sqsMessage) },
-    },
-  ]);
+  const maxMessageBytes = Number(attributes.MaximumMessageSize ?? Infinity);
+  const problems = findQueueProblems({ maxMessageBytes }).map((found) => addFix(found, attributes));
+  return report(queue, problems);
 }
 
 /** Checks that SNS may deliver a topic's messages to a queue, given by its ARN. It doesn't evaluate denials. */
@@ -119,33 +108,30 @@ export function checkSubscribedQueue(
     targetArn: queue.id,
     sourceArn: topicArn,
   };
-  return reportBrokenRules(queue, [
-    {
+  const problems: Problem[] = [];
+  if (!allowsDelivery(attributes.Policy, delivery))
+    problems.push({
       code: 'queue-refuses-topic',
-      holds: allowsDelivery(attributes.Policy, delivery),
-      problem: `has no policy that lets ${topicArn} send to it. Add a statement`,
+      text: `has no policy that lets ${topicArn} send to it. Add a statement`,
       fix: { Policy: addDelivery(attributes.Policy, delivery) },
-    },
-    {
+    });
+  if (attributes.KmsMasterKeyId?.endsWith('alias/aws/sqs'))
+    problems.push({
       code: 'queue-key-unusable',
-      holds: !attributes.KmsMasterKeyId?.endsWith('alias/aws/sqs'),
-      problem:
-        "is encrypted with the key alias/aws/sqs, which SNS may not use. Use a key of your own, or SQS's encryption",
+      text: "is encrypted with the key alias/aws/sqs, which SNS may not use. Use a key of your own, or SQS's encryption",
       fix: { KmsMasterKeyId: '', SqsManagedSseEnabled: 'true' },
-    },
-  ]);
+    });
+  return report(queue, problems);
 }
 
-function reportBrokenRules(queue: Resource, rules: readonly QueueRule[]): readonly Finding[] {
-  return rules
-    .filter(({ holds }) => !holds)
-    .map(({ code, problem, fix }) => {
-      const command = formatAwsCommand('sqs set-queue-attributes', {
-        'queue-url': formatQueueUrl(queue.id),
-        attributes: fix,
-      });
-      return toFinding('error', resourceFailure(queue, code, `${problem}: ${command}`));
+function report(queue: Resource, problems: readonly Problem[]): readonly Finding[] {
+  return problems.map(({ code, text, fix }) => {
+    const command = formatAwsCommand('sqs set-queue-attributes', {
+      'queue-url': formatQueueUrl(queue.id),
+      attributes: fix,
     });
+    return toFinding('error', resourceFailure(queue, code, `${text}: ${command}`));
+  });
 }
 
 function formatQueueUrl(urlOrArn: string): string {

@@ -3,7 +3,7 @@
 import {
   Annotations,
   ArnFormat,
-  aws_dynamodb as dynamodb,
+  type aws_dynamodb as dynamodb,
   Resource,
   Stack,
   aws_s3 as s3,
@@ -14,10 +14,10 @@ import {
 import type { Construct, IConstruct } from 'constructs';
 import { findLostPrefixes } from '../../core/lifecycle-rules.ts';
 import { assertRules, type Rule } from '../../core/queue-limits.ts';
-import { type IndexDefinition, jobIndexes } from '../../core/resources.ts';
 import type { Plan, PlannedWorker } from '../../plan/plan.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';
+import { listJobsTableRules } from './existing-table.ts';
 import { registerUse } from './resource-users.ts';
 
 /** Fails the synthesis if the user's table, bucket or topic lacks something, or their policies can't be set. */
@@ -56,7 +56,7 @@ export function checkExistingResources(
       ['region'],
     ),
     ...listKeyRules(lanekeeper, props),
-    ...listTableRules(props),
+    ...listJobsTableRules(jobsTable),
     ...listBucketRules(bucket?.node.defaultChild),
   ]);
   warnOfImportedPolicies(lanekeeper, props, plan);
@@ -173,75 +173,6 @@ export function buildQueueKeyRule(queue: sqs.IQueue, sender: string): Rule {
     holds: managedKey === undefined,
     message: `${queue.node.path} is encrypted with ${managedKey}, whose key ${sender} may not use. Choose SQS_MANAGED or a key of your own`,
   };
-}
-
-type KeySchema = readonly dynamodb.CfnTable.KeySchemaProperty[];
-
-interface IndexProperties {
-  readonly indexName: string;
-  readonly keySchema: KeySchema;
-  readonly projection: dynamodb.CfnTable.ProjectionProperty;
-}
-
-function listTableRules({ jobsTable }: LanekeeperProps): Rule[] {
-  const resource = jobsTable?.node.defaultChild;
-  if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
-    return [];
-  const { stack } = resource;
-  const keys = formatKeys(resource, stack.resolve(resource.keySchema));
-  const viewType = stack.resolve(resource.streamSpecification)?.streamViewType;
-  const timeToLive = stack.resolve(resource.timeToLiveSpecification)?.attributeName;
-  const { NEW_IMAGE, NEW_AND_OLD_IMAGES } = dynamodb.StreamViewType;
-  return [
-    {
-      holds: keys === 'pk (S), sk (S)',
-      message: `jobsTable has the keys ${keys}, but jobs need pk (S), sk (S). Pass another table, or none`,
-    },
-    {
-      holds: viewType === NEW_IMAGE || viewType === NEW_AND_OLD_IMAGES,
-      message: `jobsTable has ${viewType ? `a stream of type ${viewType}` : 'no stream'}, so the relay can't find new events. Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES`,
-    },
-    {
-      holds: timeToLive === 'ttl',
-      message: `jobsTable has ${timeToLive ? `the timeToLiveAttribute ${timeToLive}` : 'no timeToLiveAttribute'}, so expired jobs would never be deleted. Set it to ttl, or pass no table`,
-    },
-    ...jobIndexes.flatMap((index) => listIndexRules(resource, index)),
-  ];
-}
-
-function listIndexRules(
-  resource: dynamodb.CfnTable | dynamodb.CfnGlobalTable,
-  { index, key, sortKeyType, projects }: IndexDefinition,
-): Rule[] {
-  const indexes: IndexProperties[] = resource.stack.resolve(resource.globalSecondaryIndexes) ?? [];
-  const { keySchema, projection } = indexes.find(({ indexName }) => indexName === index) ?? {};
-  const expected = `${key.pk} (S), ${key.sk} (${sortKeyType})`;
-  const actual = formatKeys(resource, keySchema);
-  const advice = projects.length === 0 ? 'KEYS_ONLY' : `INCLUDE of ${projects.join(', ')}`;
-  const isProjected = (field: string) =>
-    projection?.projectionType === 'ALL' || projection?.nonKeyAttributes?.includes(field);
-  return [
-    {
-      holds: actual === expected,
-      message: `jobsTable needs an index "${index}" with the keys ${expected}, but has ${actual || 'none'}. Add it with addGlobalSecondaryIndex and ${advice}, one index per deployment`,
-    },
-    {
-      holds: projection === undefined || projects.every(isProjected),
-      message: `the index "${index}" of jobsTable doesn't project ${projects.join(', ')}. Remove it in one deployment, and add it with ${advice} in the next`,
-    },
-  ];
-}
-
-/** Formats the keys of a table or of one of its indexes, as in `pk (S), sk (S)`. */
-export function formatKeys(
-  resource: dynamodb.CfnTable | dynamodb.CfnGlobalTable,
-  schema: KeySchema = [],
-): string {
-  const attributes: dynamodb.CfnTable.AttributeDefinitionProperty[] = resource.stack.resolve(
-    resource.attributeDefinitions,
-  );
-  const types = new Map(attributes.map((field) => [field.attributeName, field.attributeType]));
-  return schema.map(({ attributeName: name }) => `${name} (${types.get(name)})`).join(', ');
 }
 
 function listBucketRules(resource: IConstruct | undefined): Rule[] {

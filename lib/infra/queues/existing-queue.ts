@@ -2,8 +2,7 @@ import { aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { permanent } from '../../core/failure.ts';
 import type { FunctionLimits, Rule } from '../../core/queue-limits.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { type Duration, formatDuration } from '../../core/time.ts';
+import { findQueueProblems, type QueueProblem, type QueueShape } from '../../core/queue-rules.ts';
 import {
   addRules,
   findDeadLetterQueue,
@@ -11,6 +10,7 @@ import {
   mayBeFifo,
 } from '../checks/existing-resources.ts';
 import { registerUse } from '../checks/resource-users.ts';
+import type { ExistingQueueProps } from '../props.ts';
 import type { QueuePairProps } from './queue-pair.ts';
 
 /** The construct of the handler that reads the queue. */
@@ -47,7 +47,7 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
     },
     ...listQueueRules(owner, 'queue', queue, fifo),
     ...listQueueRules(owner, 'deadLetterQueue', findDeadLetterQueue(props), fifo),
-    ...(queue instanceof sqs.Queue ? listLimitRules(owner, queue) : []),
+    ...(queue instanceof sqs.Queue ? [buildRedriveRule(owner, queue)] : []),
     {
       holds: queue === undefined || contentBasedDeduplication === undefined,
       message:
@@ -58,14 +58,12 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
 
 function listQueueRules(
   owner: QueueOwner,
-  setting: string,
+  setting: keyof ExistingQueueProps,
   queue: sqs.IQueue | undefined,
   fifo: boolean,
 ): Rule[] {
   if (queue === undefined) return [];
-  const resource = queue.node.defaultChild;
-  const { maximumMessageSize: bytes = sizeLimits.sqsMessage } =
-    resource instanceof sqs.CfnQueue ? resource : {};
+  const problems = findQueueProblems(describeQueue(queue), setting === 'queue' ? owner.limits : {});
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
@@ -75,37 +73,40 @@ function listQueueRules(
       holds: fifo || !queue.fifo,
       message: `${setting} (${queue.node.path}) is a FIFO queue, but fifo is false. Remove that setting, or pass a standard queue`,
     },
-    {
-      holds: Token.isUnresolved(bytes) || bytes >= sizeLimits.sqsMessage,
-      message: `${setting} accepts messages of up to ${bytes} bytes, but a message grows when it is dead-lettered or redriven. Remove maxMessageSizeBytes, or set it to ${sizeLimits.sqsMessage}`,
-    },
+    ...problems.map(({ code, text, needed }) => ({
+      holds: false,
+      message: `${setting} ${text}. ${describeFix(code, needed)}`,
+    })),
     ...listLocationRules(owner, setting, { resource: queue, arn: queue.queueArn }),
   ];
 }
 
-function listLimitRules({ limits, deadLetters }: QueueOwner, queue: sqs.Queue): Rule[] {
-  // The defaults are those of SQS, in seconds.
-  const { visibilityTimeout = 30, messageRetentionPeriod = 345_600 } = queue.node
-    .defaultChild as sqs.CfnQueue;
-  const { queue: target, maxReceiveCount = limits.maxReceiveCount } = queue.deadLetterQueue ?? {};
-  const isAtLeast = (seconds: number, needed: Duration) =>
-    Token.isUnresolved(seconds) || seconds * 1_000 >= needed;
-  return [
-    {
-      holds: isAtLeast(visibilityTimeout, limits.visibility),
-      message: `queue has a visibilityTimeout of ${visibilityTimeout} s, but its handler needs ${formatDuration(limits.visibility)}. Raise it, or shorten the function's timeout`,
-    },
-    {
-      holds: isAtLeast(messageRetentionPeriod, limits.retention),
-      message: `queue has a retentionPeriod of ${messageRetentionPeriod} s, but its handler may let messages wait for ${formatDuration(limits.retention)}. Raise it to Duration.days(14)`,
-    },
-    {
-      holds: target?.queueArn === deadLetters.queueArn,
-      message: `queue sends its dead letters to ${target?.node.path ?? 'no queue'}, but deadLetterQueue is ${deadLetters.node.path}. Use the same for both`,
-    },
-    {
-      holds: Token.isUnresolved(maxReceiveCount) || maxReceiveCount === limits.maxReceiveCount,
-      message: `queue has a maxReceiveCount of ${maxReceiveCount}, but its handler expects ${limits.maxReceiveCount}. Use the same number for both`,
-    },
-  ];
+/** CDK knows neither the settings of an imported queue nor the value of a token. The defaults are those of SQS. */
+function describeQueue(queue: sqs.IQueue): QueueShape {
+  if (!(queue instanceof sqs.Queue)) return {};
+  const resource = queue.node.defaultChild as sqs.CfnQueue;
+  const ifKnown = (value: number | undefined) => (Token.isUnresolved(value) ? undefined : value);
+  return {
+    visibilitySeconds: ifKnown(resource.visibilityTimeout ?? 30),
+    retentionSeconds: ifKnown(resource.messageRetentionPeriod ?? 345_600),
+    maxReceiveCount: ifKnown(queue.deadLetterQueue?.maxReceiveCount),
+    maxMessageBytes: ifKnown(resource.maximumMessageSize),
+  };
+}
+
+function describeFix(code: QueueProblem['code'], needed: number): string {
+  return {
+    'queue-visibility-short': "Raise its visibilityTimeout, or shorten the function's timeout",
+    'queue-retention-short': 'Raise its retentionPeriod to Duration.days(14)',
+    'queue-receive-count': 'Use the same maxReceiveCount for both',
+    'queue-messages-small': `Remove maxMessageSizeBytes, or set it to ${needed}`,
+  }[code];
+}
+
+function buildRedriveRule({ deadLetters }: QueueOwner, queue: sqs.Queue): Rule {
+  const target = queue.deadLetterQueue?.queue;
+  return {
+    holds: target?.queueArn === deadLetters.queueArn,
+    message: `queue sends its dead letters to ${target?.node.path ?? 'no queue'}, but deadLetterQueue is ${deadLetters.node.path}. Use the same for both`,
+  };
 }

@@ -1,9 +1,11 @@
 import { aws_dynamodb as dynamodb } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { Rule } from '../../core/queue-limits.ts';
+import { formatKeys } from '../../core/table-rules.ts';
 import type { TableDescription } from '../../plan/project.ts';
 import { type KeyAttribute, listKeyAttributes } from '../../ports/table.ts';
-import { addRules, formatKeys, listLocationRules } from '../checks/existing-resources.ts';
+import { addRules, listLocationRules } from '../checks/existing-resources.ts';
+import { describeTable } from '../checks/existing-table.ts';
 import type { HandlerTable, LanekeeperProps } from '../props.ts';
 import { getTableProps } from './storage.ts';
 
@@ -44,15 +46,14 @@ function listDefinitionRules(
   definition: TableDescription,
   config: string,
 ): Rule[] {
-  const resource = table.node.defaultChild;
-  if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
-    return [];
+  const actual = describeTable(table);
+  if (actual === undefined) return [];
   const { name, timeToLiveAttribute, hasExpiringRows } = definition;
   const expectedKeys = listKeyAttributes(definition)
     .map((key) => `${key.name} (${attributeTypes[key.type]})`)
     .join(', ');
-  const keys = formatKeys(resource, resource.stack.resolve(resource.keySchema));
-  const timeToLive = resource.stack.resolve(resource.timeToLiveSpecification)?.attributeName;
+  const keys = formatKeys(actual);
+  const timeToLive = actual.timeToLiveAttribute;
   return [
     {
       holds: keys === expectedKeys,

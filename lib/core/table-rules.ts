@@ -1,0 +1,102 @@
+// What lanekeeper needs of its tables. The constructs check a user's table with these rules at synthesis, and
+// `lanekeeper doctor` checks the deployed one. Each of them adds its own way out, by the problem's `code`.
+
+import { type IndexDefinition, jobIndexes } from './resources.ts';
+
+/** A table as `DescribeTable` returns it. CloudFormation has the same names. */
+export interface TableShape {
+  readonly AttributeDefinitions?:
+    | readonly Record<'AttributeName' | 'AttributeType', string | undefined>[]
+    | undefined;
+  readonly KeySchema?: KeySchema | undefined;
+  readonly StreamSpecification?:
+    | {
+        readonly StreamEnabled?: boolean | undefined;
+        readonly StreamViewType?: string | undefined;
+      }
+    | undefined;
+  readonly GlobalSecondaryIndexes?: readonly IndexShape[] | undefined;
+}
+
+interface IndexShape {
+  readonly IndexName?: string | undefined;
+  readonly KeySchema?: KeySchema | undefined;
+  readonly Projection?:
+    | {
+        readonly ProjectionType?: string | undefined;
+        readonly NonKeyAttributes?: readonly string[] | undefined;
+      }
+    | undefined;
+}
+
+type KeySchema = readonly Record<'AttributeName' | 'KeyType', string | undefined>[];
+
+/** `text` continues a sentence that starts with the table, as in "has no stream". */
+export type TableProblem = { readonly text: string } & (
+  | { readonly code: 'table-keys-wrong' | 'stream-off' }
+  | {
+      readonly code: 'index-missing' | 'index-keys-wrong' | 'index-projection-wrong';
+      readonly index: IndexDefinition;
+    }
+);
+
+export function findJobsTableProblems(table: TableShape): readonly TableProblem[] {
+  return [
+    ...findKeyProblems(table),
+    ...findStreamProblems(table),
+    ...jobIndexes.flatMap((index) => findIndexProblems(table, index)),
+  ];
+}
+
+/** Checks the keys of the table `jobs` or `messages`. */
+export function findKeyProblems(table: TableShape): readonly TableProblem[] {
+  const [keys, needed] = [formatKeys(table), 'pk (S), sk (S)'];
+  if (keys === needed) return [];
+  return [{ code: 'table-keys-wrong', text: `has the keys ${keys}, but needs ${needed}` }];
+}
+
+function findStreamProblems({ StreamSpecification = {} }: TableShape): readonly TableProblem[] {
+  const type =
+    StreamSpecification.StreamEnabled === false ? undefined : StreamSpecification.StreamViewType;
+  if (type === 'NEW_IMAGE' || type === 'NEW_AND_OLD_IMAGES') return [];
+  const text = type
+    ? `has a stream of type ${type}, in which the relay can't find new events`
+    : 'has no stream, so events and jobs would wait minutes for the timer';
+  return [{ code: 'stream-off', text }];
+}
+
+function findIndexProblems(table: TableShape, index: IndexDefinition): readonly TableProblem[] {
+  const { index: name, key, sortKeyType, projects } = index;
+  const needed = `${key.pk} (S), ${key.sk} (${sortKeyType})`;
+  const found = table.GlobalSecondaryIndexes?.find(({ IndexName }) => IndexName === name);
+  if (found === undefined) {
+    const text = `has no index "${name}" with the keys ${needed}, without which jobs can't be found`;
+    return [{ code: 'index-missing', index, text }];
+  }
+  const keys = formatKeys(table, found);
+  if (keys !== needed) {
+    const text = `has an index "${name}" with the keys ${keys}, but it needs ${needed}`;
+    return [{ code: 'index-keys-wrong', index, text }];
+  }
+  const { ProjectionType, NonKeyAttributes = [] } = found.Projection ?? {};
+  const missing = projects.filter((field) => !NonKeyAttributes.includes(field));
+  if (ProjectionType === 'ALL' || missing.length === 0) return [];
+  const text = `has an index "${name}" that doesn't project ${missing.join(', ')}`;
+  return [{ code: 'index-projection-wrong', index, text }];
+}
+
+/** `attribute` is the one that the table's time to live reads, if that is on. */
+export function findTimeToLiveProblem(attribute: string | undefined): string | undefined {
+  if (attribute === 'ttl') return undefined;
+  const setting = attribute ? `its time to live on "${attribute}"` : 'no time to live';
+  return `has ${setting}, so expired rows stay`;
+}
+
+/** Formats the keys of a table or of one of its indexes, with the partition key first, as in `pk (S), sk (S)`. */
+export function formatKeys(table: TableShape, { KeySchema = [] }: IndexShape = table): string {
+  const attributes = table.AttributeDefinitions ?? [];
+  const types = new Map(attributes.map((field) => [field.AttributeName, field.AttributeType]));
+  return KeySchema.toSorted((a, b) => Number(b.KeyType === 'HASH') - Number(a.KeyType === 'HASH'))
+    .map(({ AttributeName }) => `${AttributeName} (${types.get(AttributeName) ?? '?'})`)
+    .join(', ');
+}

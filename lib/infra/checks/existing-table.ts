@@ -1,0 +1,67 @@
+import { aws_dynamodb as dynamodb } from 'aws-cdk-lib';
+import type { IConstruct } from 'constructs';
+import type { Rule } from '../../core/queue-limits.ts';
+import {
+  findJobsTableProblems,
+  findTimeToLiveProblem,
+  type TableProblem,
+  type TableShape,
+} from '../../core/table-rules.ts';
+
+interface DescribedTable extends TableShape {
+  readonly timeToLiveAttribute: string | undefined;
+}
+
+export function listJobsTableRules(jobsTable: IConstruct | undefined): readonly Rule[] {
+  const table = jobsTable && describeTable(jobsTable);
+  if (table === undefined) return [];
+  const timeToLiveProblem = findTimeToLiveProblem(table.timeToLiveAttribute);
+  return [
+    ...findJobsTableProblems(table).map((problem) => ({
+      holds: false,
+      message: `jobsTable ${problem.text}. ${describeFix(problem)}`,
+    })),
+    {
+      holds: timeToLiveProblem === undefined,
+      message: `jobsTable ${timeToLiveProblem}. Set its timeToLiveAttribute to ttl, or pass no table`,
+    },
+  ];
+}
+
+/** Returns `undefined` for an imported table, whose settings CDK doesn't know. */
+export function describeTable({ node }: Pick<IConstruct, 'node'>): DescribedTable | undefined {
+  const resource = node.defaultChild;
+  if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
+    return undefined;
+  const { attributeDefinitions, keySchema, streamSpecification, globalSecondaryIndexes } = resource;
+  const { stack, timeToLiveSpecification } = resource;
+  const properties = {
+    attributeDefinitions,
+    keySchema,
+    streamSpecification,
+    globalSecondaryIndexes,
+  };
+  return {
+    ...JSON.parse(JSON.stringify(stack.resolve(properties)), capitalizeKeys),
+    timeToLiveAttribute: stack.resolve(timeToLiveSpecification)?.attributeName,
+  };
+}
+
+/** CDK writes the names of CloudFormation with a small first letter. */
+function capitalizeKeys(_: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const capitalize = (key: string) => key.charAt(0).toUpperCase() + key.slice(1);
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [capitalize(key), field]));
+}
+
+function describeFix(problem: TableProblem): string {
+  if (!('index' in problem))
+    return problem.code === 'stream-off'
+      ? 'Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES'
+      : 'Pass another table, or none';
+  const { projects } = problem.index;
+  const projection = projects.length === 0 ? 'KEYS_ONLY' : `INCLUDE of ${projects.join(', ')}`;
+  return problem.code === 'index-missing'
+    ? `Add it with addGlobalSecondaryIndex and ${projection}, one index per deployment`
+    : `Remove it in one deployment, and add it with ${projection} in the next`;
+}
