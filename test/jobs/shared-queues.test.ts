@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, minutes } from '../../lib/index.ts';
-import { simulate, startLocal } from '../../lib/local/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { simulateWithCheckers } from '../simulation/checkers/simulate.ts';
 
 const define = (name: string, sharedQueue: string) =>
   defineJob({
@@ -50,7 +51,7 @@ describe('jobs with a shared queue', () => {
   });
 
   it('keep their guarantees under random faults', async () => {
-    const result = await simulate({
+    const result = await simulateWithCheckers({
       jobs,
       seeds: 25,
       async scenario(local) {

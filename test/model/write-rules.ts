@@ -1,7 +1,7 @@
 import { durations } from '../../lib/core/resources.ts';
 import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
-import { isSave, rowRules } from '../../lib/local/simulation/check-rows.ts';
-import type { RowTransition } from '../../lib/local/simulation/checker.ts';
+import { isSave, rowRules } from '../simulation/checkers/check-rows.ts';
+import type { RowTransition } from '../simulation/checkers/checker.ts';
 
 /** The role of the sender of a write. */
 export type Writer =

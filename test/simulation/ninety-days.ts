@@ -4,9 +4,9 @@ import { days, defineJob, hours, minutes, permanent } from '../../lib/index.ts';
 import { listNeededKeys } from '../../lib/jobs/attempt/result-objects.ts';
 import { assembleParts, type LocalParts } from '../../lib/local/assemble.ts';
 import type { LocalEnvironment } from '../../lib/local/index.ts';
-import { checkEndState } from '../../lib/local/simulation/check-end.ts';
-import { createRunChecker } from '../../lib/local/simulation/run-checker.ts';
 import { readJobs, startEnvironment } from '../../lib/local/start-local.ts';
+import { checkEndState } from './checkers/check-end.ts';
+import { createRunChecker } from './checkers/run-checker.ts';
 
 const retention = days(30);
 
@@ -31,7 +31,7 @@ export async function runNinetyDays(jobCount: number) {
     {
       sweepInterval: hours(1),
       onEffect(effect) {
-        violation ??= checker.checkEffect?.(effect);
+        violation ??= checker.checkEffect(effect);
       },
     },
   );

@@ -1,10 +1,13 @@
 import { sha256 } from '../../core/ids.ts';
+import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import { toQueueName } from '../../definitions/definition.ts';
 import { groupByQueue } from '../../jobs/define/shared-queues.ts';
 import type { Random } from '../../ports/clock.ts';
+import type { LocalParts } from '../assemble.ts';
 import type { Faults } from '../faults/faults.ts';
 import { commandQueueName } from '../queue-definitions.ts';
+import type { Effect } from '../recorder.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { LocalEnvironment, LocalSettings } from '../start-local.ts';
 import { generateFault, type PlannedFault } from './planned-fault.ts';
@@ -33,6 +36,17 @@ export interface Scenario<Action> {
   };
   formatAction(action: Action): string;
   start(local: SimulatedEnvironment): ScenarioInstance<Action>;
+  /** lanekeeper's own tests check its invariants with this. `count` adds to the counts of the run. @default none */
+  readonly inspect?: ((parts: LocalParts, count: (name: string) => void) => Inspector) | undefined;
+}
+
+/** Watches the inside of one run. Each method describes a violation if it finds one, which fails the run. */
+export interface Inspector {
+  checkEffect(effect: Effect): string | undefined;
+  checkTelemetry(event: TelemetryEvent): string | undefined;
+  /** Runs whenever nothing is left to do but to wait. */
+  checkIdle(): string | undefined;
+  checkEnd(hasWaitedForSweep: boolean): Promise<string | undefined>;
 }
 
 /** Holds all state of one run, so that a plan can run again. An error from any method fails the run. */

@@ -10,6 +10,7 @@ import {
   min,
   zero,
 } from '../../core/time.ts';
+import type { JobRow } from '../../jobs/job-row.ts';
 import { listKeyAttributes, resolveTable } from '../../ports/table.ts';
 import {
   assembleParts,
@@ -20,13 +21,10 @@ import {
 import { findScheduleDueTime } from '../compute/rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';
 import { isInSandbox } from '../time/test-clock.ts';
-import { checkEndState, isSweepPending } from './check-end.ts';
-import { findStoppedLine } from './check-lines.ts';
 import { compareTraces } from './format-trace.ts';
-import type { Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
+import type { Inspector, Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
 import { createPlan, createRandom, type Plan, type RandomDelay } from './plan.ts';
 import { formatFault, getFaultEnd, scheduleFault } from './planned-fault.ts';
-import { createRunChecker } from './run-checker.ts';
 import { Trace, type TraceLine } from './trace.ts';
 
 interface SimulationRun {
@@ -44,6 +42,7 @@ interface RunContext {
   readonly parts: LocalParts;
   readonly local: SimulatedEnvironment;
   readonly trace: Trace;
+  readonly inspector: Inspector | undefined;
 }
 
 /** All work ends within this time, even after a stream outage of a day. */
@@ -78,13 +77,13 @@ export async function runPlanTwice<Action>(
   return { ...first, violation };
 }
 
-/** Runs a plan in a new environment, and checks the guarantees during the run and at its end. */
+/** Runs a plan in a new environment, with the checks of its scenario. */
 export async function runPlan<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
 ): Promise<SimulationRun> {
   const trace = new Trace();
-  const parts = assembleCheckedParts(scenario, plan, trace);
+  const { parts, inspector } = assembleCheckedParts(scenario, plan, trace);
   await using environment = startEnvironment<string>(parts);
   const { clock } = environment;
   const local: SimulatedEnvironment = {
@@ -99,7 +98,7 @@ export async function runPlan<Action>(
 
   const instance = scenario.start(local);
   try {
-    await executePlan({ parts, local, trace }, scenario, instance, plan);
+    await executePlan({ parts, local, trace, inspector }, scenario, instance, plan);
   } catch (error) {
     trace.fail(clock.now(), error instanceof Error ? error.message : String(error));
   }
@@ -108,7 +107,7 @@ export async function runPlan<Action>(
   return { lines, endState, counts: new Map(trace.counts), violation: trace.violation };
 }
 
-/** Assembles an environment that reports everything to the trace and the checker. */
+/** Assembles an environment that reports everything to the trace and the inspector. */
 function assembleCheckedParts<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
@@ -117,7 +116,7 @@ function assembleCheckedParts<Action>(
   const { seed, workers, clockSkews, batchSize } = plan;
   function observe(event: TelemetryEvent): void {
     trace.addTelemetry(event);
-    const violation = checker.checkTelemetry?.(event);
+    const violation = inspector?.checkTelemetry(event);
     if (violation !== undefined) trace.fail(event.at, violation);
   }
   const hooks: SimulationHooks = {
@@ -130,7 +129,7 @@ function assembleCheckedParts<Action>(
     onFault: (fault) => trace.addFault(fault),
     onEffect(effect) {
       trace.addEffect(effect);
-      const violation = checker.checkEffect?.(effect);
+      const violation = inspector?.checkEffect(effect);
       if (violation !== undefined) trace.fail(effect.time, violation);
     },
   };
@@ -143,8 +142,8 @@ function assembleCheckedParts<Action>(
     observe,
   };
   const parts = assembleParts(settings, hooks);
-  const checker = createRunChecker(parts, (name) => trace.count(name));
-  return parts;
+  const inspector: Inspector | undefined = scenario.inspect?.(parts, (name) => trace.count(name));
+  return { parts, inspector };
 }
 
 /** Delays have their own random source, so that drawing them shifts no other random value. */
@@ -186,10 +185,13 @@ async function executePlan<Action>(
     await advanceWhile(run, hours(6), () => readJobs(parts).some(isSweepPending));
   await finishPendingWork(run);
 
-  const [violation] = await checkEndState(parts, plan.waitsForLastSweep);
+  const violation = await run.inspector?.checkEnd(plan.waitsForLastSweep);
   if (violation !== undefined) throw new Error(violation);
   await instance.check();
 }
+
+export const isSweepPending = (job: JobRow): boolean =>
+  job.mayHaveOrphans === true && job.turn === undefined;
 
 /** Lets the schedules catch up, and then stops them, because the run would otherwise never end. */
 async function stopSchedules(run: RunContext): Promise<void> {
@@ -211,8 +213,8 @@ async function finishPendingWork(run: RunContext): Promise<void> {
   const { parts, local, trace } = run;
   for (;;) {
     await runUntilIdle(run);
-    const stoppedLine = findStoppedLine(parts);
-    if (stoppedLine !== undefined) throw new Error(stoppedLine);
+    const violation = run.inspector?.checkIdle();
+    if (violation !== undefined) throw new Error(violation);
     const waits = readJobs(parts).flatMap(({ wakeAt }) =>
       wakeAt === undefined ? [] : elapsed(local.clock.now(), wakeAt),
     );

@@ -22,11 +22,11 @@ export interface SimulateSettings
   readonly faults?: readonly (keyof Faults)[];
   /** Submits jobs, sends messages and may advance the clock. `random` returns the same values for the same seed. */
   scenario(local: SimulatedEnvironment, random: Random): Promise<void>;
-  /** Runs when no work is left. Throw to fail the run. lanekeeper's own guarantees are always checked. @default none */
+  /** Runs when no work is left. Throw to fail the run. @default none */
   check?(local: SimulatedEnvironment): Promise<void>;
 }
 
-/** The result of {@link simulate}. `counts` shows how often each fault, response and telemetry event occurred. */
+/** The result of {@link simulate}. `counts` shows how often each fault and telemetry event occurred. */
 export type SimulationResult =
   | { readonly kind: 'passed'; readonly counts: Readonly<Record<string, number>> }
   | {
@@ -59,8 +59,8 @@ export const allFaults: readonly (keyof Faults)[] = [
 ];
 
 /**
- * Runs a scenario once per seed, with several workers, skewed clocks and random faults. Each run must keep lanekeeper's
- * guarantees and pass your `check`. A failing run is shrunk to the faults that it needs.
+ * Runs a scenario once per seed, with several workers, skewed clocks and random faults. Each run must finish its work
+ * and pass your `check`. A failing run is shrunk to the faults that it needs.
  *
  * Schedules stop when `scenario` returns. The run then goes on until every job has ended, however long it waits,
  * or is held up by a failed job of its group.
@@ -79,9 +79,16 @@ export const allFaults: readonly (keyof Faults)[] = [
  * });
  * if (result.kind === 'failed') throw new Error(`${result.reason}\n${result.diagram}`);
  */
-export async function simulate(settings: SimulateSettings): Promise<SimulationResult> {
+export function simulate(settings: SimulateSettings): Promise<SimulationResult> {
+  return simulateWithInspector(settings, undefined);
+}
+
+export async function simulateWithInspector(
+  settings: SimulateSettings,
+  createInspector: Scenario<number>['inspect'],
+): Promise<SimulationResult> {
   validateSettings(settings);
-  const scenario = createScenario(settings);
+  const scenario = { ...createScenario(settings), inspect: createInspector };
   const { seeds, firstSeed = 1 } = settings;
   const counts: Record<string, number> = {};
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {

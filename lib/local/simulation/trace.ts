@@ -10,7 +10,7 @@ import { listKeyValues } from '../../ports/table.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';
-import { findFailedConditions, isProgressWrite, isRenewalWrite, toJob } from './checker.ts';
+import { findFailedConditions, isProgressWrite, isRenewalWrite, toJob } from './recorded-writes.ts';
 
 export interface TraceLine {
   readonly time: Instant;
@@ -29,7 +29,7 @@ const jobIdPattern = /([\w-]+-[0-9a-f]{32})([:#][0-9A-Z]{26})?/g;
 /** Records a run as readable lines, up to its first violation. */
 export class Trace {
   readonly lines: TraceLine[] = [];
-  /** How often each fault, response, failed guard and telemetry event occurred, even after a violation. */
+  /** How often each fault and telemetry event occurred, and whatever an inspector counts, even after a violation. */
   readonly counts: Map<string, number> = new Map();
   violation: string | undefined;
   /** The name and key of each job, which the lines show instead of its id. */
@@ -50,6 +50,7 @@ export class Trace {
   addTelemetry({ kind, at: time, ...fields }: TelemetryEvent): void {
     const text = `${kind} ${JSON.stringify(fields)}`;
     this.add({ time, actor: 'telemetry', text, isDetail: true });
+    this.count(`telemetry ${kind}`);
   }
 
   addFault({ time, kind, target }: TriggeredFault): void {

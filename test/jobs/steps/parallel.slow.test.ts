@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { days, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
-import { simulate } from '../../../lib/local/index.ts';
+import { simulateWithCheckers } from '../../simulation/checkers/simulate.ts';
 import { stepsJob } from './helpers.ts';
 
 /** With `maxAttempts: 1`, a single false `steps-changed` would fail the job. */
@@ -25,7 +25,7 @@ const parallelJob = stepsJob(
 );
 
 it('gives parallel steps and waits the same results under random faults', async () => {
-  const result = await simulate({
+  const result = await simulateWithCheckers({
     jobs: [parallelJob],
     seeds: 40,
     faults: ['crash', 'loseResponse', 'deliverTwice', 'arriveLate', 'arriveTwice'],

@@ -1,11 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { days, defineJob, minutes, seconds } from '../../../lib/index.ts';
-import { type SimulateSettings, simulate } from '../../../lib/local/index.ts';
+import type { SimulateSettings } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import { simulateWithCheckers } from '../../simulation/checkers/simulate.ts';
 import { orderJob } from '../../support/order-job.ts';
 
-/** The simulation itself checks that no saved step runs again. */
+/** The checkers make sure that no saved step runs again. */
 async function simulateOrder(
   isApproved: boolean,
   settings: Pick<SimulateSettings, 'seeds' | 'faults'>,
@@ -17,7 +18,7 @@ async function simulateOrder(
     calls.push([idempotencyKey, step]);
     return { id: `${step}-1` };
   });
-  const result = await simulate({
+  const result = await simulateWithCheckers({
     jobs: [order],
     ...settings,
     async scenario(local, random) {
@@ -82,7 +83,7 @@ describe('a simulation', () => {
       },
     });
 
-    const result = await simulate({
+    const result = await simulateWithCheckers({
       jobs: [remind],
       seeds: 3,
       faults: [],

@@ -10,6 +10,7 @@ import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
 import { groupKey, parkedListKey } from '../../../lib/queue/parked-group.ts';
 import { commitWithRetry } from '../../../lib/store/commit.ts';
+import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';
 import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';
@@ -45,6 +46,7 @@ export const scenario: Scenario<Action> = {
   generate: generateWorkload,
   formatAction,
   start: (local) => new ScenarioRun(local),
+  inspect: createRunChecker,
 };
 
 function findReceiveLimit(actions: readonly Action[]) {

@@ -1,10 +1,10 @@
-import { durations } from '../../core/resources.ts';
-import { elapsed, type Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { findRecord, type WaitRecord } from '../../jobs/steps/records.ts';
-import { hasOutcome } from '../../jobs/steps/waits.ts';
-import type { LocalParts } from '../assemble.ts';
-import type { EffectOf } from '../recorder.ts';
+import { durations } from '../../../lib/core/resources.ts';
+import { elapsed, type Instant } from '../../../lib/core/time.ts';
+import type { JobRow } from '../../../lib/jobs/job-row.ts';
+import { findRecord, type WaitRecord } from '../../../lib/jobs/steps/records.ts';
+import { hasOutcome } from '../../../lib/jobs/steps/waits.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import type { EffectOf } from '../../../lib/local/recorder.ts';
 import { type Checker, readJob } from './checker.ts';
 
 /** Checks that no saved step runs again, that each step has its own key, and that all runs get the same saved results. */

@@ -1,12 +1,11 @@
-import type { JobId } from '../../core/ids.ts';
-import { tables } from '../../core/resources.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
-import { isJobRow, type JobRow, jobRowKey, parseJobRow } from '../../jobs/job-row.ts';
-import type { Condition, Row, Write } from '../../ports/store.ts';
-import type { LocalParts } from '../assemble.ts';
-import { evaluateCondition } from '../dynamodb/apply-write.ts';
-import type { Faults } from '../faults/faults.ts';
-import type { Effect } from '../recorder.ts';
+import type { JobId } from '../../../lib/core/ids.ts';
+import { tables } from '../../../lib/core/resources.ts';
+import type { TelemetryEvent } from '../../../lib/core/telemetry-event.ts';
+import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import type { Faults } from '../../../lib/local/faults/faults.ts';
+import type { Effect } from '../../../lib/local/recorder.ts';
+import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
 
 /** Watches a run for violations of one guarantee. Each method returns a description if it finds one. */
 export interface Checker {
@@ -27,11 +26,6 @@ export type RowTransition = Pick<JobChange, 'before' | 'after'>;
 /** Invariants by their names. Each returns whether a change of a job's row keeps it. */
 export type RowRules = Readonly<Record<string, (transition: RowTransition) => boolean>>;
 
-/** Returns `undefined` for any row that is not a job. */
-export function toJob(row: Row | undefined): JobRow | undefined {
-  return row !== undefined && isJobRow(row) ? parseJobRow(row) : undefined;
-}
-
 /** Includes the changes of a transaction that is decided, but not visible yet. */
 export function readJob({ store }: LocalParts, id: JobId): JobRow | undefined {
   return toJob(store.decidedRow(tables.jobs, jobRowKey(id)));
@@ -47,22 +41,9 @@ export function isClaim({ before, after }: JobChange): boolean {
 
 export const isJobWorker = (actor: string): boolean => actor.startsWith('commands-');
 
-export const isProgressWrite = (write: Write): boolean =>
-  write.kind === 'update' && 'progress' in (write.set ?? {});
-
-export const isRenewalWrite = (write: Write): boolean =>
-  write.when.some(({ guard }) => guard === 'longer-lease');
-
 /** Whether any of these faults has triggered so far. */
 export function hadFault({ faults }: LocalParts, ...kinds: readonly (keyof Faults)[]): boolean {
   return faults.triggered.some(({ kind }) => kind !== 'thaw' && kinds.includes(kind));
-}
-
-export function findFailedConditions(
-  conditions: readonly Condition[] = [],
-  row?: Row,
-): readonly Condition[] {
-  return conditions.filter((condition) => !evaluateCondition(condition, row));
 }
 
 /** Returns the jobs that an effect has created or changed, as they are afterwards. */

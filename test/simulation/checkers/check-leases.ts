@@ -1,7 +1,7 @@
-import { elapsed, type Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import type { LocalParts } from '../assemble.ts';
-import { runsInContainer } from '../queue-definitions.ts';
+import { elapsed, type Instant } from '../../../lib/core/time.ts';
+import type { JobRow } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { runsInContainer } from '../../../lib/local/queue-definitions.ts';
 import { type Checker, hadFault, isClaim, isJobWorker, type JobChange } from './checker.ts';
 
 const toAttemptKey = (job: JobRow) => `${job.id}:${job.incarnation} ${job.generation}`;

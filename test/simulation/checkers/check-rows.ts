@@ -1,4 +1,4 @@
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
 import { type Checker, formatJobState, type RowRules, type RowTransition } from './checker.ts';
 import { stepRules } from './step-rules.ts';
 

@@ -1,9 +1,10 @@
-import { type Envelope, parseEnvelope } from '../../core/cloud-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../jobs/attempt/result-objects.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import type { Bucket } from '../../ports/bucket.ts';
-import type { LocalParts } from '../assemble.ts';
-import { readJobs } from '../start-local.ts';
+import { type Envelope, parseEnvelope } from '../../../lib/core/cloud-event.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { isSweepPending } from '../../../lib/local/simulation/run.ts';
+import { readJobs } from '../../../lib/local/start-local.ts';
+import type { Bucket } from '../../../lib/ports/bucket.ts';
 import { findHeldGroups, findLineLeftovers } from './check-lines.ts';
 
 /** Checks the jobs, events and objects once no work is left. Returns a description of each violation. */
@@ -23,9 +24,6 @@ export async function checkEndState(
     ...(await checkObjects(parts.bucket, jobs)),
   ];
 }
-
-export const isSweepPending = (job: JobRow): boolean =>
-  job.mayHaveOrphans === true && job.turn === undefined;
 
 /** Only a held group may keep jobs waiting: its own, and their parents. */
 function checkAllEnded(jobs: readonly JobRow[]): readonly string[] {

@@ -1,7 +1,10 @@
-import type { Condition, Row } from '../../ports/store.ts';
-import type { LocalParts } from '../assemble.ts';
-import type { Effect } from '../recorder.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import type { Effect } from '../../../lib/local/recorder.ts';
+import type { Inspector } from '../../../lib/local/simulation/plan.ts';
+import { findFailedConditions, toJob } from '../../../lib/local/simulation/recorded-writes.ts';
+import type { Condition, Row } from '../../../lib/ports/store.ts';
 import { createChildrenChecker } from './check-children.ts';
+import { checkEndState } from './check-end.ts';
 import * as jobs from './check-jobs.ts';
 import { createLeaseChecker, createOutageChecker } from './check-leases.ts';
 import * as lines from './check-lines.ts';
@@ -10,10 +13,10 @@ import { createDeletionChecker, createExpiryChecker } from './check-retention.ts
 import { rowChecker } from './check-rows.ts';
 import { createStepChecker } from './check-steps.ts';
 import { createScheduleChecker, createWakeUpChecker } from './check-timer.ts';
-import { type Checker, findFailedConditions, type JobChange, toJob } from './checker.ts';
+import type { JobChange } from './checker.ts';
 
-/** Passes the effects and telemetry of a run to all checkers, and counts them to show which paths the run covered. */
-export function createRunChecker(parts: LocalParts, count: (name: string) => void): Checker {
+/** Passes the effects and telemetry of a run to all checkers, and counts the effects to show which paths the run covered. */
+export function createRunChecker(parts: LocalParts, count: (name: string) => void): Inspector {
   const checkers = [
     rowChecker,
     jobs.createOwnerChecker(parts),
@@ -50,11 +53,12 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
       return violation;
     },
     checkTelemetry(event) {
-      count(`telemetry ${event.kind}`);
       let violation: string | undefined;
       for (const checker of checkers) violation ??= checker.checkTelemetry?.(event);
       return violation;
     },
+    checkIdle: () => lines.findStoppedLine(parts),
+    checkEnd: async (hasWaitedForSweep) => (await checkEndState(parts, hasWaitedForSweep))[0],
   };
 }
 

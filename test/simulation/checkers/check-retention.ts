@@ -1,10 +1,11 @@
-import { durations } from '../../core/resources.ts';
-import { listNeededKeys } from '../../jobs/attempt/result-objects.ts';
-import { getDefinition } from '../../jobs/define/get-definition.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { getIncarnationPrefix } from '../../jobs/row-format.ts';
-import type { LocalParts } from '../assemble.ts';
-import { type Checker, toJob } from './checker.ts';
+import { durations } from '../../../lib/core/resources.ts';
+import { listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import { getIncarnationPrefix } from '../../../lib/jobs/row-format.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
+import type { Checker } from './checker.ts';
 
 /** Checks that a job expires only after its end and its retention, and by its time to live only if it has no objects. */
 export function createExpiryChecker({ settings, clock }: LocalParts): Checker {

@@ -1,10 +1,11 @@
-import { tables } from '../../core/resources.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../jobs/attempt/result-objects.ts';
-import { type JobRow, jobRowKey } from '../../jobs/job-row.ts';
-import type { Write } from '../../ports/store.ts';
-import type { LocalParts } from '../assemble.ts';
-import type { EffectOf } from '../recorder.ts';
+import { tables } from '../../../lib/core/resources.ts';
+import type { TelemetryEvent } from '../../../lib/core/telemetry-event.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
+import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import type { EffectOf } from '../../../lib/local/recorder.ts';
+import { isProgressWrite, isRenewalWrite } from '../../../lib/local/simulation/recorded-writes.ts';
+import type { Write } from '../../../lib/ports/store.ts';
 import { isSave, isSavedField } from './check-rows.ts';
 import {
   type Checker,
@@ -12,8 +13,6 @@ import {
   hadFault,
   isClaim,
   isJobWorker,
-  isProgressWrite,
-  isRenewalWrite,
   type JobChange,
   readJob,
 } from './checker.ts';

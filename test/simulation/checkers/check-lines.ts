@@ -1,9 +1,9 @@
-import { durations, tables } from '../../core/resources.ts';
-import { entryPrefix } from '../../core/table-keys.ts';
-import { getDefinition } from '../../jobs/define/get-definition.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import type { LocalParts } from '../assemble.ts';
-import { readJobs } from '../start-local.ts';
+import { durations, tables } from '../../../lib/core/resources.ts';
+import { entryPrefix } from '../../../lib/core/table-keys.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { readJobs } from '../../../lib/local/start-local.ts';
 import { type Checker, findWrittenJobs, isClaim, type JobChange } from './checker.ts';
 
 function findDefinition({ settings }: LocalParts, { kind }: JobRow) {

@@ -1,4 +1,4 @@
-import { durations } from '../../core/resources.ts';
+import { durations } from '../../../lib/core/resources.ts';
 import {
   elapsed,
   formatDuration,
@@ -6,12 +6,17 @@ import {
   type Instant,
   minutes,
   parseIsoTime,
-} from '../../core/time.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { findNextTick, type Schedule } from '../../timer/schedule.ts';
-import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from '../../timer/submit-ticks.ts';
-import type { LocalParts } from '../assemble.ts';
-import { type Checker, hadFault, toJob } from './checker.ts';
+} from '../../../lib/core/time.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
+import { findNextTick, type Schedule } from '../../../lib/timer/schedule.ts';
+import {
+  parseScheduleRow,
+  type ScheduleRow,
+  scheduleRowKey,
+} from '../../../lib/timer/submit-ticks.ts';
+import { type Checker, hadFault } from './checker.ts';
 
 /** A short wait ends in the timer's next run. The rest is for slow requests. */
 const maxWakeUpDelay = minutes(3);

@@ -1,0 +1,22 @@
+// Recognizes what a recorded write was for, so that a trace can describe it.
+import { isJobRow, type JobRow, parseJobRow } from '../../jobs/job-row.ts';
+import type { Condition, Row, Write } from '../../ports/store.ts';
+import { evaluateCondition } from '../dynamodb/apply-write.ts';
+
+/** Returns `undefined` for any row that is not a job. */
+export function toJob(row: Row | undefined): JobRow | undefined {
+  return row !== undefined && isJobRow(row) ? parseJobRow(row) : undefined;
+}
+
+export const isProgressWrite = (write: Write): boolean =>
+  write.kind === 'update' && 'progress' in (write.set ?? {});
+
+export const isRenewalWrite = (write: Write): boolean =>
+  write.when.some(({ guard }) => guard === 'longer-lease');
+
+export function findFailedConditions(
+  conditions: readonly Condition[] = [],
+  row?: Row,
+): readonly Condition[] {
+  return conditions.filter((condition) => !evaluateCondition(condition, row));
+}
