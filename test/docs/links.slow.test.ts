@@ -96,15 +96,6 @@ describe('a page of docs/', () => {
   });
 });
 
-describe('the guarantees', () => {
-  it('each link to a test', () => {
-    const [, ...sections] = readFileSync('docs/guarantees.md', 'utf8').split(/^### /m);
-
-    expect(sections.length).toBeGreaterThan(10);
-    expect(sections.filter((section) => !section.includes('.test.ts)'))).toEqual([]);
-  });
-});
-
 describe('docs/reference/failure-modes.md', () => {
   it('links to a test in each row', () => {
     const page = readFileSync('docs/reference/failure-modes.md', 'utf8');

@@ -5,15 +5,16 @@ import {
   days,
   defineJob,
   hours,
+  type Job,
   type JobSettings,
   type Json,
   minutes,
   permanent,
   seconds,
+  type Table,
 } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
-import { byCustomer, describeJob, range, request, type Task, task } from './helpers.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { byCustomer, describeJob, range, request, type Task, task } from '../support/tasks.ts';
 
 /** Doubles its number. For the customer `broken` its first attempt fails, and for `slow` it sleeps for a day. */
 const double = defineJob({
@@ -26,6 +27,8 @@ const double = defineJob({
     return n * 2;
   },
 });
+
+type Usable = Job | Table;
 
 function defineParent(
   code: (job: Attempt<Task, Usable>) => Promise<unknown>,

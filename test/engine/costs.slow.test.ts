@@ -1,16 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
 import { defineJob, hours, type JobSettings, permanent, seconds } from '../../lib/index.ts';
-import {
-  byCustomer,
-  print,
-  range,
-  request,
-  startMetered,
-  submitEach,
-  type Task,
-  task,
-} from './helpers.ts';
+import { byCustomer, range, request, submitEach, type Task, task } from '../support/tasks.ts';
+import { print, startMetered } from './helpers.ts';
 
 type Settings = Partial<JobSettings<string, Task, Task, undefined>>;
 

@@ -16,7 +16,8 @@ import { formatLine } from '../../lib/jobs/lines/settings.ts';
 import { takeStartTime } from '../../lib/jobs/lines/start-times.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
 import type { Store } from '../../lib/ports/store.ts';
-import { byCustomer, range, request, startMetered, type Task, task } from './helpers.ts';
+import { byCustomer, range, request, type Task, task } from '../support/tasks.ts';
+import { startMetered } from './helpers.ts';
 
 async function sleepBriefly(job: Attempt<Task>) {
   await job.sleep('work', seconds(5));

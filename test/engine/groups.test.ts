@@ -1,54 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { tables } from '../../lib/core/resources.ts';
 import {
-  type Attempt,
   createJobs,
   days,
   defineJob,
-  type GroupSettings,
   hours,
   minutes,
-  permanent,
   seconds,
   transient,
 } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
-import {
-  byCustomer,
-  describeJob,
-  range,
-  request,
-  startMetered,
-  submitEach,
-  type Task,
-  task,
-} from './helpers.ts';
-
-type Code = (job: Attempt<Task>) => Promise<unknown>;
-
-/** `ended` lists the numbers of the jobs whose code has run to its end. */
-function defineOrdered(code: Code = async () => {}, group: Partial<GroupSettings<Task>> = {}) {
-  const ended: number[] = [];
-  const payout = defineJob({
-    name: 'payout',
-    input: task,
-    group: { key: byCustomer, ...group },
-    async run(job) {
-      const answer = await code(job);
-      if (answer) return answer as JobAnswer<undefined>;
-      ended.push(job.input.n);
-      return undefined;
-    },
-  });
-  return { payout, ended };
-}
-
-const failFirstAttemptOfFirst: Code = async ({ input, generation }) =>
-  input.n === 0 && generation === 1
-    ? Promise.reject(permanent('refused', 'the bank said no'))
-    : undefined;
+import { defineOrdered } from '../support/ordered-job.ts';
+import { byCustomer, describeJob, range, request, submitEach, task } from '../support/tasks.ts';
+import { startMetered } from './helpers.ts';
 
 describe('the jobs of a group', () => {
   it.each([seconds(10), seconds(11), days(3)])(
@@ -99,18 +64,6 @@ describe('the jobs of a group', () => {
     expect(ended).toEqual([9, 0, 1, 2]);
   });
 
-  it('keep the order of a list, and are created once if it is submitted again', async () => {
-    const { payout, ended } = defineOrdered();
-    await using local = await startLocal({ jobs: [payout] });
-    const requests = range(50).map((n) => request('ada', n));
-
-    expect(await local.jobs.submitMany(payout, requests.slice(0, 30))).toEqual({ created: 30 });
-    expect(await local.jobs.submitMany(payout, requests)).toEqual({ created: 20 });
-    await local.runUntilIdle();
-
-    expect(ended).toEqual(range(50));
-  });
-
   it('keep the order of the writes that submit them', async () => {
     const { payout, ended } = defineOrdered();
     const planner = defineJob({
@@ -128,40 +81,6 @@ describe('the jobs of a group', () => {
     await local.runUntilIdle();
 
     expect(ended).toEqual([3, 2, 1, 0]);
-  });
-
-  it('go on after a failure, and a retry joins their end', async () => {
-    const { payout, ended } = defineOrdered(async (job) => {
-      if (job.input.n === 1) await job.sleep('pause', hours(1));
-      return failFirstAttemptOfFirst(job);
-    });
-    await using local = await startLocal({ jobs: [payout] });
-    await submitEach(local, payout, 'ada', range(3));
-    await local.runUntilIdle();
-
-    await local.jobs.retry(payout, 'ada-0');
-    await local.clock.advance(hours(2));
-
-    expect(ended).toEqual([1, 2, 0]);
-  });
-
-  it.each([
-    ['retry', [0, 1, 2]],
-    ['cancel', [1, 2]],
-  ] as const)('wait behind a failure with hold until a %s', async (action, order) => {
-    const { payout, ended } = defineOrdered(failFirstAttemptOfFirst, { onFailure: 'hold' });
-    await using local = await startLocal({ jobs: [payout] });
-    await submitEach(local, payout, 'ada', range(3));
-    await local.clock.advance(hours(3));
-    expect(ended).toEqual([]);
-    expect(local.telemetry('group-held')[0]?.job).toBe(createJobId('payout', 'ada-0'));
-
-    expect(await local.jobs[action](payout, 'ada-0')).toMatchObject({
-      status: action === 'retry' ? 'queued' : 'failed',
-    });
-    await local.runUntilIdle();
-
-    expect(ended).toEqual(order);
   });
 
   it('go on when the holder or a waiting job is cancelled', async () => {

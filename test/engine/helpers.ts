@@ -1,45 +1,8 @@
-import * as z from 'zod';
 import { countRowBytes } from '../../lib/core/dynamodb-json.ts';
 import { jobIndexes, tables } from '../../lib/core/resources.ts';
-import type { Job, JobView } from '../../lib/index.ts';
 import { assembleParts, type SimulationHooks } from '../../lib/local/assemble.ts';
-import {
-  type LocalEnvironment,
-  type LocalSettings,
-  startEnvironment,
-} from '../../lib/local/start-local.ts';
+import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
-
-/** The input of most jobs here: whose job it is, and its number. */
-export const task = z.object({ customer: z.string(), n: z.number() });
-
-export type Task = z.infer<typeof task>;
-
-export const byCustomer = ({ customer }: Task): string => customer;
-
-export const range = (length: number): number[] => [...Array(length).keys()];
-
-/** Returns the request for a customer's job, whose key is `ada-3`, for example. */
-export const request = (customer: string, n: number) => ({
-  key: `${customer}-${n}`,
-  input: { customer, n },
-});
-
-/** Submits a customer's jobs one after the other. */
-export async function submitEach(
-  { jobs }: LocalEnvironment,
-  job: Job<string, Task>,
-  customer: string,
-  numbers: readonly number[],
-): Promise<void> {
-  for (const n of numbers) await jobs.submit(job, request(customer, n));
-}
-
-/** Describes a job as `succeeded`, or as `waiting for turn`. */
-export async function describeJob({ jobs }: LocalEnvironment, job: Job, key: string) {
-  const view: JobView<unknown> | undefined = await jobs.get(job, key);
-  return view?.status === 'waiting' ? `waiting for ${view.reason}` : view?.status;
-}
 
 /** Starts a local environment that counts its requests to the table `jobs`, and shows that table's rows. */
 export function startMetered(settings: LocalSettings<never, 'manual'>, hooks?: SimulationHooks) {

@@ -1,62 +1,27 @@
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
 import {
   type Attempt,
   days,
   defineJob,
   hours,
   httpFailure,
-  type JobSettings,
   type LimitSettings,
   minutes,
   seconds,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/start-local.ts';
+import { createWork, defineLimited } from '../support/limited-job.ts';
 import {
   byCustomer,
   describeJob,
   range,
   request,
-  startMetered,
   submitEach,
   type Task,
   task,
-} from './helpers.ts';
-
-type Settings = Partial<JobSettings<string, Task, Task, void>>;
-
-function defineLimited(limit: LimitSettings<Task>, settings: Settings = {}) {
-  return defineJob({ name: 'call', input: task, limit, run: async () => {}, ...settings });
-}
-
-/** Creates code that works for a second, and notes how many jobs do so at once. */
-function createWork() {
-  const seen = { running: 0, most: 0, ended: 0 };
-  async function run(job: Attempt<Task>) {
-    seen.most = Math.max(seen.most, ++seen.running);
-    await job.sleep('work', seconds(1));
-    seen.running -= 1;
-    seen.ended += 1;
-  }
-  return { seen, run };
-}
+} from '../support/tasks.ts';
 
 describe('a limit', () => {
-  it('lets as many jobs run at once as it says, across the kinds that share it', async () => {
-    const { seen, run } = createWork();
-    const limit = { name: 'bank', concurrency: 3 };
-    const pay = defineLimited(limit, { name: 'pay', run });
-    const refund = defineLimited(limit, { name: 'refund', run, group: byCustomer });
-    await using local = startMetered({ jobs: [pay, refund], workers: 5 });
-    await submitEach(local, pay, 'ada', range(10));
-    for (const n of range(10)) await local.jobs.submit(refund, request(`customer${n % 4}`, n));
-
-    await local.runUntilIdle();
-
-    expect(seen).toEqual({ running: 0, most: 3, ended: 20 });
-    expect(local.listLineRows()).toEqual([]);
-  });
-
   it('with one slot runs a list in its order', async () => {
     const order: number[] = [];
     async function run(job: Attempt<Task>) {
@@ -123,38 +88,6 @@ describe('a limit', () => {
     expect(await describeJob(local, call, 'ada-1')).toBe('waiting for turn');
     expect(await describeJob(local, call, 'bob-2')).toBe('succeeded');
   });
-
-  it('is free while its job sleeps', async () => {
-    const call = defineLimited(
-      { concurrency: 1 },
-      {
-        async run(job) {
-          if (job.input.n === 0) await job.sleep('pause', hours(1));
-        },
-      },
-    );
-    await using local = await startLocal({ jobs: [call] });
-    await submitEach(local, call, 'ada', range(2));
-
-    await local.runUntilIdle();
-
-    expect(await describeJob(local, call, 'ada-0')).toBe('waiting for time');
-    expect(await describeJob(local, call, 'ada-1')).toBe('succeeded');
-  });
-
-  it.each([milliseconds(250), seconds(20), minutes(5)])(
-    'spaces the starts of a rate evenly, %d ms apart',
-    async (interval) => {
-      const call = defineLimited({ rate: { count: 4, per: (4 * interval) as typeof interval } });
-      await using local = await startLocal({ jobs: [call] });
-      await submitEach(local, call, 'ada', range(6));
-
-      await local.runUntilIdle();
-
-      const starts = local.telemetry('job-claimed').map(({ at }) => at);
-      expect(starts.map((at) => at - Number(starts[0]))).toEqual(range(6).map((n) => n * interval));
-    },
-  );
 
   it('keeps a rate that is slower than one a week', async () => {
     const call = defineLimited({ rate: { count: 1, per: days(30) } });

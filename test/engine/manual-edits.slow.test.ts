@@ -4,7 +4,8 @@ import { days, defineJob, hours, type Job, minutes } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import type { LocalEnvironment } from '../../lib/local/start-local.ts';
 import type { Fields } from '../../lib/ports/store.ts';
-import { byCustomer, describeJob, range, request, startMetered, task } from './helpers.ts';
+import { byCustomer, describeJob, range, request, task } from '../support/tasks.ts';
+import { startMetered } from './helpers.ts';
 
 const slow = defineJob({
   name: 'slow',

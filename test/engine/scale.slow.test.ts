@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { print, range, request, startMetered, task } from './helpers.ts';
+import { range, request, task } from '../support/tasks.ts';
+import { print, startMetered } from './helpers.ts';
 
 /** `npm run test:suite -- scale` runs these tests with 100,000 jobs, which takes minutes. */
 const size = Number(process.env['LANEKEEPER_SCALE'] ?? 3_000);

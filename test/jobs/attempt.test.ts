@@ -72,19 +72,6 @@ describe('job.writeFile', () => {
     });
   });
 
-  it('accepts the same bytes twice under one name, and never overwrites them with others', async () => {
-    const backend = createTestBackend();
-
-    const { row } = await runAttempt(backend, async (job) => {
-      const first = await job.writeFile('file', 'x', text);
-      expect(await job.writeFile('file', 'x', text)).toEqual(first);
-      await job.writeFile('file', 'other', text);
-      return job.complete({ file: first });
-    });
-
-    expect(row).toMatchObject({ status: 'failed', failure: { code: 'candidate-taken' } });
-  });
-
   it.each<[string, unknown]>([
     ['a stream of objects', Readable.from([{ row: 1 }, { row: 2 }])],
     ['a list of numbers', [1, 2]],

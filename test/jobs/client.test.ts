@@ -6,7 +6,7 @@ import { createJobs, defineJob, minutes, permanent, seconds } from '../../lib/in
 import { wrapRun } from '../../lib/jobs/define/define-job.ts';
 import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
-import { prepareSubmission } from '../support/tables.ts';
+import { prepareSubmission } from '../support/submissions.ts';
 import { advanceClock, deliverLastCommand } from './helpers.ts';
 
 const exportJob = defineJob({

@@ -15,7 +15,7 @@ import {
 } from '../support/count-job.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceTo } from '../support/sqs-events.ts';
-import { prepareSubmission } from '../support/tables.ts';
+import { prepareSubmission } from '../support/submissions.ts';
 
 const job = countJob(completeWithInput);
 const request = (key: string) => ({ key, input: { n: 1 } });

@@ -175,15 +175,6 @@ describe('the owner of a job', () => {
     expect(await job.end(a, complete, testTime(hours(5)))).toMatchObject({ kind: 'committed' });
   });
 
-  it('recognizes its own completion when it sends it again', async () => {
-    const job = await createJobFixture();
-    const a = await job.owner('A');
-    await job.end(a, complete);
-
-    expect(await job.end(a, complete)).toMatchObject({ kind: 'committed' });
-    expect(job.row()['events']).toHaveLength(1);
-  });
-
   it('removes the failure of an earlier attempt when it succeeds', async () => {
     const job = await createJobFixture();
 

@@ -78,35 +78,6 @@ describe('a worker', () => {
     expect(backend.job('count', 'a')).not.toHaveProperty('mayHaveOrphans');
   });
 
-  it('publishes one event with the data of the completion', async () => {
-    const backend = createTestBackend();
-    const job = countJob(completeWithInput);
-    await deliver(backend, job, await submitJob(backend, job));
-
-    const events = await runRelay(backend);
-
-    expect(events).toMatchObject([
-      { type: 'count.succeeded', sequence: 1, version: 3, generation: 1, data: { n: 1 } },
-    ]);
-  });
-
-  it('acknowledges a duplicate command without running the job again', async () => {
-    const backend = createTestBackend();
-    let runs = 0;
-    const job = countJob(async (attempt) => {
-      runs += 1;
-      return completeWithInput(attempt);
-    });
-    const record = await submitJob(backend, job);
-    await deliver(backend, job, record);
-
-    const response = await deliver(backend, job, record);
-
-    expect(getFailedIds(response)).toEqual([]);
-    expect(runs).toBe(1);
-    expect(backend.kinds()).toContain('message-duplicate');
-  });
-
   it('acknowledges a duplicate command without shortening the delay of a retry', async () => {
     const backend = createTestBackend();
     const job = countJob(async ({ retryLater }) => retryLater({ after: minutes(7) }));
@@ -429,28 +400,6 @@ describe('a handler that does not complete its job', () => {
     expect(getFailedIds(response)).toEqual(['A1']);
     expect(commits).toBe(2);
     expect(backend.job('count', 'a')).toMatchObject({ status: 'running', generation: 1 });
-  });
-
-  it('is retried after an outage without counting towards a limit', async () => {
-    const backend = createTestBackend();
-    const job = countJob(
-      async () => {
-        throw Object.assign(new Error('slow down'), { name: 'ThrottlingException', $metadata: {} });
-      },
-      { retry: { maxAttempts: 1 } },
-    );
-    const record = await submitJob(backend, job);
-
-    await deliver(backend, job, record);
-    await endWait(backend, 'count', 'a');
-    await deliver(backend, job, await getLastCommand(backend));
-
-    expect(backend.job('count', 'a')).toMatchObject({
-      status: 'waiting',
-      generation: 2,
-      failures: 0,
-      interruptions: 0,
-    });
   });
 
   it('waits as long as retryLater says, without counting towards a limit', async () => {

@@ -6,7 +6,7 @@ import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import type { Row } from '../../lib/ports/store.ts';
-import { prepareSubmission } from '../support/tables.ts';
+import { prepareSubmission } from '../support/submissions.ts';
 import { listKeys } from './helpers.ts';
 
 const large = { key: 'a', input: 'x'.repeat(20_000) };

@@ -22,7 +22,7 @@ import { readRefusedWrites } from '../../lib/operations/jobs/history.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
 import { getFile } from '../support/job-file.ts';
-import { prepareSubmission } from '../support/tables.ts';
+import { prepareSubmission } from '../support/submissions.ts';
 import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
 
 const defineReport = (settings: Partial<JobSettings<string, string, string, undefined>> = {}) =>

@@ -151,36 +151,6 @@ describe('a sweep', () => {
     expect(backend.job('two', 'a')).not.toHaveProperty('dueKey');
   });
 
-  it('never deletes an object that can still become the result, however old it is', async () => {
-    const backend = createTestBackend();
-    const swept: unknown[] = [];
-    const slow = defineJob({
-      timeout: minutes(15),
-      name: 'two',
-      input: v.object({ end: v.string() }),
-      async run(job) {
-        const file = await job.writeFile('one', 'one', { contentType: 'text/plain' });
-        if (job.generation === 1) throw transient('busy', 'once');
-        advanceClock(backend, minutes(7));
-        swept.push(await sweep(backend));
-        return job.complete({ file });
-      },
-    });
-    await createJobs(backend).submit(slow, { key: 'a', input: { end: '' } });
-
-    await deliverLastCommand(backend, slow);
-    advanceClock(backend, minutes(10));
-    await endWait(backend, 'two', 'a');
-    await deliverLastCommand(backend, slow, minutes(15));
-    await runRelay(backend);
-    advanceClock(backend, minutes(17));
-    swept.push(await sweep(backend));
-
-    expect(swept).toMatchObject([{ deleted: 0 }, { deleted: 1 }]);
-    expect(backend.job('two', 'a')).toMatchObject({ status: 'succeeded' });
-    expect(await listUploads(backend)).toEqual(['0000000002/one']);
-  });
-
   it('never deletes the object of an attempt that started after the row was read', async () => {
     const backend = createTestBackend();
     const job = defineJob({

@@ -3,7 +3,7 @@ import { done } from '../../lib/batch/answers.ts';
 import { createJobs, days, minutes } from '../../lib/index.ts';
 import { StoredFile } from '../../lib/jobs/client/result-file.ts';
 import { createTestBackend } from '../support/backend.ts';
-import { prepareSubmission } from '../support/tables.ts';
+import { prepareSubmission } from '../support/submissions.ts';
 import {
   define,
   findFailure,

@@ -3,11 +3,11 @@ import config from '../../vitest.config.ts';
 
 const folder = process.env['MUTATED_FOLDER'];
 
-/** The tests that run for each mutant: the fast ones of the folder that `main.ts` is mutating, and of the engine. */
+/** The tests that run for each mutant: the fast ones of the folder that `main.ts` is mutating, of the engine and of the guarantees. */
 export default defineConfig({
   ...config,
   test: {
-    include: [folder, 'engine'].map((name) => `test/${name}/**/*.test.ts`),
+    include: [folder, 'engine', 'guarantees'].map((name) => `test/${name}/**/*.test.ts`),
     exclude: ['**/*.slow.test.ts'],
     isolate: false,
     // A timeout counts as a killed mutant, so a busy machine must not cause one.

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outageError } from '../../lib/store/commit.ts';
 import { createBodies, effects, readGroupRow, sendAll, startOrders } from './parking-queue.ts';
 
 describe('a group with a poison message', () => {
@@ -161,7 +162,11 @@ describe('a group with a poison message', () => {
   });
 
   it('retries its release if the handler hits an outage', async () => {
-    const behaviour = { runs: [] as string[], bad: new Set(['A1']), outageOnce: new Set(['A2']) };
+    const behaviour = {
+      runs: [] as string[],
+      bad: new Set(['A1']),
+      throwOnce: new Map([['A2', outageError('DynamoDB is down')]]),
+    };
     await using local = await startOrders(behaviour);
     await sendAll(local, 'A1', 'A2');
     await local.runUntilIdle();

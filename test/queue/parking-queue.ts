@@ -1,6 +1,5 @@
 import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { type LocalEnvironment, type LocalSettings, startLocal } from '../../lib/local/index.ts';
-import { outageError } from '../../lib/store/commit.ts';
 import { own } from '../support/tables.ts';
 
 interface Behaviour {
@@ -9,7 +8,8 @@ interface Behaviour {
   readonly bad: Set<string>;
   readonly duration?: number;
   readonly deferOnce?: Set<string>;
-  readonly outageOnce?: Set<string>;
+  /** The error that the handler throws the first time it gets a body. */
+  readonly throwOnce?: Map<string, Error>;
 }
 
 /** Creates a handler with the policy `park` that appends each message to the list of its group, exactly once. */
@@ -24,7 +24,8 @@ const createParkingHandler = (behaviour: Behaviour) => (backend: Backend) =>
         await backend.clock.sleep((behaviour.duration ?? 1) as never);
         if (behaviour.bad.has(body)) throw permanent('bad', `${body.slice(0, 20)} is bad`);
         if (behaviour.deferOnce?.delete(body)) return retryLater({ after: minutes(1) });
-        if (behaviour.outageOnce?.delete(body)) throw outageError('DynamoDB is down');
+        const error = behaviour.throwOnce?.get(body);
+        if (behaviour.throwOnce?.delete(body)) throw error;
         return done({
           writes: [
             {

@@ -8,7 +8,8 @@ import {
   seconds,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { PoisonPolicy } from '../../lib/queue/options.ts';
+
+type PoisonPolicy = 'dead-letter' | 'park' | 'block';
 
 interface Run {
   readonly body: string;

@@ -139,7 +139,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'guard job': foreignRowTest,
   'result consumers/snapshot-projection shared': foreignRowTest,
   'response create taken': [
-    'test/jobs/attempt.test.ts',
+    'test/guarantees/jobs.test.ts',
     'accepts the same bytes twice under one name, and never overwrites them with others',
   ],
   'result batch/telemetry not-found-retried': [

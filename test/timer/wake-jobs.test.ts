@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, days, defineJob, minutes, seconds } from '../../lib/index.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
@@ -42,17 +42,6 @@ async function createDueJobs(...keys: string[]) {
 }
 
 describe('the timer', () => {
-  it('wakes each job within a second of its time', async () => {
-    await using local = await startLocal({ jobs: [remind], workers: 1 });
-    const delays = [1, 20, 60, 61, 119, 123, 150, 3_601, 86_400];
-    for (const delay of delays.toReversed()) await submit(local, `job-${delay}`, seconds(delay));
-
-    await local.clock.advance(days(2));
-
-    expect(listClaims(local)).toEqual(delays);
-    expect(local.telemetry('jobs-overdue')).toEqual([]);
-  });
-
   it('wakes 48 jobs at a time if many are due at once', async () => {
     const keys = Array.from({ length: 200 }, (_, index) => `job-${index}`);
     const backend = await createDueJobs(...keys);
@@ -79,17 +68,6 @@ describe('the timer', () => {
     await local.clock.advance(minutes(2));
 
     expect(listClaims(local)).toEqual([60]);
-  });
-
-  it('leaves a job alone that was cancelled while it waited for that job', async () => {
-    await using local = await startLocal({ jobs: [remind] });
-    await submit(local, 'a', seconds(90));
-    await local.clock.advance(seconds(80));
-
-    await local.jobs.cancel(remind, 'a');
-    await local.clock.advance(minutes(2));
-
-    expect(await local.jobs.get(remind, 'a')).toMatchObject({ status: 'cancelled', version: 2 });
   });
 
   it.each(['before', 'after'] as const)(

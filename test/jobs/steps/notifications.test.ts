@@ -9,13 +9,12 @@ import { interceptWrite, submitSteps } from './helpers.ts';
 const submit = () => submitSteps((job) => job.waitFor('vote', { timeout: hours(1) }));
 
 describe('a notification', () => {
-  it('is accepted once per id, and the first data counts', async () => {
-    const { notify, deliver } = await submit();
+  it('is reported as a duplicate if its id was accepted at the same time', async () => {
+    const { notify } = await submit();
 
     const results = await Promise.all([notify('n', 'yes'), notify('n', 'yes'), notify('n', 'no')]);
 
     expect(results.map(({ kind }) => kind)).toEqual(['accepted', 'duplicate', 'duplicate']);
-    expect(await deliver()).toMatchObject({ output: { id: 'n', data: 'yes' } });
   });
 
   it('is accepted from 50 senders at once, with one wake-up', async () => {
@@ -26,15 +25,6 @@ describe('a notification', () => {
 
     expect(results).toEqual(Array(50).fill({ kind: 'accepted' }));
     expect(row()).toMatchObject({ status: 'queued', version: 4 });
-  });
-
-  it('wakes a job that began to wait after the sender had read it', async () => {
-    const { notify, deliver, row, backend } = await submit();
-    interceptWrite(backend, 'notification#n', (send) => deliver().then(send));
-
-    await notify('n');
-
-    expect(row()).toMatchObject({ status: 'queued', generation: 1 });
   });
 
   it('is accepted, and no duplicate, if its response is lost', async () => {

@@ -1,16 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { days, hours, seconds } from '../../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { type FaultTarget, type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { orderJob } from '../../support/order-job.ts';
 
 const input = { id: 'order-1', total: 40 };
-const rowKey = jobRowKey(createJobId('order', 'a'));
 
 async function runOrder(isApproved: boolean, crash: FaultTarget) {
   const calls: { step: string; key: string; wasSaved: boolean }[] = [];
   const order = orderJob(async (step, { idempotencyKey: key }) => {
-    calls.push({ step, key, wasSaved: `step#${step}` in (local.row('jobs', rowKey) ?? {}) });
+    const { kind }: { kind: string } = await local.jobs.readStep(order, 'a', step);
+    calls.push({ step, key, wasSaved: kind === 'saved' });
     return { id: `${step}-1` };
   });
   await using local: LocalEnvironment = await startLocal({ jobs: [order], workers: 1 });

@@ -109,15 +109,6 @@ describe('a wait for a notification', () => {
     });
   });
 
-  it('takes the oldest one that no parallel wait took', async () => {
-    const { deliver, notify } = await submitSteps((job) =>
-      Promise.all(['first', 'second'].map((as) => job.waitFor('vote', { as, timeout }))),
-    );
-    for (const id of ['z', 'y', 'x']) await notify(id);
-
-    expect(await deliver()).toMatchObject({ generation: 1, output: [{ id: 'z' }, { id: 'y' }] });
-  });
-
   it('runs again at once if one arrives while the job begins to wait', async () => {
     const { deliver, notify, backend, row } = await submitSteps(awaitVote);
     interceptWrite(backend, 'wakeAt', (send) => notify('yes').then(send));
@@ -125,28 +116,6 @@ describe('a wait for a notification', () => {
     expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });
     expect(row()).toMatchObject({ failures: 0, interruptions: 0, wakeAt: testTime(seconds(1)) });
     expect(await deliver()).toMatchObject({ output: 'yes' });
-  });
-
-  it('takes one that arrives just before its timeout is saved', async () => {
-    const { deliver, notify, backend, wakeAfter } = await submitSteps(awaitVote);
-    await deliver();
-    await wakeAfter(timeout);
-    interceptWrite(backend, 'wait#vote', (send) => notify('yes').then(send));
-
-    expect(await deliver()).toMatchObject({ output: 'yes' });
-  });
-
-  it('keeps a timeout whose response was lost, although one arrives afterwards', async () => {
-    const { deliver, notify, backend, wakeAfter } = await submitSteps(awaitVote);
-    await deliver();
-    await wakeAfter(timeout);
-    interceptWrite(backend, 'wait#vote', async (send) => {
-      await send();
-      await notify('late');
-      return { kind: 'unconfirmed' };
-    });
-
-    expect(await deliver()).toMatchObject({ output: 'timeout' });
   });
 
   it('acknowledges its command if the response was lost and the job is woken already', async () => {

@@ -1,0 +1,63 @@
+import { hours, minutes, seconds } from 'lanekeeper';
+import { startLocal } from 'lanekeeper/local';
+import { describe, expect, it } from 'vitest';
+import { createWork, defineLimited } from '../support/limited-job.ts';
+import {
+  byCustomer,
+  describeJob,
+  findLineRows,
+  range,
+  request,
+  submitEach,
+} from '../support/tasks.ts';
+
+describe('a limit', () => {
+  it('lets as many jobs run at once as it says, across the kinds that share it', async () => {
+    const { seen, run } = createWork();
+    const limit = { name: 'bank', concurrency: 3 };
+    const pay = defineLimited(limit, { name: 'pay', run });
+    const refund = defineLimited(limit, { name: 'refund', run, group: byCustomer });
+    await using local = await startLocal({ jobs: [pay, refund], workers: 5 });
+    await submitEach(local, pay, 'ada', range(10));
+    for (const n of range(10)) await local.jobs.submit(refund, request(`customer${n % 4}`, n));
+
+    await local.runUntilIdle();
+
+    expect(seen).toEqual({ running: 0, most: 3, ended: 20 });
+    expect(await findLineRows(local)).toEqual([]);
+  });
+
+  it.each([seconds(0.25), seconds(20), minutes(5)])(
+    'spaces the starts of a rate evenly, %d ms apart',
+    async (interval) => {
+      const call = defineLimited({ rate: { count: 4, per: (4 * interval) as typeof interval } });
+      await using local = await startLocal({ jobs: [call] });
+      await submitEach(local, call, 'ada', range(6));
+
+      await local.runUntilIdle();
+
+      const starts = local.telemetry('job-claimed').map(({ at }) => at);
+      expect(starts.map((at) => at - Number(starts[0]))).toEqual(range(6).map((n) => n * interval));
+    },
+  );
+});
+
+describe('a slot of a limit', () => {
+  it('is free while its job sleeps', async () => {
+    const call = defineLimited(
+      { concurrency: 1 },
+      {
+        async run(job) {
+          if (job.input.n === 0) await job.sleep('pause', hours(1));
+        },
+      },
+    );
+    await using local = await startLocal({ jobs: [call] });
+    await submitEach(local, call, 'ada', range(2));
+
+    await local.runUntilIdle();
+
+    expect(await describeJob(local, call, 'ada-0')).toBe('waiting for time');
+    expect(await describeJob(local, call, 'ada-1')).toBe('succeeded');
+  });
+});

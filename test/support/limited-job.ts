@@ -1,0 +1,20 @@
+import { type Attempt, defineJob, type JobSettings, type LimitSettings, seconds } from 'lanekeeper';
+import { type Task, task } from './tasks.ts';
+
+type Settings = Partial<JobSettings<string, Task, Task, void>>;
+
+export function defineLimited(limit: LimitSettings<Task>, settings: Settings = {}) {
+  return defineJob({ name: 'call', input: task, limit, run: async () => {}, ...settings });
+}
+
+/** Creates code that works for a second, and notes how many jobs do so at once. */
+export function createWork() {
+  const seen = { running: 0, most: 0, ended: 0 };
+  async function run(job: Attempt<Task>) {
+    seen.most = Math.max(seen.most, ++seen.running);
+    await job.sleep('work', seconds(1));
+    seen.running -= 1;
+    seen.ended += 1;
+  }
+  return { seen, run };
+}
