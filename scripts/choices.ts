@@ -16,7 +16,7 @@ const vitest = (project: string) => `vitest run --project ${project}`;
 const choice = (description: string, command: string): Choice => ({ description, command });
 
 const suites = {
-  slow: choice('*.slow.test.ts, type tests, CDK templates, bundles, dev, the demo', vitest('slow')),
+  slow: choice('*.slow.test.ts, CDK templates, bundles, dev, the demo', vitest('slow')),
   emulator: choice(
     'the AWS adapters, the command line and stacks on MiniStack',
     vitest('emulator'),

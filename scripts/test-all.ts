@@ -1,8 +1,9 @@
 /** `npm run test:all`: runs every test suite and static check, and ends with the line "N passed, N failed". */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { relative } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/reporters';
 
 interface Step {
@@ -21,49 +22,73 @@ const vitestStep = (suite: string): Step => ({
   reports: [`reports/${suite}.json`],
 });
 
-/** These steps wait for emulators and processes much of the time, so they run in parallel with the others. */
-const emulatorSteps: readonly Step[] = [
-  {
-    command: 'npm run test:suite -- localstack',
-    reports: ['reports/localstack.json', 'reports/deployed.json'],
-  },
-  vitestStep('emulator'),
+/** Two lanes run in parallel. The first one waits for emulators much of the time. */
+const lanes: readonly (readonly Step[])[] = [
+  [
+    {
+      command: 'npm run test:suite -- localstack',
+      reports: ['reports/localstack.json', 'reports/deployed.json'],
+    },
+    vitestStep('emulator'),
+  ],
+  // Programs are installed by these steps, because two installations with apt or conda would block each other.
+  [
+    { command: 'npm run lint' },
+    { command: 'npm test', reports: ['reports/tests.json'] },
+    { command: 'npm run check -- workflows' },
+    { command: 'npm run docs -- site' },
+    { command: 'npm run check -- unused' },
+    vitestStep('site'),
+    vitestStep('postgres'),
+    vitestStep('slow'),
+  ],
 ];
 
-const otherSteps: readonly Step[] = [
-  { command: 'npm run lint' },
-  { command: 'npm test', reports: ['reports/tests.json'] },
-  { command: 'npm run types' },
-  { command: 'npm run check -- workflows' },
-  { command: 'npm run docs -- site' },
-  { command: 'npm run check -- unused' },
-  vitestStep('slow'),
-  vitestStep('postgres'),
-  // This step builds the package, and the next two check that build.
-  vitestStep('packed'),
-  { command: 'npm run check -- package' },
-  // Scripts run on Node 24, but the package must also load on the Node that runs npm, which may be older.
-  {
-    command: `"$npm_node_execpath" --input-type=module -e "import 'lanekeeper'; import 'lanekeeper/aws'; import 'lanekeeper/local'"`,
-  },
-  { command: 'npm run synth' },
-  {
-    command: `npm run --silent demo -- --json > reports/demo.json && node -e "assert(require('./reports/demo.json').jobs.length >= 12)"`,
-  },
-  { command: 'npm run simulate -- --once' },
-  vitestStep('browser'),
-  vitestStep('site'),
-  {
-    command: 'npm run test:suite -- kill --jobs 24 --groups 6 --kills 5 --shutdowns 2 --freezes 1',
-  },
+/** A lane that has ended takes the next of these lists. Short ones come last, so that both lanes end together. */
+const sharedSteps: (readonly Step[])[] = [
+  [
+    // This step builds the package, and the next two check that build.
+    vitestStep('packed'),
+    { command: 'npm run check -- package' },
+    // Scripts run on Node 24, but the package must also load on the Node that runs npm, which may be older.
+    {
+      command: `"$npm_node_execpath" --input-type=module -e "import 'lanekeeper'; import 'lanekeeper/aws'; import 'lanekeeper/local'"`,
+    },
+  ],
+  [vitestStep('browser')],
+  [{ command: 'npm run simulate -- --once' }],
+  [
+    {
+      command:
+        'npm run test:suite -- kill --jobs 24 --groups 6 --kills 5 --shutdowns 2 --freezes 1',
+    },
+  ],
+  [{ command: 'npm run types' }],
+  [{ command: 'npm run synth' }],
+  [
+    {
+      command: `npm run --silent demo -- --json > reports/demo.json && node -e "assert(require('./reports/demo.json').jobs.length >= 12)"`,
+    },
+  ],
 ];
 
 mkdirSync('reports', { recursive: true });
-const results = await Promise.all([runSteps(emulatorSteps), runSteps(otherSteps)]);
+// The steps start hundreds of Node processes. With shared compiled code, each starts in half the time.
+const compileCache = mkdtempSync(join(tmpdir(), 'lanekeeper-compiled-'));
+process.env['NODE_COMPILE_CACHE'] = compileCache;
+const results = await Promise.all(lanes.map(runLane));
+rmSync(compileCache, { recursive: true, force: true });
 const total = sumResults(results);
 for (const failure of total.failures) console.log(`✗ ${failure}`);
 console.log(`${total.passed} passed, ${total.failures.length} failed`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
+
+async function runLane(ownSteps: readonly Step[]): Promise<StepResult> {
+  const laneResults = [await runSteps(ownSteps)];
+  for (let steps = sharedSteps.shift(); steps !== undefined; steps = sharedSteps.shift())
+    laneResults.push(await runSteps(steps));
+  return sumResults(laneResults);
+}
 
 async function runSteps(steps: readonly Step[]): Promise<StepResult> {
   const stepResults: StepResult[] = [];

@@ -1,19 +1,38 @@
 import { spawn } from 'node:child_process';
+import { globSync } from 'node:fs';
 import { waitForExit } from '../process.ts';
 import { buildClientEnv } from './client-env.ts';
 
 const vitest = ['node_modules/vitest/vitest.mjs', 'run'];
 
+/** These files of test/aws would show nothing on LocalStack without Docker that they don't show on MiniStack. */
+export const testsForOneEmulator = [
+  // They use no emulator.
+  ...['access-errors', 'check-workers', 'clients', 'deployed-catalog', 'deployed-jobs'],
+  ...['doctor-rules', 'early-send', 'mapping-rules', 'own-errors', 'queue-rules'],
+  ...['reset-alarms', 's3-upload', 'sender-faults', 'settings', 'store-errors'],
+  // They test DynamoDB, for which LocalStack uses MiniStack.
+  ...['check-due-work', 'job-differential', 'store-differential', 'transaction-conflict'],
+  ...['job-delay', 'job-limit', 'job-order', 'job-steps'],
+  // They test our own sockets and processes.
+  ...['cold-start', 'frozen-process', 'groups-without-relay', 'slow-network'],
+].map((name) => `test/aws/${name}.test.ts`);
+
 /** Runs the tests of the AWS adapters and returns their exit code. `emulator` selects the deviations that they expect. */
 export function runAdapterTests(
   endpoint: string,
   emulator: 'localstack' | 'ministack',
+  excludedFiles: readonly string[] = [],
 ): Promise<number> {
   // test/localstack needs event source mappings that retry from the failed record, which MiniStack lacks.
   const folders = emulator === 'localstack' ? ['test/aws', 'test/localstack'] : ['test/aws'];
+  const files = globSync(
+    folders.map((folder) => `${folder}/**/*.test.ts`),
+    { exclude: excludedFiles },
+  );
   const child = spawn(
     process.execPath,
-    [...vitest, '--project=localstack', '--outputFile=reports/localstack.json', ...folders],
+    [...vitest, '--project=localstack', '--outputFile=reports/localstack.json', ...files],
     { stdio: 'inherit', env: { ...buildClientEnv(endpoint), TEST_EMULATOR: emulator } },
   );
   // A signal ends only the tests, so that this process can still stop the emulator. Ctrl-C reaches them directly.

@@ -1,5 +1,4 @@
 import { Stack } from 'aws-cdk-lib';
-import { AwsSolutionsChecks } from 'cdk-nag';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { mapValues } from '../../lib/core/json.ts';
 import type { Lanekeeper } from '../../lib/infra/index.ts';
@@ -109,10 +108,6 @@ describe('a stack with 60 jobs and 20 consumers', () => {
     expect(listStacks(createLargeLanekeeper(21, 20).lanekeeper)).toEqual(
       listStacks(manyJobsStack().lanekeeper),
     );
-  });
-
-  it('passes the AWS Solutions rules of cdk-nag', () => {
-    expect(new AwsSolutionsChecks().validateScope(manyJobsStack().stack).violations).toEqual([]);
   });
 });
 

@@ -86,12 +86,6 @@ describe('the project that lanekeeper init writes, with ES modules and Vitest', 
     await project.run('npx', 'tsc', '--skipLibCheck', 'false');
   });
 
-  it('synthesizes a stack whose bundles start', async () => {
-    await project.run('npm', 'run', 'synth');
-
-    expect(new Set(await project.startBundles())).toEqual(new Set(['function']));
-  });
-
   it('deploys and runs a second job, given one file and its name in the config', async () => {
     project.writeFile(
       'functions/bill.ts',

@@ -29,7 +29,8 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
     });
 
     it(`synthesizes bundles that start, with the options ${JSON.stringify(setup.bundling)}`, async () => {
-      await project.shell(`cd infra && ${setup.synthCommand}`);
+      // CDK's validation takes seconds, and has tests of its own.
+      await project.shell(`cd infra && CDK_VALIDATION=false ${setup.synthCommand}`);
 
       expect(new Set(await project.startBundles())).toEqual(new Set(['function']));
     });

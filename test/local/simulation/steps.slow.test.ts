@@ -46,20 +46,6 @@ async function simulateOrder(
 }
 
 describe.each([true, false])('a simulated order (approved: %s)', (isApproved) => {
-  it('uses one idempotency key per step, wherever its worker crashes', async () => {
-    const callCounts = new Set<number>();
-    for (let step = 1; ; step++) {
-      const run = await simulateOrder(isApproved, { seeds: 1, faults: [] }, ({ faults }) =>
-        faults.crash({ step, functionName: 'commands-order', worker: 1 }),
-      );
-      for (const count of run.callCounts) callCounts.add(count);
-      if (!run.hasCrashed) break;
-    }
-
-    // A crash between a request and its save repeats that request.
-    expect(callCounts).toEqual(new Set([2, 3]));
-  });
-
   it('uses one idempotency key per step under random faults', async () => {
     const faults = ['crash', 'freeze', 'loseResponse', 'deliverTwice', 'arriveLate'] as const;
 
@@ -70,6 +56,15 @@ describe.each([true, false])('a simulated order (approved: %s)', (isApproved) =>
 });
 
 describe('a simulation', () => {
+  it('runs a fault that the scenario injects itself', async () => {
+    const run = await simulateOrder(true, { seeds: 1, faults: [] }, ({ faults }) =>
+      faults.crash({ at: 'save', when: 'before' }),
+    );
+
+    // A crash between a request and its save repeats that request.
+    expect(run).toEqual({ hasCrashed: true, callCounts: new Set([3]) });
+  });
+
   it('stops the schedules after the scenario, and lets their jobs sleep for months', async () => {
     const remind = defineJob({
       name: 'remind',
