@@ -2,11 +2,11 @@ import type { TelemetryEvent } from 'lanekeeper';
 import { isCommand, type JobReport, type Report } from './report.ts';
 import { demoRequests, lateExport } from './requests.ts';
 
-export const introduction = `${demoRequests.length} jobs export real datasets to files. Each job sends an event when it ends, and a consumer
-builds a catalogue from these events. All of it runs in memory, on a simulated clock.
+export const introduction = `2. One result per job
 
-The demo breaks things on purpose: workers crash and freeze, every job is submitted twice,
-messages get lost or repeated, and one dataset arrives late. This is what happens:
+${demoRequests.length} jobs export real datasets to files. Each job sends an event when it ends, and a consumer
+builds a catalogue from these events. Workers crash and freeze, every job is submitted twice,
+messages get lost or repeated, and one dataset arrives late.
 
 minute`;
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { withProgress } from '../lib/cli/progress.ts';
 import { formatEvent, formatReport, introduction } from './format.ts';
+import { runPayouts } from './payouts.ts';
 import { buildReport } from './report.ts';
 import { saveResults } from './save.ts';
 import { runScenario, vegaFolder } from './scenario.ts';
@@ -48,12 +49,15 @@ async function main(options: Options): Promise<void> {
     }),
   );
   if (options.json) console.log(JSON.stringify(report, undefined, 2));
-  const hasFailures = report.jobs.some(({ status }) => status !== 'succeeded');
+  const hasFailures =
+    !report.payouts.isInOrder || report.jobs.some(({ status }) => status !== 'succeeded');
   if (hasFailures || report.orphans.left > 0 || report.catalogue.differences.length > 0)
     process.exitCode = 1;
 }
 
 async function runDemo({ seed, input, out }: Options, print: (text?: string) => void) {
+  print('This demo runs in memory, on a simulated clock, and breaks things on purpose.\n');
+  const payouts = await runPayouts(seed, print);
   print(introduction);
   const result = await runScenario({
     seed,
@@ -63,7 +67,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   });
   const report = await buildReport(result);
   print(`\n${formatReport(report)}`);
-  print('\nNext: read functions/export/job.ts, or run "npm start" and crash a worker yourself.');
+  print('\nNext: read demo/payouts.ts, or run "npm start" and crash a worker yourself.');
 
   if (out !== undefined) {
     const paths = await saveResults(result, out).catch((error: Error) => {
@@ -74,7 +78,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   await result.local[Symbol.asyncDispose]();
   if (result.idleResult.kind === 'stuck')
     throw new DemoError(`Some work did not finish:\n${result.idleResult.waiting.join('\n')}`);
-  return report;
+  return { payouts, ...report };
 }
 
 function createTemporaryFolder(): string {

@@ -3,7 +3,7 @@ import { exportJob } from '../functions/export/job.ts';
 import { checkCatalogue, type ExportView } from './catalogue-check.ts';
 import type { ScenarioResult } from './scenario.ts';
 
-/** The document that `--json` prints. */
+/** What `--json` prints about the exports. */
 export type Report = Awaited<ReturnType<typeof buildReport>>;
 export type JobReport = ReturnType<typeof describeJob>;
 

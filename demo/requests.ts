@@ -78,7 +78,7 @@ const flights: readonly ExportRequest[] = [
     key: 'flights-late',
     input: {
       groupId: 'flights',
-      dataset: 'flights-200k.json',
+      dataset: 'flights-20k.json',
       where: [{ column: 'delay', is: 'greater', value: 120 }],
     },
   },
@@ -86,7 +86,7 @@ const flights: readonly ExportRequest[] = [
     key: 'flights-archive',
     input: {
       groupId: 'flights',
-      dataset: 'flights-200k.json',
+      dataset: 'flights-20k.json',
       columns: ['delay', 'distance'],
       compress: true,
     },
