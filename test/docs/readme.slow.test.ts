@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 const readme = readFileSync('README.md', 'utf8');
-const [job = '', output, , handler] = [...readme.matchAll(/^```\w+\n(.*?)^```/gms)].map(
+const [, handler, job = '', output] = [...readme.matchAll(/^```\w+\n(.*?)^```/gms)].map(
   ([, code]) => code,
 );
 

@@ -8,7 +8,8 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly devDependencies: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
 };
-const [, example = ''] = /^```ts\n([\s\S]*?)^```/m.exec(readFileSync('README.md', 'utf8')) ?? [];
+const [, example = '', output = ''] =
+  /^```ts\n((?:(?!```).)*)```\n\n```text\n(.*?)```/ms.exec(readFileSync('README.md', 'utf8')) ?? [];
 const valibot = `valibot@${manifest.dependencies['valibot']}`;
 const zod = `zod@${manifest.devDependencies['zod']}`;
 
@@ -21,10 +22,11 @@ describe('the package in an empty project', () => {
     await project.install(inject('tarball'), valibot, zod);
   });
 
-  it("runs the README's first example", async () => {
+  it("runs the README's job", async () => {
     project.writeFile('main.ts', example);
 
-    expect(await project.run('node', 'main.ts')).toContain("events: [ 'invoice.succeeded' ]");
+    expect(output).toContain('paid');
+    expect(await project.run('node', 'main.ts')).toBe(output);
   });
 
   it('gives require and import the same exports', async () => {
