@@ -103,7 +103,7 @@ type FieldValue =
 
 /**
  * An object whose type is an interface. TypeScript matches no interface with an index signature, so this type can only
- * rule out the built-in classes. Projections check the fields too, with {@link JsonableWrite}.
+ * rule out the built-in classes. Projections check the fields too, with `JsonableWrite`.
  */
 type InterfaceValue = object & {
   readonly toJSON?: never;

@@ -5,7 +5,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import { findGitHubRepository } from '../../scripts/release/problems.ts';
 import { accessibleSearch } from './accessible-search.ts';
 import { linkToRepository } from './repository-links.ts';
-import { buildSidebar } from './sidebar.ts';
+import { buildApiSidebar, buildSidebar } from './sidebar.ts';
 
 const docsFolder = fileURLToPath(new URL('../../docs', import.meta.url));
 const repository = findGitHubRepository(manifest);
@@ -26,7 +26,7 @@ export default defineConfig({
     config: (markdown) => markdown.use(linkToRepository, repositoryUrl).use(replaceEmptyHeaders),
   },
   transformPageData({ relativePath, frontmatter }) {
-    // These pages are not in the sidebar, so they have no next page.
+    // These pages are not read in order, so they have no next page.
     if (/^(reference\/api|decisions)\//.test(relativePath)) frontmatter['next'] = false;
   },
   themeConfig: {
@@ -35,8 +35,19 @@ export default defineConfig({
       { text: 'API', link: '/reference/api/', activeMatch: '^/reference/api/' },
       { text: 'Changelog', link: '/CHANGELOG' },
     ],
-    sidebar: buildSidebar(docsFolder),
-    search: { provider: 'local' },
+    sidebar: { '/': buildSidebar(docsFolder), '/reference/api/': buildApiSidebar(docsFolder) },
+    search: {
+      provider: 'local',
+      options: {
+        miniSearch: {
+          searchOptions: {
+            combineWith: 'AND',
+            // Who searches for "rate limit" wants the guide before the types that mention it.
+            boostDocument: (id: string) => (/^\/(guides|faq)/.test(id) ? 2 : 1),
+          },
+        },
+      },
+    },
     ...(repositoryUrl && { socialLinks: [{ icon: 'github', link: repositoryUrl }] }),
   },
   vite: {

@@ -46,6 +46,22 @@ describe.each([
   });
 });
 
+describe('the search', () => {
+  it.each([
+    ['fan out', '/guides/chain-jobs.html'],
+    ['rate limit', '/guides/limit-jobs-per-customer.html'],
+    ['exactly once', '/faq.html#is-it-exactly-once'],
+    ['debounce', '/guides/run-on-a-schedule.html'],
+  ])('for "%s" lists %s first', async (words, path) => {
+    await using page = await openSite('desktop', 'light');
+
+    await page.getByRole('button', { name: 'Search' }).click();
+    await page.locator('#localsearch-input').fill(words);
+
+    expect(await page.locator('.results a').first().getAttribute('href')).toContain(path);
+  });
+});
+
 // The colours of a page's content don't depend on the width, so two passes cover both widths and both modes.
 describe.each([
   ['desktop', 'light'],

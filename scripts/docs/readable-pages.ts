@@ -1,0 +1,62 @@
+// A TypeDoc plugin that leaves out what only the compiler needs, so that a page shows a call and its description.
+import { type Application, Converter, type SomeType, Type } from 'typedoc';
+import { type MarkdownApplication, MarkdownPageEvent } from 'typedoc-plugin-markdown';
+
+export function load(app: Application): void {
+  // This comes before helper-types.ts, which would document the types that we leave out, and again for those that it adds.
+  for (const priority of [0, -2])
+    app.converter.on(
+      Converter.EVENT_RESOLVE_BEGIN,
+      ({ project }) => Object.values(project.reflections).forEach(simplifyFields),
+      priority,
+    );
+  (app as MarkdownApplication).renderer.on(MarkdownPageEvent.END, (page) => {
+    page.contents = shortenIndex(page.url, shortenSections(page.contents));
+  });
+}
+
+function simplifyFields(owner: object): void {
+  const simplify = (value: unknown) =>
+    value instanceof Type ? simplifyType(value as SomeType) : value;
+  for (const [name, value] of Object.entries(owner))
+    if ([value].flat().some((item) => item instanceof Type))
+      Object.assign(owner, {
+        [name]: Array.isArray(value) ? value.map(simplify) : simplify(value),
+      });
+}
+
+/** Turns `Job<Name, In, Out>` into `Job`. A single argument, as in `InputOf<J>`, stays. */
+function simplifyType(type: SomeType): SomeType {
+  const inner = unwrap(type);
+  if (inner !== undefined) return simplifyType(inner);
+  if (type.type === 'reference' && type.package === 'lanekeeper' && type.typeArguments?.[1])
+    delete type.typeArguments;
+  simplifyFields(type);
+  return type;
+}
+
+/** Returns the `T` of `NoInfer<T>` and of `T & (a check of T)`. */
+function unwrap(type: SomeType): SomeType | undefined {
+  if (type.type === 'reference' && type.name === 'NoInfer') return type.typeArguments?.[0];
+  if (type.type !== 'intersection') return undefined;
+  const [first, ...others] = type.types;
+  return /NoInfer| extends /.test(others.join()) ? first : undefined;
+}
+
+function shortenSections(markdown: string): string {
+  return markdown
+    .replaceAll(/^#+ (Type Parameters|Inherited from|Overrides|Extended by)\n\n(.+\n)+\n?/gm, '')
+    .replaceAll(/^#+ Returns\n\n(`Promise`\\<)?`void`(\\>)?\n/gm, '')
+    .replaceAll(/^#+ (Parameters|Call Signature)\n\n/gm, '')
+    .replaceAll(/^#{2,} (Returns|Throws|Example)\n\n(?=([`|]``|\| )?)/gm, (_, label, block) =>
+      block ? `**${label}**\n\n` : `**${label}** `,
+    );
+}
+
+/** Keeps the first sentence of each description in a module's index. The helper types need only their names. */
+function shortenIndex(url: string, markdown: string): string {
+  if (!url.endsWith('index.md')) return markdown;
+  if (!url.startsWith('helper-types'))
+    return markdown.replaceAll(/^(\| \[.+? \| .+?\.) [A-Z`].* \|$/gm, '$1 |');
+  return markdown.replaceAll(/^\| (\[.+?\)) \|.*/gm, '$1 ·').replaceAll(/^\|.*\n/gm, '');
+}
