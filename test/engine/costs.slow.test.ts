@@ -86,6 +86,21 @@ describe('a job', () => {
     expect(local.meter.writeUnits).toBeLessThanOrEqual(17);
   });
 
+  it('with five small steps and a wait takes at most 22 write units', async () => {
+    const job = defineWork({
+      async run(attempt) {
+        for (const n of range(3)) await attempt.step(`step-${n}`, () => n);
+        await attempt.sleep('pause', seconds(20));
+        for (const n of [3, 4]) await attempt.step(`step-${n}`, () => n);
+      },
+    });
+    await using local = startMetered({ jobs: [job] }, hooks);
+    await local.jobs.submit(job, request('ada', 0));
+    await local.clock.advance(seconds(30));
+    print(`with five steps and a wait: ${JSON.stringify(local.meter)}`);
+    expect(local.meter.writeUnits).toBeLessThanOrEqual(22);
+  });
+
   it('takes about 6 requests and 11 write units as a child, with its share of its parent’s', async () => {
     const child = defineWork({});
     const parent = defineWork({
