@@ -45,6 +45,7 @@ function unwrap(type: SomeType): SomeType | undefined {
 
 function shortenSections(markdown: string): string {
   return markdown
+    .replace(/^(# \w+)\\<.*/m, '$1')
     .replaceAll(/^#+ (Type Parameters|Inherited from|Overrides|Extended by)\n\n(.+\n)+\n?/gm, '')
     .replaceAll(/^#+ Returns\n\n(`Promise`\\<)?`void`(\\>)?\n/gm, '')
     .replaceAll(/^#+ (Parameters|Call Signature)\n\n/gm, '')
