@@ -23,7 +23,7 @@ export interface Environment extends Resources {
 export async function createEnvironment(): Promise<Environment> {
   const prefix = `bench-${randomUUID().slice(0, 13)}`;
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
-  const queue = { visibilityTimeout, maxReceiveCount: 1_000, role: 'commands' } as const;
+  const queue = { visibilityTimeout, maxReceiveCount: 1_000, kind: 'job' } as const;
   const queues = ['commands-report.fifo', 'events.fifo'].map((name) => ({ ...queue, name }));
   const resources = await createResources({ endpoint, prefix, tables: [], queues });
   const jobsTable = resources.tables['jobs'] as string;

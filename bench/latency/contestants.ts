@@ -116,8 +116,8 @@ async function createStack({ endpoint }: DelayedAws) {
     prefix: `bench-${randomUUID().slice(0, 13)}`,
     tables: [],
     queues: [
-      { ...limits, name: 'commands-ping.fifo', role: 'commands' },
-      { ...limits, name: 'listener.fifo', role: 'consumer' },
+      { ...limits, name: 'commands-ping.fifo', kind: 'job' },
+      { ...limits, name: 'listener.fifo', kind: 'consumer' },
     ],
   });
   const commands = queues['commands-ping.fifo'] as QueueAddress;

@@ -178,15 +178,15 @@ function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: st
           `topic     ${targets['events'] ?? 'none'}`,
         ];
   // Only the user's own queues get messages from the user's code. The URLs of the others matter only in an emulator.
-  const shownQueues = plan.queues
-    .filter(({ role }) => role === 'own' || endpoint !== undefined)
-    .flatMap(({ name }) => queues[name] ?? []);
+  const shownQueues = plan.catalog.queues
+    .filter(({ kind }) => kind === 'queue' || endpoint !== undefined)
+    .flatMap(({ address }) => queues[address] ?? []);
   const jobs = plan.catalog.jobs.map(({ name }) => name);
-  const consumers = plan.queues.filter(({ role }) => role === 'consumer').map(({ key }) => key);
+  const consumers = plan.catalog.queues.filter(({ kind }) => kind === 'consumer');
   return [
     ...storage,
     `jobs      ${jobs.join(', ') || 'none'}`,
-    ...consumers.map((name) => `consumer  ${name}`),
+    ...consumers.map(({ name }) => `consumer  ${name}`),
     ...shownQueues.map(({ arn, url }) => `queue     ${queueNameFromArn(arn)}  ${url}`),
     ...jobs
       .slice(0, 1)

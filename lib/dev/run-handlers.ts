@@ -10,12 +10,13 @@ import { add, max, seconds } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { DevConnection } from '../dev-client/connection.ts';
 import { createDevReceiver } from '../dev-client/ports.ts';
+import type { CatalogQueue } from '../operations/source.ts';
 import type { Receiver } from '../ports/receiver.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedules } from './built-in-functions.ts';
 import { type DevEvent, toStack } from './events.ts';
-import { type DevPlan, type QueueSpec, workerTimes } from './plan.ts';
+import { type DevPlan, workerTimes } from './plan.ts';
 import { QueueReporter } from './queue-reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
 
@@ -32,15 +33,15 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
   const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
-  for (const spec of plan.queues) {
-    const address = resources.queues[spec.name];
+  for (const queue of plan.catalog.queues) {
+    const address = resources.queues[queue.address];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
     const name = queueNameFromArn(address.arn);
     const receiver = await openQueue(address);
     try {
       const reporter = new QueueReporter(name, emit);
-      const { handler, timeout } = prepareHandler(settings, spec, address, reporter);
+      const { handler, timeout } = prepareHandler(settings, queue, address, reporter);
       queues.push({ receiver, handler: reporter.wrap(handler), timeout });
     } catch (error) {
       emit({ kind: 'load-failed', name, reason: toStack(error) });
@@ -76,7 +77,7 @@ async function chooseReceivers(
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
 function prepareHandler(
   { config, resources }: HandlerSettings,
-  { key, jobs: jobNames = [] }: QueueSpec,
+  queue: CatalogQueue,
   { deadLetters }: QueueAddress,
   reporter: QueueReporter,
 ): Omit<WorkerQueue, 'receiver'> {
@@ -85,7 +86,7 @@ function prepareHandler(
     targets: { ...resources.targets, ...ownTargets },
     observe: (event) => reporter.observe(event),
   });
-  const jobs = config.jobs?.filter(({ name }) => jobNames.includes(name)) ?? [];
+  const jobs = config.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
   if (jobs.length > 0) {
     return {
       handler: createHandler(jobs, backend),
@@ -93,7 +94,7 @@ function prepareHandler(
     };
   }
   const { queues = [], consumers = [] } = config;
-  const definition = [...queues, ...consumers].find(({ name }) => name === key);
-  if (definition === undefined) throw new Error(`the config has no handler for "${key}"`);
+  const definition = [...queues, ...consumers].find(({ name }) => name === queue.name);
+  if (definition === undefined) throw new Error(`the config has no handler for "${queue.name}"`);
   return { handler: createHandler(definition, backend), timeout: definition.timeout };
 }

@@ -65,10 +65,15 @@ describe('the name of a queue', () => {
       prefix: 'dev',
       tables: [],
       queues: [
-        { name: 'short.fifo', role: 'own', visibilityTimeout: minutes(6), maxReceiveCount: 1_000 },
+        {
+          name: 'short.fifo',
+          kind: 'queue',
+          visibilityTimeout: minutes(6),
+          maxReceiveCount: 1_000,
+        },
         {
           name: commandQueueName(64),
-          role: 'commands',
+          kind: 'job',
           visibilityTimeout: minutes(6),
           maxReceiveCount: 1_000,
         },

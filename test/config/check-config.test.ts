@@ -162,7 +162,7 @@ it('accepts a name of 64 characters in every tool', async () => {
 
   await using _ = await startLocal(config);
 
-  expect(createDevPlan(config).queues).toMatchObject([{ key: name }]);
+  expect(createDevPlan(config).catalog.queues).toMatchObject([{ name }]);
   expect(describeConfig(config).workers).toMatchObject([{ name }]);
 });
 

@@ -18,9 +18,9 @@ afterAll(() => served[Symbol.asyncDispose]());
 const name = 'lanekeeper dev over HTTP';
 
 async function createQueue() {
-  const spec = { role: 'own', key: 'own', name: `${randomUUID()}.fifo` } as const;
+  const spec = { kind: 'queue', name: 'own', address: `${randomUUID()}.fifo`, jobs: [] } as const;
   const { resources } = await served.deploy({ tables: ['own'], queues: [spec] });
-  return served.services.findQueue(resources.queues[spec.name]?.arn ?? '');
+  return served.services.findQueue(resources.queues[spec.address]?.arn ?? '');
 }
 
 storeContract(name, async () => ({ prefix: 'store', store }));

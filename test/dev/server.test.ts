@@ -18,7 +18,12 @@ const served = await serveServices();
 const { services, backend } = served;
 const { resources } = await served.deploy({
   tables: ['own'],
-  queues: ['orders.fifo', 'mails'].map((name) => ({ role: 'own', key: name, name })),
+  queues: ['orders.fifo', 'mails'].map((name) => ({
+    kind: 'queue',
+    name,
+    address: name,
+    jobs: [],
+  })),
 });
 afterAll(() => served[Symbol.asyncDispose]());
 

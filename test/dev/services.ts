@@ -12,7 +12,6 @@ import type { Backend } from '../../lib/ports/backend.ts';
 export const emptyPlan: DevPlan = {
   catalog: { jobs: [], queues: [] },
   deployedJobs: {},
-  queues: [],
   tables: [],
 };
 
@@ -30,7 +29,8 @@ export async function serveServices() {
     services,
     events,
     backend: openBackend(services.url),
-    deploy: (plan: Partial<DevPlan>) => services.deploy({ ...emptyPlan, ...plan }),
+    deploy: ({ queues = [], tables = [] }: Partial<Pick<DevPlan, 'tables'> & DevPlan['catalog']>) =>
+      services.deploy({ ...emptyPlan, catalog: { jobs: [], queues }, tables }),
     async [Symbol.asyncDispose]() {
       services[Symbol.dispose]();
       await server[Symbol.asyncDispose]();

@@ -64,7 +64,7 @@ describe('a dev server in memory', () => {
 });
 
 describe('the services in memory', () => {
-  const audit = { role: 'consumer', key: 'audit', name: 'audit.fifo' } as const;
+  const audit = { kind: 'consumer', name: 'audit', address: 'audit.fifo', jobs: [] } as const;
   const table = { name: 'notes', partitionKey: { name: 'id', type: 'string' } } as const;
   const put = { kind: 'put', table: 'notes', key: { id: 'a' }, fields: {}, when: [] } as const;
 
@@ -92,7 +92,7 @@ describe('the services in memory', () => {
 
     const name = 'commands-approve.fifo';
     await served.deploy({
-      queues: [{ role: 'commands', key: 'approve', name, jobs: ['approve'] }],
+      queues: [{ kind: 'job', name: 'approve', address: name, jobs: ['approve'] }],
     });
 
     expect(served.services.listQueues()[0]?.messages()).toHaveLength(2);

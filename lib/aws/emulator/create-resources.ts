@@ -5,7 +5,6 @@ import {
   DescribeTimeToLiveCommand,
   DynamoDBClient,
   type KeySchemaElement,
-  type TableDescription,
   UpdateTimeToLiveCommand,
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
@@ -14,6 +13,7 @@ import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client
 import { CreateQueueCommand, SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { permanent } from '../../core/failure.ts';
 import { durations, jobIndexes, tables, targets } from '../../core/resources.ts';
+import { formatKeys } from '../../core/table-rules.ts';
 import { type Duration, days } from '../../core/time.ts';
 import {
   defaultKeySchema,
@@ -42,8 +42,7 @@ interface QueuePlan {
   readonly name: string;
   readonly visibilityTimeout: Duration;
   readonly maxReceiveCount: number;
-  /** The messages come from the relay (`commands`), the events topic (`consumer`) or the user's own code (`own`). */
-  readonly role: 'commands' | 'consumer' | 'own';
+  readonly kind: 'job' | 'consumer' | 'queue';
   /** The names of the jobs whose commands it receives. */
   readonly jobs?: readonly string[];
 }
@@ -83,22 +82,22 @@ export async function createResources(plan: ResourcePlan): Promise<Resources> {
   };
   const queues: Record<string, QueueAddress> = { [targets.wakeUps]: wakeUps };
   for (const queuePlan of plan.queues) {
-    const { name, role, jobs = [] } = queuePlan;
+    const { name, kind, jobs = [] } = queuePlan;
     const queue = await createQueueWithDeadLetters(sqs, prefix, queuePlan);
     queues[name] = queue;
     addresses[getTargetName(queuePlan)] = queue.url;
     for (const job of jobs) addresses[targets.commands(job)] = queue.url;
-    if (role === 'consumer') await subscribeQueue(sns, topicArn, queue.arn);
+    if (kind === 'consumer') await subscribeQueue(sns, topicArn, queue.arn);
   }
   config.requestHandler.destroy();
   return { tables: tableNames, bucket, queues, targets: addresses };
 }
 
 /** Returns the name that a deployed stack gives the queue in its targets. */
-function getTargetName({ name, role }: QueuePlan): string {
+function getTargetName({ name, kind }: QueuePlan): string {
   const ownName = name.replace(/\.fifo$/, '');
-  if (role === 'commands') return ownName;
-  return role === 'consumer' ? targets.consumer(ownName) : targets.queue(ownName);
+  if (kind === 'job') return ownName;
+  return kind === 'consumer' ? targets.consumer(ownName) : targets.queue(ownName);
 }
 
 /** Includes the suffix `.fifo` (API reference of CreateQueue). */
@@ -161,12 +160,6 @@ async function requireSameKeys(
     'table-keys-wrong',
     `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete it with its rows, and start again: aws dynamodb delete-table --table-name ${TableName} --endpoint-url ${endpoint}`,
   );
-}
-
-function formatKeys(table: Pick<TableDescription, 'KeySchema' | 'AttributeDefinitions'>): string {
-  const { KeySchema: keys = [], AttributeDefinitions: attributes = [] } = table;
-  const types = new Map(attributes.map((field) => [field.AttributeName, field.AttributeType]));
-  return keys.map(({ AttributeName: name }) => `${name} (${types.get(name)})`).join(', ');
 }
 
 const attributeTypes = { string: 'S', number: 'N', binary: 'B' } as const;

@@ -39,7 +39,12 @@ async function findOrCreateResources(
 ): Promise<Resources> {
   const { endpoint, prefix, env } = settings;
   const visibilityTimeout = workerTimes.leaseDuration;
-  const queues = plan.queues.map((spec) => ({ ...spec, visibilityTimeout, maxReceiveCount }));
+  const queues = plan.catalog.queues.map((queue) => ({
+    ...queue,
+    name: queue.address,
+    visibilityTimeout,
+    maxReceiveCount,
+  }));
   if (env[environmentVariables.tables] !== undefined) {
     const queueNames = queues.map(({ name }) => name);
     const failures = await checkResources({ endpoint });

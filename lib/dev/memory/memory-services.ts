@@ -148,9 +148,9 @@ export class MemoryServices implements Services, Disposable {
     this.#subscribers.length = 0;
     this.#sendTargets.clear();
     this.#sendTargets.set(targets.events, this.#topic).set(targets.wakeUps, this.#wakeUps);
-    for (const { name, role, jobs = [] } of plan.queues) {
-      const { queue } = this.#getPair(name);
-      if (role === 'consumer') this.#subscribers.push(queue);
+    for (const { address, kind, jobs } of plan.catalog.queues) {
+      const { queue } = this.#getPair(address);
+      if (kind === 'consumer') this.#subscribers.push(queue);
       for (const job of jobs) this.#sendTargets.set(targets.commands(job), queue);
     }
     for (const queue of this.#allQueues) this.#sendTargets.set(queue.arn, queue);
@@ -175,7 +175,7 @@ export class MemoryServices implements Services, Disposable {
   }
 
   #listPairs(): readonly QueuePair[] {
-    return (this.#plan?.queues ?? []).map(({ name }) => this.#getPair(name));
+    return (this.#plan?.catalog.queues ?? []).map(({ address }) => this.#getPair(address));
   }
 
   #describeResources(): Resources {

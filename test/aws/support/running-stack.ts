@@ -35,7 +35,6 @@ export async function startRunningStack(
 ) {
   const { jobs = [] } = config;
   const catalog = describeCatalog(config);
-  const roles = { job: 'commands', consumer: 'consumer', queue: 'own' } as const;
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   const prefix = uniqueName();
   const { queues, ...resources } = await createResources({
@@ -44,7 +43,7 @@ export async function startRunningStack(
     tables: listTables(listDefinitions(config)),
     queues: catalog.queues.map(({ address, kind, jobs: jobNames }) => ({
       name: address,
-      role: roles[kind],
+      kind,
       jobs: jobNames,
       visibilityTimeout: minutes(1),
       maxReceiveCount: 1_000,
