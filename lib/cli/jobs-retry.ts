@@ -3,7 +3,7 @@ import type { Instant } from '../core/time.ts';
 import { checkReason } from '../jobs/client/operator-actions.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import type { Outcome } from '../operations/action.ts';
-import { formatCount, formatError } from '../operations/format.ts';
+import { formatCount, formatError, formatNumber } from '../operations/format.ts';
 import { canChange } from '../operations/jobs/bulk.ts';
 import {
   type CommandResult,
@@ -110,7 +110,7 @@ async function retryMany(
   const jobs = await findJobs(deployment, kind, { ...filter, matches }, limit);
 
   const counts = { done: 0, unchanged: 0, stale: 0, refused: 0 };
-  const formatProgress = () => `${counts.done} of ${formatCount(jobs.length, 'job')}`;
+  const formatProgress = () => `${formatNumber(counts.done)} of ${formatCount(jobs.length, 'job')}`;
   deployment.progress.setDetail(formatProgress);
   for (const job of jobs) counts[await retryOne(deployment, job, options)] += 1;
   deployment.log(`${options['dry-run'] ? 'would retry' : 'retried'} ${formatProgress()}`);

@@ -3,11 +3,10 @@ import { elapsed, formatIsoTime } from '../core/time.ts';
 import { listNeededKeys, parseCandidateKey } from '../jobs/attempt/result-objects.ts';
 import { createJobId, type JobRow } from '../jobs/job-row.ts';
 import { getIncarnationPrefix } from '../jobs/row-format.ts';
-import { formatAge } from '../operations/format.ts';
+import { formatAge, formatCount } from '../operations/format.ts';
 import { readJobData } from '../operations/jobs/data.ts';
 import { describeJob } from '../operations/jobs/details.ts';
 import { type AttemptFailure, readAttemptFailures } from '../operations/jobs/history.ts';
-import { formatTotal } from '../operations/jobs/phrases.ts';
 import { isJobId, requireJob } from '../operations/jobs/rows.ts';
 import type { ChildrenView, JobData, JobDetails, Span } from '../operations/jobs/views.ts';
 import { listItems, type Section } from '../operations/section.ts';
@@ -79,7 +78,7 @@ export async function readReport(
   const { store, bucket } = source.backend;
   const job = await requireJob(store, id);
   const onProgress = (count: number) =>
-    progress.setDetail(() => `counted ${formatTotal(count, 'child', 'children')}`);
+    progress.setDetail(() => `counted ${formatCount(count, 'child', 'children')}`);
   const [details, failures, candidates, data] = await Promise.all([
     describeJob(source, job, { countsAllChildren: true, onProgress }),
     readAttemptFailures(store, job),

@@ -11,7 +11,7 @@ import {
   resendEvents,
   type UnpublishedEvent,
 } from '../operations/events.ts';
-import { formatCount } from '../operations/format.ts';
+import { formatCount, formatNumber } from '../operations/format.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
@@ -91,7 +91,8 @@ function formatBacklog(backlog: readonly UnpublishedEvent[], now: Instant): read
 }
 
 async function retryBacklog(deployment: Deployment, backlog: readonly UnpublishedEvent[]) {
-  const formatShare = (count: number) => `${count} of ${formatCount(backlog.length, 'job')}`;
+  const formatShare = (count: number) =>
+    `${formatNumber(count)} of ${formatCount(backlog.length, 'job')}`;
   const { published, unsent } = await resendEvents(deployment.source, backlog, (count) =>
     deployment.progress.setDetail(() => formatShare(count)),
   );

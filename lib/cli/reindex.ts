@@ -1,5 +1,5 @@
 import { reindexJobs } from '../jobs/maintenance/reindex.ts';
-import { formatCount } from '../operations/format.ts';
+import { formatCount, formatNumber } from '../operations/format.ts';
 import { defineCommand, dryRunOption } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { withReadProgress } from './read-progress.ts';
@@ -15,7 +15,7 @@ The exit code is 1 if a row is malformed, or if two jobs have the same turn or s
     const report = await reindexJobs(withReadProgress(deployment), { dryRun });
     const { jobs, updatedJobs, repairedLines, problems } = report;
     deployment.printResult({ ...report, dryRun }, [
-      `${dryRun ? 'would update' : 'updated'} the index keys or the expiry of ${updatedJobs} of ${formatCount(jobs, 'job')}`,
+      `${dryRun ? 'would update' : 'updated'} the index keys or the expiry of ${formatNumber(updatedJobs)} of ${formatCount(jobs, 'job')}`,
       `${dryRun ? 'would repair' : 'repaired'} ${formatCount(repairedLines, 'line')} of groups and limits`,
       ...problems,
     ]);

@@ -1,4 +1,4 @@
-import { formatCount } from '../operations/format.ts';
+import { formatCount, formatNumber } from '../operations/format.ts';
 import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
@@ -56,7 +56,7 @@ function parseReprocessBy(name: string | undefined, consumers: string | undefine
 function formatReport(report: ReplayReport, dryRun: boolean): readonly string[] {
   const { sent, unsent, erased, incomplete, unreadable } = report;
   const total = `${formatCount(report.events, 'event')} from ${formatCount(report.jobs, 'job')}`;
-  const lines = [dryRun ? `would send ${total}` : `sent ${sent} of ${total}`];
+  const lines = [dryRun ? `would send ${total}` : `sent ${formatNumber(sent)} of ${total}`];
   if (unsent[0] !== undefined)
     lines.push(
       `could not send ${formatCount(unsent.length, 'event')}, starting with ${unsent[0].event} of group ${unsent[0].group}`,

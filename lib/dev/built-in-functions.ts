@@ -6,13 +6,14 @@ import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../
 import { systemClock } from '../invocation/system-clock.ts';
 import type { Job } from '../jobs/define/define-job.ts';
 import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
+import { formatError } from '../operations/format.ts';
 import { relayHandler } from '../outbox/relay.ts';
 import type { Backend } from '../ports/backend.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
 import { createLambdaContext } from '../worker/lambda-protocol.ts';
 import { type QueueHandler, Worker } from '../worker/worker.ts';
-import { type DevEvent, toReason } from './events.ts';
+import type { DevEvent } from './events.ts';
 import { workerTimes } from './plan.ts';
 import type { Deployment } from './services.ts';
 
@@ -47,7 +48,7 @@ export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<vo
       timerHandler(getBackend())({}, context),
     ),
     runWakeUps(settings).catch((error) =>
-      emit({ kind: 'source-failed', name: 'timer', reason: toReason(error) }),
+      emit({ kind: 'source-failed', name: 'timer', reason: formatError(error) }),
     ),
   ]);
 }
@@ -83,7 +84,7 @@ async function runSchedule(
     try {
       await invoke(createContext(name));
     } catch (error) {
-      emit({ kind: 'invocation-failed', name, reason: toReason(error) });
+      emit({ kind: 'invocation-failed', name, reason: formatError(error) });
     }
     await systemClock.sleep(interval, signal);
   }

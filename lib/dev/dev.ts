@@ -6,9 +6,10 @@ import { unavailable } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import { systemClock } from '../invocation/system-clock.ts';
+import { formatError } from '../operations/format.ts';
 import type { CatalogQueue, JobChecks, Source } from '../operations/source.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
-import { type DevEvent, toReason } from './events.ts';
+import type { DevEvent } from './events.ts';
 import type { DevPlan } from './plan.ts';
 import type { Deployment, Services, Variables } from './services.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
@@ -104,7 +105,7 @@ export class DevServer implements AsyncDisposable {
           dirname(config),
           systemClock,
           (files) => void this.reload(files),
-          (error) => emit({ kind: 'source-failed', name: 'watch', reason: toReason(error) }),
+          (error) => emit({ kind: 'source-failed', name: 'watch', reason: formatError(error) }),
         );
       signal?.throwIfAborted();
       await this.#enqueueLoad(() => this.#load());
@@ -129,7 +130,7 @@ export class DevServer implements AsyncDisposable {
       } catch (error) {
         this.#hasLoadFailed = true;
         if (!this.#shutdown.signal.aborted)
-          emit({ kind: 'load-failed', name: 'config', reason: toReason(error) });
+          emit({ kind: 'load-failed', name: 'config', reason: formatError(error) });
       }
     });
   }

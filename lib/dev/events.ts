@@ -73,13 +73,6 @@ export function formatDevEvent(event: DevEvent): string {
   }
 }
 
-/** Formats an error as the `reason` of an event. The name of an AWS error often says more than its message. */
-export function toReason(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const hasGenericName = error.name === 'Error' || error.name === 'Failure';
-  return hasGenericName ? error.message : `${error.name}: ${error.message}`;
-}
-
 /** Formats any value that the project's code throws. A Failure explains itself; other errors need their stack. */
 export function toStack(error: unknown): string {
   if (isFailure(error)) return `${error.code}: ${error.message}`;

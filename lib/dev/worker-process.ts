@@ -1,4 +1,5 @@
 // Starts the processes that load the project's code. They run worker-main.ts.
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { Socket } from 'node:net';
@@ -13,8 +14,9 @@ import { onAbort } from '../core/on-abort.ts';
 import { addDuration, type Duration, formatDuration, seconds } from '../core/time.ts';
 import { decodeAnswer, encode } from '../dev-client/encoding.ts';
 import { systemClock } from '../invocation/system-clock.ts';
+import { formatError } from '../operations/format.ts';
 import type { JobChecks } from '../operations/source.ts';
-import { type DevEvent, toReason } from './events.ts';
+import type { DevEvent } from './events.ts';
 import { type DevPlan, workerTimes } from './plan.ts';
 
 export interface ProcessSettings {
@@ -128,7 +130,8 @@ async function runWorker(
   } catch (error) {
     onStart(undefined);
     child.kill('SIGKILL');
-    if (!shutdown.aborted) emit({ kind: 'load-failed', name: 'worker', reason: toReason(error) });
+    if (!shutdown.aborted)
+      emit({ kind: 'load-failed', name: 'worker', reason: formatError(error) });
   } finally {
     unsubscribe();
   }

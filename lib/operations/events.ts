@@ -15,7 +15,7 @@ import type { Backend } from '../ports/backend.ts';
 import type { Store } from '../ports/store.ts';
 import { formatCommand, type Outcome, type Preview } from './action.ts';
 import { type Findings, reportUnreadable } from './findings.ts';
-import { formatAge, formatCount } from './format.ts';
+import { formatAge, formatCount, formatNumber } from './format.ts';
 import { cutOff, type Found, found, mapSection, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
 import { code, say } from './text.ts';
@@ -142,7 +142,7 @@ export async function applyResend(source: JobSource): Promise<Outcome> {
   const problem = unsent[0] && say` The first error was ${code(unsent[0].reason)}.`;
   return {
     kind: published > 0 ? 'done' : 'refused',
-    message: say`Published the events of ${String(published)} of ${formatCount(backlog.length, 'job')}.${problem}`,
+    message: say`Published the events of ${formatNumber(published)} of ${formatCount(backlog.length, 'job')}.${problem}`,
   };
 }
 

@@ -1,5 +1,6 @@
 import { isFailure } from '../core/failure.ts';
 import { type Duration, days, hours, minutes, seconds } from '../core/time.ts';
+import type { Found } from './section.ts';
 
 /** Rounds down to the largest unit that fits twice: `90 s`, `15 min`, `47 h`, `3 days`. */
 export function formatAge(age: Duration): string {
@@ -18,9 +19,16 @@ export function formatDistance(time: number, now: number): string {
 /** For example `1,500`. */
 export const formatNumber = (count: number): string => count.toLocaleString('en');
 
-/** For example `1 job` or `2 jobs`. */
-export function formatCount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+/** For example `1 job`, `1,500 children`, or `25+ jobs` for a list that was cut off. */
+export function formatCount(
+  count: number | Found<readonly unknown[]>,
+  one: string,
+  many = `${one}s`,
+): string {
+  if (typeof count === 'number') return `${formatNumber(count)} ${count === 1 ? one : many}`;
+  const { kind, value } = count;
+  if (kind === 'read') return formatCount(value.length, one, many);
+  return `${formatNumber(value.length)}+ ${many}`;
 }
 
 /** Quotes a word of a command that the user is meant to copy. zsh would replace `=ls` with the path of `ls`. */

@@ -3,8 +3,9 @@ import type { StreamShard, StreamSource } from '../../aws/emulator/stream-source
 import { getErrorName } from '../../aws/errors.ts';
 import { elapsed, milliseconds, min, multiply, seconds } from '../../core/time.ts';
 import { findCheckpoint } from '../../local/compute/stream-mapping.ts';
+import { formatError } from '../../operations/format.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { type DevEvent, toReason } from '../events.ts';
+import type { DevEvent } from '../events.ts';
 
 export interface StreamPoller {
   readonly source: Pick<StreamSource, 'listShards' | 'getIterator' | 'read' | 'close'>;
@@ -116,7 +117,7 @@ async function invoke(poller: StreamPoller, records: readonly DynamoDBRecord[]) 
     emit({ kind: 'responded', name, count: records.length, failed, duration });
     return checkpoint;
   } catch (error) {
-    emit({ kind: 'invocation-failed', name, reason: toReason(error) });
+    emit({ kind: 'invocation-failed', name, reason: formatError(error) });
     return 0;
   }
 }
@@ -132,6 +133,6 @@ async function recover(poller: StreamPoller, cursor: Cursor, error: unknown): Pr
 }
 
 async function reportAndWait({ name, clock, signal, emit }: StreamPoller, error: unknown) {
-  if (!signal.aborted) emit({ kind: 'source-failed', name, reason: toReason(error) });
+  if (!signal.aborted) emit({ kind: 'source-failed', name, reason: formatError(error) });
   await clock.sleep(delayAfterError, signal);
 }

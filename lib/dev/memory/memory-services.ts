@@ -18,12 +18,13 @@ import {
   MemoryTopic,
   type SendTarget,
 } from '../../local/sqs/sender.ts';
+import { formatError } from '../../operations/format.ts';
 import { needsRelay } from '../../outbox/relay.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
 import { type ResolvedTable, resolveTable } from '../../ports/table.ts';
 import { consoleObserver } from '../../telemetry/log-lines.ts';
-import { type DevEvent, toReason } from '../events.ts';
+import type { DevEvent } from '../events.ts';
 import { type DevPlan, workerTimes } from '../plan.ts';
 import type { Deployment, Services, StreamReader, Variables } from '../services.ts';
 import { DownloadBucket } from './downloads.ts';
@@ -195,7 +196,7 @@ export class MemoryServices implements Services, Disposable {
     const lambda: Pick<StreamReader, 'invoke'> = {
       invoke: (event) =>
         invoke(event).catch((error: unknown) => {
-          emit({ kind: 'invocation-failed', name: 'relay', reason: toReason(error) });
+          emit({ kind: 'invocation-failed', name: 'relay', reason: formatError(error) });
           throw error;
         }),
     };

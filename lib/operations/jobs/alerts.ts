@@ -4,14 +4,14 @@ import type { JobId } from '../../core/ids.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
-import { formatAge, formatDistance } from '../format.ts';
+import { formatAge, formatCount, formatDistance } from '../format.ts';
 import { describeGroupLine, type GroupFront, holdsAfterFailure } from '../lines/group-lines.ts';
 import { type Holdups, isParked } from '../lines/groups.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, say, type Text } from '../text.ts';
 import type { DueEntry } from './indexes.ts';
-import { formatTotal, linkId, nameJob } from './phrases.ts';
+import { linkId, nameJob } from './phrases.ts';
 import { readRows } from './rows.ts';
 import { describeState, overdueAfter } from './state.ts';
 
@@ -61,7 +61,7 @@ export function checkGroups(
     alerts.push({
       kind: 'group',
       severity: 'error',
-      title: say`Failed jobs hold ${formatTotal(others, others.value.length < held.value.length ? 'other group' : 'group')}`,
+      title: say`Failed jobs hold ${formatCount(others, others.value.length < held.value.length ? 'other group' : 'group')}`,
       detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
     });
@@ -89,7 +89,7 @@ function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): 
   const subject =
     length === 0
       ? say`It is held by ${nameJob(holder)}`
-      : say`${formatTotal(waiting, 'job')} ${length === 1 ? 'waits' : 'wait'} behind ${nameJob(holder)}`;
+      : say`${formatCount(waiting, 'job')} ${length === 1 ? 'waits' : 'wait'} behind ${nameJob(holder)}`;
   return {
     ...common,
     title: say`${key} has not moved for ${formatAge(elapsed(since, now))}`,
@@ -134,11 +134,11 @@ async function reportFailed(
   return {
     kind: 'failed',
     severity: 'warning',
-    title: say`${formatTotal(failed, `${name} job`)} ${failed.value.length === 1 ? 'has' : 'have'} failed`,
+    title: say`${formatCount(failed, `${name} job`)} ${failed.value.length === 1 ? 'has' : 'have'} failed`,
     detail: joinSentences(
       isSample && say`Of the newest ${String(share)}:`,
       ...sentences,
-      unreadable.length > 0 && say`${formatTotal(unreadable.length, 'row')} could not be read.`,
+      unreadable.length > 0 && say`${formatCount(unreadable.length, 'row')} could not be read.`,
     ),
     link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed', name } },
   };
@@ -185,7 +185,7 @@ export function checkOverdue(
   if (oldest === undefined)
     return { alerts: [], checks: [{ name: 'Waits', detail: 'none is overdue' }] };
   const { id, dueAt } = oldest;
-  const total = formatTotal(found(overdue, entries.kind === 'cut-off'), 'job');
+  const total = formatCount(found(overdue, entries.kind === 'cut-off'), 'job');
   const common = { kind: 'overdue', link: { label: 'Open job', to: { kind: 'job', id } } } as const;
   const alert: Alert = isTimerLate
     ? {

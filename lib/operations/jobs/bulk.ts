@@ -5,13 +5,12 @@ import { createEngine } from '../../jobs/client/early-send.ts';
 import { checkReason, hasDependents } from '../../jobs/client/operator-actions.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { formatCommand } from '../action.ts';
-import { formatError, formatNumber } from '../format.ts';
+import { formatCount, formatError, formatNumber } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text } from '../text.ts';
 import { applyJobAction, describeStale } from './actions.ts';
 import { readPage } from './list.ts';
 import { toSeenJob } from './offers.ts';
-import { formatTotal } from './phrases.ts';
 import type {
   BulkAction,
   BulkOutcome,
@@ -48,9 +47,9 @@ export async function previewBulkAction(
   const jobs = candidates.slice(0, maxBulkJobs);
   const leftOut = selected.skipped + selected.jobs.length - candidates.length;
   const verb = kind === 'retry' ? 'Retry' : 'Cancel';
-  const total = formatTotal(jobs.length, 'job');
+  const total = formatCount(jobs.length, 'job');
   const notes = [
-    leftOut > 0 && say`This leaves out ${formatTotal(leftOut, 'job')} that it can't ${kind}.`,
+    leftOut > 0 && say`This leaves out ${formatCount(leftOut, 'job')} that it can't ${kind}.`,
     (selected.hasMore || candidates.length > jobs.length) &&
       say`There may be more. Do this again for those.`,
   ];
@@ -175,7 +174,7 @@ export async function applyBulkAction(
 
   const { done, unchanged, stale, refused } = counts;
   const message = joinSentences(
-    say`${kind === 'retry' ? 'Retried' : 'Cancelled'} ${formatNumber(done)} of ${formatTotal(jobs.length + skipped, 'job')}.`,
+    say`${kind === 'retry' ? 'Retried' : 'Cancelled'} ${formatNumber(done)} of ${formatCount(jobs.length + skipped, 'job')}.`,
     stale + unchanged > 0 &&
       say`${formatNumber(stale + unchanged)} had changed meanwhile, or could not be read.`,
     firstRefusal &&

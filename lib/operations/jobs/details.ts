@@ -17,7 +17,6 @@ import {
   findGroup,
   findLimit,
   formatKey,
-  formatTotal,
   linkGroup,
   linkId,
   linkLimit,
@@ -141,7 +140,7 @@ async function describeJobsBehind(
     (waiting) =>
       listItems(waiting).length === 0
         ? 'with no job behind it'
-        : `with ${formatTotal(waiting, 'job')} behind it`,
+        : `with ${formatCount(waiting, 'job')} behind it`,
     (error) => `whose line could not be read (${formatError(error)})`,
   );
   return say`Meanwhile it holds the group ${linkGroup(job)}, ${behind}.`;
@@ -157,7 +156,7 @@ async function describeJobsBehindSlot(
     (waiting) =>
       waiting.value.length === 0
         ? undefined
-        : say`${slot}, with ${formatTotal(waiting, 'job')} in line.`,
+        : say`${slot}, with ${formatCount(waiting, 'job')} in line.`,
     (error) => say`${slot}, whose line could not be read (${formatError(error)}).`,
   );
 }

@@ -3,11 +3,11 @@
 import type { CheckedRequest } from '../../jobs/client/job-request.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
-import { formatError } from '../format.ts';
+import { formatCount, formatError } from '../format.ts';
 import { readWaiting } from '../lines/line-front.ts';
 import type { JobSource } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
-import { describeSavedSteps, formatTotal, linkGroup, linkLimit, nameJob } from './phrases.ts';
+import { describeSavedSteps, linkGroup, linkLimit, nameJob } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 
 const takenFromWorker = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
@@ -75,7 +75,7 @@ export async function listCancelEffects(
     saved && say`${saved}. Nothing is undone.`,
     children === 1 && say`Its child is cancelled too, unless that has ended.`,
     children > 1 &&
-      say`Those of its ${formatTotal(children, 'child', 'children')} that have not ended are cancelled too.`,
+      say`Those of its ${formatCount(children, 'child', 'children')} that have not ended are cancelled too.`,
     job.parent && !hasEnded(job) && say`For its parent, it counts as a child that has failed.`,
     job.turn && (await describeNextInLine(source, job.turn.line, say`the group ${linkGroup(job)}`)),
     job.slot && (await describeNextInLine(source, job.slot.line, say`the limit ${linkLimit(job)}`)),

@@ -4,8 +4,7 @@ import type { JobId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow, JobState } from '../../jobs/job-row.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
-import { formatDistance, formatNumber } from '../format.ts';
-import type { Found } from '../section.ts';
+import { formatDistance } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';
 
@@ -55,19 +54,6 @@ export function linkLimit(job: JobState): TextPart | undefined {
 /** Says when a job's wait ends, such as "in 4 min" or "now". */
 export function formatWakeUp({ wakeAt }: JobState, now: Instant): string {
   return wakeAt !== undefined && wakeAt > now ? formatDistance(wakeAt, now) : 'now';
-}
-
-/** For example "1 job", "1,500 children", or "25+ jobs" for a list that was cut off. */
-export function formatTotal(
-  total: number | Found<readonly unknown[]>,
-  one: string,
-  many = `${one}s`,
-): string {
-  if (typeof total === 'number') return `${formatNumber(total)} ${total === 1 ? one : many}`;
-  const { kind, value } = total;
-  return kind === 'read'
-    ? formatTotal(value.length, one, many)
-    : `${formatNumber(value.length)}+ ${many}`;
 }
 
 /** For example "Its steps reserve and transfer are saved", without a full stop. */

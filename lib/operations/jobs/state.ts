@@ -12,10 +12,10 @@ import {
 } from '../../jobs/job-row.ts';
 import { findRecord } from '../../jobs/steps/records.ts';
 import { isRemoved } from '../catalog.ts';
-import { formatAge, formatDistance } from '../format.ts';
+import { formatAge, formatCount, formatDistance } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
-import { findGroup, formatTotal, formatWakeUp, linkGroup, linkLimit } from './phrases.ts';
+import { findGroup, formatWakeUp, linkGroup, linkLimit } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 import type { JobSummary } from './views.ts';
 
@@ -194,7 +194,7 @@ function describeParent(job: WaitingJob, now: Instant): State {
     (step) => findRecord(job, 'children', step)?.count ?? 0,
   );
   const count = counts.reduce((sum, each) => sum + each, 0);
-  const children = count === 1 ? 'its child' : `its ${formatTotal(count, 'child', 'children')}`;
+  const children = count === 1 ? 'its child' : `its ${formatCount(count, 'child', 'children')}`;
   const other =
     job.waitsFor && say`, or the notification ${listParts(job.waitsFor.map(code), 'or')}`;
   return {

@@ -5,9 +5,9 @@ import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
 import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
-import { formatDistance } from '../format.ts';
+import { formatCount, formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
-import { formatTotal, nameLineWaits, nameStartStep } from './phrases.ts';
+import { nameLineWaits, nameStartStep } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
@@ -122,7 +122,7 @@ function describeChildren(job: JobRow, name: string, step: string) {
   const hasFailed = job.status === 'failed' && job.attempts?.at(-1)?.step === name;
   return {
     kind: 'children',
-    note: formatTotal(record?.count ?? 0, 'child', 'children'),
+    note: formatCount(record?.count ?? 0, 'child', 'children'),
     facts: [],
     parts: [...listAttempts(job, nameStartStep(name)), ...listAttempts(job, name)],
     ...(record && { start: record.time }),

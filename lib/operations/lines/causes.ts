@@ -2,10 +2,10 @@
 
 import { isGroupLine } from '../../core/table-keys.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { formatError } from '../format.ts';
+import { formatCount, formatError } from '../format.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
-import { describeSavedSteps, formatKey, formatTotal, linkId, nameJob } from '../jobs/phrases.ts';
+import { describeSavedSteps, formatKey, linkId, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
@@ -33,7 +33,7 @@ export async function readCauses(
   const [unreadable] = holders.unreadable;
   const hasLine = waiting.value.length > 0;
   const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
-  const line = `${formatTotal(waiting, 'job')} ${verb} turn`;
+  const line = `${formatCount(waiting, 'job')} ${verb} turn`;
   if (unreadable !== undefined) return [describeUnreadable(unreadable)];
   if (holder?.turn === undefined) {
     const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
@@ -123,7 +123,7 @@ async function findBlocker(
   const sentence =
     ids.length === 1
       ? say`The slot is taken by ${nameJob(holder)}.`
-      : say`${formatTotal(ids.length, 'slot')} are taken, one of them by ${nameJob(holder)}.`;
+      : say`${formatCount(ids.length, 'slot')} are taken, one of them by ${nameJob(holder)}.`;
   return { sentence, job: holder };
 }
 

@@ -3,8 +3,8 @@ import { groupIndex } from '../../core/resources.ts';
 import { hasEnded, type JobRow, parseJobId } from '../../jobs/job-row.ts';
 import { formatLine } from '../../jobs/lines/settings.ts';
 import { listGroupNames } from '../catalog.ts';
+import { formatCount } from '../format.ts';
 import { type DueEntry, queryRows, readDue } from '../jobs/indexes.ts';
-import { formatTotal } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
 import type { GroupsView, GroupView, JobSummary, LineName, ParkedHint } from '../jobs/views.ts';
@@ -131,6 +131,6 @@ function createHint(parked: ParkedGroupView, holder: JobRow | undefined): Parked
   return {
     ...parked,
     title: say`The queue ${link(queue, { kind: 'queue', name: queue })} has parked a group of the same name`,
-    detail: say`It holds ${formatTotal(messages, 'message')}, since ${time(parkedAt)}. ${advice}. If you do nothing, it stays parked.`,
+    detail: say`It holds ${formatCount(messages, 'message')}, since ${time(parkedAt)}. ${advice}. If you do nothing, it stays parked.`,
   };
 }
