@@ -22,6 +22,8 @@ export interface DeadLetterSelection {
 }
 
 export interface Visit {
+  /** About how many dead letters the queue had at the start. */
+  readonly count: number;
   readonly matched: number;
   readonly passedOver: number;
   /** Why it ended before the queue did. */
@@ -29,8 +31,8 @@ export interface Visit {
 }
 
 export interface Visitor {
-  /** Returns `remove` to delete the dead letter. */
-  visit(letter: DeadLetterView, record: SQSRecord): Promise<'remove' | 'keep'>;
+  /** Returns `remove` to delete the dead letter. `sourceArn` is the queue from which it came. */
+  visit(letter: DeadLetterView, record: SQSRecord, sourceArn: string): Promise<'remove' | 'keep'>;
   onRemoved?: ((letter: DeadLetterView) => void) | undefined;
   onProgress?: ((visit: Visit) => void) | undefined;
 }
@@ -46,9 +48,8 @@ export async function listDeadLetters(
   source: QueueSource,
   queue: string,
 ): Promise<Found<readonly DeadLetterView[]>> {
-  const { count } = await findDeadLetterQueue(source, queue);
   const letters: DeadLetterView[] = [];
-  await visitDeadLetters(
+  const { count } = await visitDeadLetters(
     source,
     { queue, limit: 50 },
     {
@@ -84,17 +85,17 @@ export async function visitDeadLetters(
   { visit, onRemoved, onProgress }: Visitor,
 ): Promise<Visit> {
   const { queues } = source;
-  const { arn } = await findDeadLetterQueue(source, selection.queue);
+  const { arn, sourceArn, count } = await findDeadLetterQueue(source, selection.queue);
   // By message id. The messages themselves are not kept, because their bodies can be large.
   const receiptHandles = new Map<string, string>();
-  const counts = { matched: 0, passedOver: 0 };
+  const counts = { count, matched: 0, passedOver: 0 };
 
   async function handle(record: SQSRecord, isRepeat: boolean): Promise<void> {
     const letter = toView(record);
     const isMatch = !isRepeat && isSelected(letter, selection);
     counts[isMatch ? 'matched' : 'passedOver'] += 1;
     onProgress?.(counts);
-    if (!isMatch || (await visit(letter, record)) === 'keep') return;
+    if (!isMatch || (await visit(letter, record, sourceArn)) === 'keep') return;
     await queues.delete(arn, record.receiptHandle);
     receiptHandles.delete(letter.id);
     onRemoved?.(letter);

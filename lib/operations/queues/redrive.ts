@@ -78,8 +78,7 @@ export async function removeDeadLetters(
   }: Omit<Visitor, 'visit'> & { readonly interval?: Duration | undefined } = {},
 ): Promise<Visit> {
   const { backend } = source;
-  const { sourceArn } = await findDeadLetterQueue(source, selection.queue);
-  async function sendBack(record: SQSRecord): Promise<void> {
+  async function sendBack(record: SQSRecord, sourceArn: string): Promise<void> {
     const [result] = await backend.sender.send(sourceArn, [buildRedrivenMessage(record)]);
     if (result?.kind === 'sent') return;
     const message = `SQS did not accept message ${record.messageId}, so it stays a dead letter: ${result?.reason}`;
@@ -87,9 +86,9 @@ export async function removeDeadLetters(
   }
   return visitDeadLetters(source, selection, {
     ...callbacks,
-    async visit(_, record) {
+    async visit(_, record, sourceArn) {
       if (interval !== undefined) await backend.clock.sleep(interval);
-      if (kind === 'redrive') await sendBack(record);
+      if (kind === 'redrive') await sendBack(record, sourceArn);
       return 'remove';
     },
   });
