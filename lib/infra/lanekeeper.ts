@@ -228,16 +228,6 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     return getTotal(this, kind, options);
   }
 
-  /** Counts the writes that were refused because their attempt was superseded. @default the sum over 5 minutes */
-  metricRefusedWrites(options?: cloudwatch.MetricOptions): cloudwatch.Metric {
-    return this.metric('write-refused', options);
-  }
-
-  /** Counts how often a message group was parked. @default the sum over 5 minutes */
-  metricParkedGroups(options?: cloudwatch.MetricOptions): cloudwatch.Metric {
-    return this.metric('group-parked', options);
-  }
-
   get #callerResources(): CallerResources {
     const { jobsTable, bucket, formerEncryptionKeys } = this;
     const { plan, settings, addresses } = this.deployment;

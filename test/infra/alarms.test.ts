@@ -171,11 +171,11 @@ describe('monitoring', () => {
     const { lanekeeper } = defaultStack();
     const [construct, source] = ['Test/Lanekeeper', 'consumer-audit'];
 
-    expect(lanekeeper.metricRefusedWrites()).toMatchObject({
+    expect(lanekeeper.metric('write-refused')).toMatchObject({
       metricName: 'write-refused',
       dimensions: { construct },
     });
-    expect(lanekeeper.metricParkedGroups({ dimensionsMap: { source } })).toMatchObject({
+    expect(lanekeeper.metric('group-parked', { dimensionsMap: { source } })).toMatchObject({
       metricName: 'group-parked',
       dimensions: { construct, source },
     });
