@@ -114,7 +114,7 @@ describe('the relay', () => {
     'reports a failed %s, and leaves the job to the timer',
     async (call) => {
       const backend = await createEndedJobs('a');
-      backend.store[call] = () => Promise.reject(new Error('throttled'));
+      backend.store[call] = () => Promise.reject<never>(new Error('throttled'));
 
       await runRelay(backend);
       Reflect.deleteProperty(backend.store, call);
