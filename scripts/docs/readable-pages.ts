@@ -1,5 +1,5 @@
 // A TypeDoc plugin that leaves out what only the compiler needs, so that a page shows a call and its description.
-import { type Application, Converter, type SomeType, Type } from 'typedoc';
+import { type Application, Converter, type SomeType, Type, UnknownType } from 'typedoc';
 import { type MarkdownApplication, MarkdownPageEvent } from 'typedoc-plugin-markdown';
 
 export function load(app: Application): void {
@@ -11,7 +11,7 @@ export function load(app: Application): void {
       priority,
     );
   (app as MarkdownApplication).renderer.on(MarkdownPageEvent.END, (page) => {
-    page.contents = shortenIndex(page.url, shortenSections(page.contents));
+    page.contents = shortenIndex(page.url, shortenSections(joinParameters(page.contents)));
   });
 }
 
@@ -27,6 +27,9 @@ function simplifyFields(owner: object): void {
 
 /** Turns `Job<Name, In, Out>` into `Job`. A single argument, as in `InputOf<J>`, stays. */
 function simplifyType(type: SomeType): SomeType {
+  // TypeScript has spread the result of `local.telemetry` over all kinds of events, which takes hundreds of lines.
+  if (type.type === 'union' && type.types.every((member) => `${member}`.includes('{ kind: K }')))
+    return new UnknownType('Extract<TelemetryEvent, { kind: K }>');
   const inner = unwrap(type);
   if (inner !== undefined) return simplifyType(inner);
   if (type.type === 'reference' && type.package === 'lanekeeper' && type.typeArguments?.[1])
@@ -43,12 +46,23 @@ function unwrap(type: SomeType): SomeType | undefined {
   return /NoInfer| extends /.test(others.join()) ? first : undefined;
 }
 
+/** TypeDoc gives each parameter's name a line of its own. */
+function joinParameters(markdown: string): string {
+  return markdown.replaceAll(
+    /\(\n((?: {3}\S+ ?\n)+)\)/g,
+    (_, names: string) => `(${names.trim().split(/\s+/).join(' ')})`,
+  );
+}
+
 function shortenSections(markdown: string): string {
   return markdown
     .replace(/^(# \w+)\\<.*/m, '$1')
-    .replaceAll(/^#+ (Type Parameters|Inherited from|Overrides|Extended by)\n\n(.+\n)+\n?/gm, '')
+    .replaceAll(
+      /^#+ (Type Parameters|Inherited from|Overrides|Extends|Extended by)\n\n(.+\n)+\n?/gm,
+      '',
+    )
     .replaceAll(/^#+ Returns\n\n(`Promise`\\<)?`void`(\\>)?\n/gm, '')
-    .replaceAll(/^#+ (Parameters|Call Signature)\n\n/gm, '')
+    .replaceAll(/^(#+ (Parameters|Call Signature)|\*\*\*)\n\n/gm, '')
     .replaceAll(/^#{2,} (Returns|Throws|Example)\n\n(?=([`|]``|\| )?)/gm, (_, label, block) =>
       block ? `**${label}**\n\n` : `**${label}** `,
     );

@@ -36,12 +36,15 @@ export default defineConfig({
       { text: 'Changelog', link: '/CHANGELOG' },
     ],
     sidebar: { '/': buildSidebar(docsFolder), '/reference/api/': buildApiSidebar(docsFolder) },
+    outline: 'deep',
     search: {
       provider: 'local',
       options: {
         miniSearch: {
           searchOptions: {
             combineWith: 'AND',
+            // A short word has to match, or "fan" would find every "an".
+            fuzzy: (word: string) => word.length > 4 && 0.2,
             // Who searches for "rate limit" wants the guide before the types that mention it.
             boostDocument: (id: string) => (/^\/(guides|faq)/.test(id) ? 2 : 1),
           },
