@@ -57,8 +57,14 @@ export function loadHandler(name: string, options: LoadOptions = {}): local.Hand
     loadExample<{ handler: lanekeeper.SqsHandler }>(name, { ...options, backend }).handler;
 }
 
-/** A status, a whole response, an error of `fetch`, or no answer until the request is aborted. */
-export type Reply = number | Response | Error | 'hang';
+/** A status, a whole response, an error of `fetch`, or a wait that ends only when the request is aborted. */
+export type Reply = number | Response | Error | ((signal: AbortSignal) => Promise<void>);
+
+/** Hangs on the local clock, which would otherwise wait in real time for each request. */
+export const hang =
+  (getLocal: () => Pick<local.LocalEnvironment, 'clock'>): Reply =>
+  (signal) =>
+    getLocal().clock.sleep(lanekeeper.days(1), signal);
 
 export const connectionRefused = new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED' } });
 
@@ -72,10 +78,10 @@ export function fakeServer(...replies: readonly Reply[]) {
     const key = new Headers(headers).get('idempotency-key');
     requests.push({ id: String(url).split('/').at(-1), key, body });
     if (reply instanceof Error) throw reply;
-    if (reply === 'hang')
-      return new Promise((_, reject) =>
-        signal.addEventListener('abort', () => reject(signal.reason)),
-      );
+    if (typeof reply === 'function') {
+      await reply(signal);
+      throw signal.reason;
+    }
     return typeof reply === 'number' ? new Response('', { status: reply }) : reply;
   });
   vitest.onTestFinished(() => fetch.mockRestore());

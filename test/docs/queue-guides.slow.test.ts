@@ -9,6 +9,7 @@ import { contextWithoutDeadline } from '../support/sqs-events.ts';
 import {
   connectionRefused,
   fakeServer,
+  hang,
   loadExample,
   loadHandler,
   type Reply,
@@ -81,7 +82,12 @@ describe('"Retries and dead letters"', () => {
   });
 
   it('gives up on a server that hangs, if the request has no timeout of its own', async () => {
-    const requests = fakeServer(...repeat<Reply>('hang', 4));
+    const requests = fakeServer(
+      ...repeat(
+        hang(() => local),
+        4,
+      ),
+    );
     const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
     await using local = await startQueue(loadHandler('orders.ts', { edit }), orders);
 

@@ -8,7 +8,14 @@ import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { listSchedules } from '../../lib/operations/schedules.ts';
 import { startProject } from '../operations/project.ts';
-import { connectionRefused, fakeServer, loadExample, type Reply, repeat } from './examples.ts';
+import {
+  connectionRefused,
+  fakeServer,
+  hang,
+  loadExample,
+  type Reply,
+  repeat,
+} from './examples.ts';
 
 type Api = { handler(request: object): Promise<unknown> };
 
@@ -81,12 +88,20 @@ describe('"Charge once, even after a crash"', () => {
     expect(listPaths(requests)).not.toContain('refunds');
   });
 
+  let current: LocalEnvironment;
+
   describe.each<[string, Reply[]]>([
     ['its attempts are used up', repeat(500, 4)],
     ["its answers can't be read", repeat(201, 4)],
     ['a repeat is forbidden', [504, 403]],
     ['a repeat is refused as a duplicate', [504, 422]],
-    ['the warehouse hangs', repeat<Reply>('hang', 100)],
+    [
+      'the warehouse hangs',
+      repeat(
+        hang(() => current),
+        100,
+      ),
+    ],
   ])('if the outcome of the shipment is unknown because %s', (_, replies) => {
     it.each([
       ['shipped', { status: 'succeeded' }, 'cancellations'],
@@ -97,6 +112,7 @@ describe('"Charge once, even after a crash"', () => {
       const { purchase } = loadExample<{ purchase: Job }>('purchase-or-refund.ts', { edit });
       const requests = fakePartner(200, ...replies, Response.json({ id: 'a', status }), 200);
       await using local = await startLocal({ jobs: [purchase] });
+      current = local;
 
       expect(await runJob(local, purchase)).toMatchObject(outcome);
       expect(listPaths(requests.slice(1 + replies.length))).toBe(paths);
