@@ -35,6 +35,7 @@ export function checkConfig(config: Config, format: FormatName = formatName): vo
   for (const sharers of groupByQueue(jobs).values()) checkRunOn(sharers, format);
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
   checkTables(definitions, format);
+  checkPostgres(config, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
   describeJobs(jobs, format);
   listSchedules(jobs);
@@ -159,6 +160,34 @@ function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatN
       throw configFailure(
         `${format(definition)} uses job "${name}", so nothing would run what it submits. Add "${name}" to the jobs of the config`,
       );
+}
+
+function checkPostgres(config: Config, format: FormatName): void {
+  const { postgres } = config;
+  if (postgres !== undefined && postgres?.kind !== 'postgres')
+    throw configFailure(`postgres must be the result of createPostgres, got ${typeof postgres}`);
+  for (const definition of listDefinitions(config)) {
+    checkUsedPostgres(definition, postgres, format);
+    const queueName = definition.kind === 'job' ? getQueueName(definition) : definition.name;
+    if (queueName.toLowerCase() === postgres?.name)
+      throw configFailure(
+        `${format(definition)} has the name of the relay of postgres. Choose another`,
+      );
+  }
+}
+
+function checkUsedPostgres(
+  definition: Listed,
+  postgres: Config['postgres'],
+  format: FormatName,
+): void {
+  const used = getUses(definition).find(({ kind }) => kind === 'postgres');
+  if (used === undefined || used === postgres) return;
+  throw configFailure(
+    postgres === undefined
+      ? `${format(definition)} uses postgres, which needs a relay. Add postgres to the config`
+      : `${format(definition)} uses another postgres than the config. Call createPostgres once, and import its result in both`,
+  );
 }
 
 function checkTables(definitions: readonly Listed[], format: FormatName): void {

@@ -1,6 +1,7 @@
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
 import type { DefinedJob } from '../jobs/define/declare-job.ts';
+import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 
 /** The parts of a project, as `lanekeeper.config.ts` lists them. Only tools read it, deployed functions don't. */
 export interface Config {
@@ -10,6 +11,8 @@ export interface Config {
   readonly queues?: readonly Queue[];
   /** The results of `defineConsumer`. Each gets a function, and a FIFO queue that receives all events. @default none */
   readonly consumers?: readonly Consumer[];
+  /** The result of `createPostgres`. It gets a relay, which empties its outbox. @default none */
+  readonly postgres?: PostgresDefinition | undefined;
   /**
    * A file whose default export replaces `createHandler` in all generated entries, for example to add middy. The path
    * is relative to the config. Only deployed functions load the file.
@@ -30,6 +33,7 @@ export const configNames: SettingNames<Config> = {
   jobs: true,
   queues: true,
   consumers: true,
+  postgres: true,
   wrap: true,
   entries: true,
 };

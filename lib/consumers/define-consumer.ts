@@ -170,7 +170,7 @@ function createConsumerHandler(
   const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent, name);
   const inbox = settings.projections ? undefined : { ...settings.inbox, table, id, consumer: name };
   if (inbox !== undefined) requireTable(table, owner, backend);
-  const permissions = { owner, uses: settings.uses ?? [] };
+  const permissions = { owner, name, uses: settings.uses ?? [] };
   const policy = { ...resolveDeliveryPolicy(settings, backend, permissions), inbox };
   const consumer = { ...resolved, policy };
   const handler =

@@ -70,6 +70,10 @@ export const targets = {
   consumer: (name: string): string => `consumer-${name}`,
   /** The queue of a `defineQueue`, for the same readers. */
   queue: (name: string): string => `queue-${name}`,
+  /** The FIFO queue whose messages wake the relay of `lanekeeper/postgres`. */
+  postgres: 'postgres',
+  /** Where that relay sends the rows of a target of `createPostgres`. */
+  outbox: (name: string): string => `outbox-${name}`,
   /** An EventBridge bus. A consumer of `events` forwards every event to it. */
   bus: 'bus',
   /** The function's own dead-letter queue. */
@@ -79,7 +83,7 @@ export const targets = {
 /** Commands and events must stay in order. Any other target, such as a user's own queue, may be a standard one. */
 export function needsFifo(targetName: string): boolean {
   const prefixes = [targets.commands(''), targets.consumer('')];
-  const names: readonly string[] = [targets.events, targets.canary];
+  const names: readonly string[] = [targets.events, targets.canary, targets.postgres];
   return names.includes(targetName) || prefixes.some((prefix) => targetName.startsWith(prefix));
 }
 
@@ -229,3 +233,9 @@ export const sizeLimits = {
 
 /** How many messages a parked group can store. Later messages wait in the queue. */
 export const maxParkedMessages = 10_000;
+
+/**
+ * The function of the PostgreSQL relay, and its queue. All wake-ups wait behind that of a crashed invocation, so the
+ * visibility timeout is far below the usual six timeouts.
+ */
+export const postgresRelayLimits = { timeout: seconds(30), visibility: seconds(40) } as const;

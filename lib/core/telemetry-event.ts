@@ -130,6 +130,13 @@ export interface TelemetryEvents {
   /** An event is still unpublished after 10 minutes. `age` is the time since its commit. */
   'event-late': { target: string; event: string; age: Duration };
 
+  /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. An alarm fires if this is missing. */
+  'outbox-measured': { oldest: Duration; holds: number };
+  /** A row of the PostgreSQL outbox was not sent. Its group waits behind it, or its whole target if `groupId` is empty. */
+  'outbox-held': { target: string; groupId: string; row: string; failure: Failure };
+  /** The PostgreSQL relay could not read or change the outbox, and tries again. */
+  'outbox-relay-failed': { failure: Failure };
+
   /** A consumer received an event that it had already processed. */
   'event-duplicate': EventFields;
   /** A snapshot projection already had a newer version of the job. */

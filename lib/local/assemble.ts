@@ -12,7 +12,12 @@ import { groupByQueue } from '../jobs/define/shared-queues.ts';
 import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
 import { canaryJob } from '../outbox/canary.ts';
 import { needsRelay, relayHandler } from '../outbox/relay.ts';
-import { type Backend, type DeployedJobs, overrideBackend } from '../ports/backend.ts';
+import {
+  type Backend,
+  type DeployedJobs,
+  type Observer,
+  overrideBackend,
+} from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { TableReference } from '../ports/table.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
@@ -37,6 +42,7 @@ import { MemoryBucket } from './memory-bucket.ts';
 import {
   defaultTimeout,
   defineQueues,
+  findTargetQueue,
   type QueueDefinition,
   toFunctionName,
 } from './queue-definitions.ts';
@@ -86,6 +92,8 @@ interface Services extends SharedParts {
   readonly topic: MemoryTopic;
   readonly sendTargets: ReadonlyMap<string, SendTarget>;
   readonly telemetry: readonly TelemetryEvent[];
+  /** They get each telemetry event. */
+  readonly listeners: Set<Observer>;
   readonly deployed: DeployedJobs;
   readonly wakeUpQueue: MemoryQueue;
   readonly backend: MemoryBackend;
@@ -190,6 +198,8 @@ function createServices(shared: SharedParts, queues: readonly QueueDefinition[])
   const visibilityTimeout = durations.timerTimeout;
   const wakeUpQueue = new MemoryQueue({ clock, random, name: targets.wakeUps, visibilityTimeout });
   const sendTargets = mapSendTargets(queues, topic).set(targets.wakeUps, wakeUpQueue);
+  for (const name of settings.postgres?.targets ?? [])
+    sendTargets.set(targets.outbox(name), findTargetQueue(shared, queues, name));
   const deployed = describeJobs([
     ...(settings.jobs ?? []),
     ...(settings.canary ? [canaryJob] : []),
@@ -197,7 +207,8 @@ function createServices(shared: SharedParts, queues: readonly QueueDefinition[])
   const sender = createMemorySender(sendTargets, faults);
   const visibility = createMemoryVisibility(queues.map(({ queue }) => queue));
   const telemetry: TelemetryEvent[] = [];
-  const observe = recordTelemetry(telemetry, settings.observe);
+  const listeners = new Set<Observer>();
+  const observe = recordTelemetry(telemetry, settings.observe, listeners);
   const backend = { clock, random, store, bucket, sender, visibility, observe };
   return {
     ...shared,
@@ -207,6 +218,7 @@ function createServices(shared: SharedParts, queues: readonly QueueDefinition[])
     topic,
     sendTargets,
     telemetry,
+    listeners,
     deployed,
     wakeUpQueue,
     backend,
@@ -225,6 +237,7 @@ function mapSendTargets(queues: readonly QueueDefinition[], topic: MemoryTopic) 
     for (const { name } of jobs) sendTargets.set(targets.commands(name), queue);
     sendTargets.set(queue.arn, queue);
     if (role === 'canary') sendTargets.set(targets.canary, queue);
+    if (role === 'postgres') sendTargets.set(targets.postgres, queue);
     if (role === 'canary' || role === 'job') sendTargets.set(toFunctionName(queue.name), queue);
   }
   return sendTargets;

@@ -1,12 +1,15 @@
 import { readDeadLetterReason } from '../batch/sqs-messages.ts';
 import { permanent } from '../core/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
+import type { Json } from '../core/json.ts';
+import { targets } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue, type Jsonable } from '../core/values.ts';
 import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import { type ReleaseRequest, storeReleaseRequest } from '../queue/release-request.ts';
 import type { LocalParts } from './assemble.ts';
+import { MemoryQueue } from './sqs/fifo-queue.ts';
 import { toMessageInput } from './sqs/queue-messages.ts';
 
 /** Lets a test send to one of your own queues and inspect it. */
@@ -28,6 +31,14 @@ export interface LocalQueue<In = unknown> {
   deadLetters(): readonly { group: string; body: string; code: string; reason: string }[];
   /** Requests the release of a group if it is parked. By default, all its messages are processed again. */
   release(group: string, request?: Partial<ReleaseRequest>): Promise<void>;
+}
+
+/** Returns the messages that wait where a target of `createPostgres` leads. @throws Failure `target-unknown` */
+export function listSentMessages({ sendTargets }: LocalParts, target: string) {
+  const queue = sendTargets.get(targets.outbox(target));
+  if (queue instanceof MemoryQueue)
+    return queue.messages().map(({ group, body }) => ({ group, body: JSON.parse(body) as Json }));
+  throw permanent('target-unknown', `the postgres of startLocal has no target "${target}"`);
 }
 
 export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | string): LocalQueue {

@@ -2,15 +2,18 @@ import type { SQSEvent } from 'aws-lambda';
 import type { HandlerFactory, SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
 import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
-import { canaryJobName, durations, targets } from '../core/resources.ts';
+import { canaryJobName, durations, postgresRelayLimits, targets } from '../core/resources.ts';
 import { type Duration, max, minutes, multiply } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { toQueueName } from '../definitions/definition.ts';
 import { type Job, wrapRun } from '../jobs/define/define-job.ts';
+import { describeJobs } from '../jobs/define/deployment.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
 import { canaryHandler } from '../outbox/canary.ts';
 import type { Backend } from '../ports/backend.ts';
+import type { PostgresDefinition } from '../postgres/create-postgres.ts';
+import { postgresRelayHandler } from '../postgres/relay.ts';
 import type { SharedParts } from './assemble.ts';
 import type { CreateHandler } from './compute/lambda-function.ts';
 import { recordSteps } from './recorder.ts';
@@ -18,7 +21,7 @@ import { MemoryQueue } from './sqs/fifo-queue.ts';
 
 /** A queue, and the handler and timeout of the function that will read it. */
 export interface QueueDefinition {
-  readonly role: 'job' | 'consumer' | 'user' | 'canary';
+  readonly role: 'job' | 'consumer' | 'user' | 'canary' | 'postgres';
   readonly runOn: 'lambda' | 'container';
   readonly queue: MemoryQueue;
   /** The jobs whose commands it receives. */
@@ -73,8 +76,36 @@ export function defineQueues(shared: SharedParts): readonly QueueDefinition[] {
     const canary = { name, timeout, role: 'canary', runOn: 'lambda' } as const;
     definitions.push(defineHandlerQueue(shared, canary, createCanaryHandler));
   }
+  if (settings.postgres) definitions.push(defineRelayQueue(shared, settings.postgres));
   checkUniqueNames(definitions.map(({ queue }) => queue.name));
   return definitions;
+}
+
+function defineRelayQueue(shared: SharedParts, postgres: PostgresDefinition): QueueDefinition {
+  const { clock, random, settings } = shared;
+  const name = `${targets.postgres}.fifo`;
+  const { timeout, visibility } = postgresRelayLimits;
+  const readDeployedJobs = async () => describeJobs(settings.jobs ?? []);
+  return {
+    ...createQueuePair(shared, name, timeout),
+    queue: new MemoryQueue({ clock, random, name, visibilityTimeout: visibility }),
+    role: 'postgres',
+    runOn: postgres.runOn,
+    timeout,
+    createHandler: (backend) => postgresRelayHandler(postgres, { ...backend, readDeployedJobs }),
+  };
+}
+
+/** Returns where a target of `createPostgres` leads: to the user's queue of that name, or else to one without a handler. */
+export function findTargetQueue(
+  shared: SharedParts,
+  definitions: readonly QueueDefinition[],
+  name: string,
+): MemoryQueue {
+  const own = definitions.find(
+    ({ role, queue }) => role === 'user' && toFunctionName(queue.name) === name,
+  );
+  return (own ?? createQueuePair(shared, `${name}.fifo`, defaultTimeout)).queue;
 }
 
 function defineHandlerQueue(

@@ -167,9 +167,14 @@ export function recordSteps(
 }
 
 /** Creates an observer that appends each event to `events`, and passes it on to the user's observer. */
-export function recordTelemetry(events: TelemetryEvent[], observer?: Observer): Observer {
+export function recordTelemetry(
+  events: TelemetryEvent[],
+  observer: Observer | undefined,
+  listeners: ReadonlySet<Observer>,
+): Observer {
   function record(event: TelemetryEvent): void {
     events.push(event);
+    for (const listener of listeners) listener(event);
     observer?.(event);
   }
   return Object.assign(record, { instrument: observer?.instrument });

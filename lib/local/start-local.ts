@@ -3,6 +3,7 @@
 import type { HandlerFactory } from '../batch/sqs-handler.ts';
 import { type Config, configNames } from '../config/config.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
+import type { Json } from '../core/json.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
@@ -21,7 +22,8 @@ import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.
 import { findScheduleDueTime, startRules } from './compute/rules.ts';
 import type { Faults, TriggeredFault } from './faults/faults.ts';
 import { createLocalJobs } from './local-jobs.ts';
-import { type LocalQueue, openLocalQueue } from './local-queue.ts';
+import { LocalPostgres } from './local-postgres.ts';
+import { type LocalQueue, listSentMessages, openLocalQueue } from './local-queue.ts';
 import { createLocalTables, type LocalTables } from './local-tables.ts';
 import { createTestClock } from './time/test-clock.ts';
 import { TimeDriver } from './time/time-driver.ts';
@@ -102,6 +104,11 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
   /** Returns the queue of a definition, or of one of the `handlers`. @throws Failure `queue-unknown` */
   queue<In = unknown>(queue: Queue<In> | Consumer | Queues): LocalQueue<In>;
   /**
+   * Returns the messages that the relay has sent to a target of `createPostgres` that has no handler here, oldest first.
+   * @throws Failure `target-unknown`
+   */
+  sentTo(target: string): readonly { readonly group: string; readonly body: Json }[];
+  /**
    * Lets time pass until no work is left. Gives up after `timeout` on the local clock, 24 hours by default.
    *
    * Retry delays and rates pass by themselves. Any other wait counts as work only when its time has come, and so does
@@ -134,7 +141,9 @@ type IdleResult =
 /**
  * Starts your jobs, consumers and queue handlers in memory, together with the relay and the other built-in functions.
  *
- * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice` or `schedule-invalid`, and any failure that a handler throws at start
+ * With `postgres`, its client must lead to a database for tests, such as PGlite, because the relay empties its outbox.
+ *
+ * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid` or `postgres-schema-missing`, and any failure that a handler throws at start
  * @example
  * await using local = await startLocal({ jobs: [greet] });
  * await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });
@@ -145,16 +154,20 @@ export async function startLocal<
   ClockKind extends 'manual' | 'real' = 'manual',
 >(settings: LocalSettings<Queues, ClockKind>): Promise<LocalEnvironment<Queues, ClockKind>> {
   checkSettingNames<object>('startLocal', settings, settingNames);
-  return startEnvironment(assembleParts(settings));
+  const parts = assembleParts(settings);
+  // Without this check, the relay would wait for a missing database until `runUntilIdle` gives up.
+  await settings.postgres?.['~database'].call('measure');
+  return startEnvironment(parts);
 }
 
 /** Starts the scheduled functions, and wraps the parts in the public interface. */
 export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
   parts: LocalParts,
 ): LocalEnvironment<Queues, ClockKind> {
-  const { backend, faults, store } = parts;
-  const driver = createTimeDriver(parts);
-  const clock = driver === undefined ? parts.clock : createManualClock(parts.clock, driver);
+  const { backend, faults, store, settings } = parts;
+  const postgres = settings.postgres && new LocalPostgres(parts, settings.postgres);
+  const driver = createTimeDriver(parts, postgres);
+  const clock = driver ? createManualClock(parts.clock, driver, postgres) : parts.clock;
   const rules = startRules(parts);
   return {
     backend,
@@ -163,7 +176,9 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
     queue: (queue) => openLocalQueue(parts, queue),
-    runUntilIdle: ({ timeout = hours(24) } = {}) => runUntilIdle(parts, driver, timeout),
+    sentTo: (target) => listSentMessages(parts, target),
+    runUntilIdle: ({ timeout = hours(24) } = {}) =>
+      runUntilIdle(parts, { driver, postgres }, timeout),
     events: (job) => findPublishedEvents(parts, job),
     telemetry: <K>(kind: K) =>
       parts.telemetry.filter(
@@ -173,6 +188,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
     triggeredFaults: () => faults.triggered,
     async [Symbol.asyncDispose]() {
       rules.close();
+      postgres?.close();
       parts.streamMapping.stop();
       parts.wakeUpMapping.stop();
       parts.wakeUpQueue.close();
@@ -191,35 +207,51 @@ function listBuiltInFunctions({ relay, sweeper, timer, waker, scheduler }: Local
 }
 
 /** Returns `undefined` for the real clock, which advances by itself. */
-function createTimeDriver(parts: LocalParts): TimeDriver | undefined {
+function createTimeDriver(
+  parts: LocalParts,
+  postgres: LocalPostgres | undefined,
+): TimeDriver | undefined {
   const { clock, activity } = parts;
   if (!(clock instanceof VirtualClock)) return undefined;
   const queueFunctions = [...parts.queueWorkers.values()].map(({ lambda }) => lambda);
   const functions = [...listBuiltInFunctions(parts), ...queueFunctions];
-  return new TimeDriver(clock, activity, (hasOpenResource) =>
-    functions.some((lambda) => lambda.isBusy(hasOpenResource)),
+  return new TimeDriver(
+    clock,
+    activity,
+    (hasOpenResource) => functions.some((lambda) => lambda.isBusy(hasOpenResource)),
+    postgres && (() => postgres.waitForStatements()),
   );
 }
 
-function createManualClock(clock: Clock, driver: TimeDriver): ManualClock {
-  return { ...createTestClock(clock), advance: (duration) => driver.advance(duration) };
+function createManualClock(
+  clock: Clock,
+  driver: TimeDriver,
+  postgres?: LocalPostgres,
+): ManualClock {
+  function advance(duration: Duration): Promise<void> {
+    postgres?.wakeRelay();
+    return driver.advance(duration);
+  }
+  return { ...createTestClock(clock), advance };
 }
 
 async function runUntilIdle(
   parts: LocalParts,
-  driver: TimeDriver | undefined,
+  { driver, postgres }: { driver: TimeDriver | undefined; postgres: LocalPostgres | undefined },
   timeout: Duration,
 ): Promise<IdleResult> {
   const { clock } = parts;
   const deadline = addDuration(clock.now(), timeout);
   parts.activity.timedOutWaits = 0;
+  postgres?.wakeRelay();
   for (;;) {
     await driver?.waitForHandlers();
-    if (!hasPendingRecords(parts) && findPendingWork(parts).next().done) return { kind: 'idle' };
+    if (!hasPendingRecords(parts) && findPendingWork(parts, postgres).next().done)
+      return { kind: 'idle' };
 
     if (driver === undefined) await clock.sleep(milliseconds(5));
     const hasTimeLeft = driver ? await driver.advanceToNextAlarm(deadline) : clock.now() < deadline;
-    if (!hasTimeLeft) return { kind: 'stuck', waiting: [...findPendingWork(parts)] };
+    if (!hasTimeLeft) return { kind: 'stuck', waiting: [...findPendingWork(parts, postgres)] };
   }
 }
 
@@ -230,7 +262,8 @@ function hasPendingRecords({ queueWorkers, streamMapping, store }: LocalParts): 
   );
 }
 
-function* findPendingWork(parts: LocalParts): Generator<string> {
+function* findPendingWork(parts: LocalParts, postgres?: LocalPostgres): Generator<string> {
+  yield* postgres?.findPendingWork() ?? [];
   for (const worker of parts.queueWorkers.values()) yield* describePendingMessages(parts, worker);
   yield* findPendingJobs(parts);
   for (const schedule of parts.schedules)

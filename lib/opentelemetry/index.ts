@@ -55,9 +55,12 @@ export function tracingObserver(settings: TracingSettings = {}): Observer {
   const instrument: Instrument = async (work, run) => {
     if (work.kind === 'invocation') return run();
     const span =
-      work.kind === 'submission'
-        ? startProducerSpan(tracer, work.job)
-        : startConsumerSpan(tracer, work, settings);
+      work.kind === 'message'
+        ? startConsumerSpan(tracer, work, settings)
+        : startProducerSpan(
+            tracer,
+            work.kind === 'send' ? work.target : targets.commands(work.job),
+          );
     const workContext = trace.setSpan(context.active(), span).setValue(workSpanKey, span);
     try {
       return await context.with(workContext, () => run(toTraceContext(span.spanContext())));
@@ -68,8 +71,7 @@ export function tracingObserver(settings: TracingSettings = {}): Observer {
   return Object.assign((event: TelemetryEvent) => recordOnSpan(event), { instrument });
 }
 
-function startProducerSpan(tracer: Tracer, jobName: string): Span {
-  const queue = targets.commands(jobName);
+function startProducerSpan(tracer: Tracer, queue: string): Span {
   const attributes = buildMessagingAttributes('create', 'aws.sqs', queue);
   return tracer.startSpan(`create ${queue}`, { kind: SpanKind.PRODUCER, attributes });
 }

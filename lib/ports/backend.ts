@@ -105,7 +105,7 @@ export type Instrument = (
   run: (trace?: TraceContext) => Promise<unknown>,
 ) => Promise<unknown>;
 
-/** An invocation, the processing of one message, or the submission of one job. */
+/** An invocation, the processing of one message, the submission of one job, or one call of `postgres.send`. */
 export type TracedWork = (
   | { readonly kind: 'invocation'; readonly requestId: string }
   | ({
@@ -115,6 +115,7 @@ export type TracedWork = (
     } & Readonly<MessageFields>)
   /** `job` is the name of the job's definition. */
   | { readonly kind: 'submission'; readonly job: string }
+  | { readonly kind: 'send'; readonly target: string }
 ) & {
   /** The trace context that an outer observer has given to this work. */
   readonly trace?: TraceContext | undefined;

@@ -18,7 +18,7 @@ import type { JobClient } from '../jobs/client/client.ts';
 import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
 import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
-import { type Permissions, requireUse } from '../tables/uses.ts';
+import { carryPermissions, type Permissions, requireUse } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
 import type { BatchHandler } from './handle-batch.ts';
 import type { MessageHandler } from './process-message.ts';
@@ -66,7 +66,7 @@ export interface QueueContext<in Used = never> extends HandlerContext {
 /** The setting `uses` of a queue, a consumer or a handler with a backend. */
 export interface UsesSetting<Used> {
   /**
-   * The tables that the code may read and write, and the jobs that it may reach. The compiler, the local runtime and
+   * The tables that the code may read and write, the jobs that it may reach, and your `postgres`. The compiler, the local runtime and
    * the function's permissions all follow this list.
    *
    * @default none
@@ -106,6 +106,7 @@ export function bindCode<Item, Used>(
     const answers = new AnswerTracker();
     const requests = new Requests();
     const returned = await call({
+      ...carryPermissions(permissions),
       signal: parent.signal,
       remaining: parent.remaining,
       context: parent.context,

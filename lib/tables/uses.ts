@@ -7,7 +7,15 @@ import type { Job } from '../jobs/define/define-job.ts';
 import { isTable, type Table } from './define-table.ts';
 
 /** What `uses` can list. */
-export type Usable = Job | Table;
+export type Usable = Job | Table | UsedPostgres;
+
+/** The result of `createPostgres`, as `uses` sees it. A config has only one. */
+export interface UsedPostgres {
+  readonly kind: 'postgres';
+  readonly name: 'postgres';
+}
+
+export const usedPostgres: UsedPostgres = { kind: 'postgres', name: 'postgres' };
 
 /**
  * `T` if `Used` has it. Otherwise it is a sentence, which the compiler shows in its error.
@@ -28,9 +36,21 @@ export type InUses<T, Used> = 0 extends 1 & T
 export interface Permissions {
   /** The subject of an error's message, such as `job "payout"`. */
   readonly owner: string;
+  /** The name of a consumer. */
+  readonly name?: string;
   /** A job is in its own list, since it may always start itself. */
   readonly uses: readonly Usable[];
 }
+
+const permissionsField = Symbol.for('lanekeeper.permissions');
+
+/** Returns a field for the argument of a job or a handler, by which `lanekeeper/postgres` finds their permissions. */
+export const carryPermissions = (permissions: Permissions): object => ({
+  [permissionsField]: permissions,
+});
+
+export const findPermissions = (argument: object): Permissions | undefined =>
+  Object(argument)[permissionsField];
 
 /**
  * @param owner - the subject of the error's message, such as `job "payout"`
@@ -39,7 +59,9 @@ export interface Permissions {
 export function checkUses(owner: string, uses: readonly unknown[] = []): readonly Usable[] {
   if (!Array.isArray(uses))
     throw settingFailure(`uses of ${owner} must be a list of tables and jobs, got ${typeof uses}`);
-  const index = uses.findIndex((used) => !isTable(used) && used?.kind !== 'job');
+  const index = uses.findIndex(
+    (used) => !isTable(used) && !['job', 'postgres'].includes(used?.kind),
+  );
   if (index < 0) return Object.freeze([...uses]);
   throw settingFailure(`uses[${index}] of ${owner} ${describeUnusable(uses[index])}`);
 }
@@ -49,8 +71,8 @@ function describeUnusable(value: unknown): string {
     return 'is undefined, probably because two files import each other. Describe one of their jobs with declareJob in a third file, and use that';
   const { kind, name } = Object(value);
   if (kind === 'queue')
-    return `is queue "${name}", but uses takes only tables and jobs. Make that work a job, or send to the queue with the AWS SDK`;
-  return `must be the result of defineTable, defineJob or declareJob, got ${typeof value === 'string' ? `the name "${value}"` : typeof value}`;
+    return `is queue "${name}", but uses takes no queues. Make that work a job, or send to the queue with the AWS SDK`;
+  return `must be the result of defineTable, defineJob, declareJob or createPostgres, got ${typeof value === 'string' ? `the name "${value}"` : typeof value}`;
 }
 
 /**
@@ -79,7 +101,8 @@ function notInUses(
   verb: string,
   advice: string,
 ): Failure {
-  return permanent('not-in-uses', `${owner} may not ${verb} ${kind} "${name}". ${advice}`, {
+  const used = kind === 'postgres' ? kind : `${kind} "${name}"`;
+  return permanent('not-in-uses', `${owner} may not ${verb} ${used}. ${advice}`, {
     facts: { [kind]: name },
   });
 }

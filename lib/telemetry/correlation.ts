@@ -64,7 +64,7 @@ function describeWork(work: TracedWork): Correlation {
   const parts = findTraceContext(work)?.trace.split('-');
   const traceIds = parts === undefined ? {} : { trace_id: parts[1] ?? '', span_id: parts[2] ?? '' };
   if (work.kind === 'invocation') return { ...traceIds, requestId: work.requestId };
-  if (work.kind === 'submission') return traceIds;
+  if (work.kind === 'submission' || work.kind === 'send') return traceIds;
   const { queue, groupId, messageId, sequenceNumber, attempt } = work;
   return { ...traceIds, queue, groupId, messageId, sequenceNumber, attempt };
 }

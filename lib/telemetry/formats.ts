@@ -8,7 +8,7 @@ export interface TelemetryFormat {
   readonly level: Level;
   readonly unit: 'Count' | 'Milliseconds';
   /** The field that has the metric's value. @default each event counts as 1 */
-  readonly value?: 'duration' | 'leaseExpiredFor' | 'count' | 'latency';
+  readonly value?: 'duration' | 'leaseExpiredFor' | 'count' | 'latency' | 'oldest';
   /** The field that has the metric's dimension. */
   readonly dimension?: 'queue' | 'job' | 'consumer' | 'projection' | 'target' | 'table';
 }
@@ -73,6 +73,9 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'publish-delayed': { level: 'warn', unit: 'Count', dimension: 'target' },
   'event-rejected': { level: 'error', unit: 'Count', dimension: 'target' },
   'event-late': { level: 'error', unit: 'Count', dimension: 'target' },
+  'outbox-measured': { level: 'debug', unit: 'Milliseconds', value: 'oldest' },
+  'outbox-held': { level: 'error', unit: 'Count', dimension: 'target' },
+  'outbox-relay-failed': { level: 'error', unit: 'Count' },
   'event-duplicate': { level: 'debug', unit: 'Count', dimension: 'consumer' },
   'event-stale': { level: 'debug', unit: 'Count', dimension: 'consumer' },
   'event-ignored': { level: 'debug', unit: 'Count', dimension: 'consumer' },

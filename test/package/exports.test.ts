@@ -32,8 +32,15 @@ it('exports at most 75 names from the root', () => {
   expect(names.length).toBeLessThanOrEqual(75);
 });
 
-it('exports at most 130 names from all entry points together', () => {
-  const names = files.flatMap(listExports);
+const postgres = './lib/postgres/index.ts';
+
+it('exports at most 13 names for PostgreSQL, of which seven are adapters', () => {
+  expect(listExports(postgres)).toContain('createPostgres');
+  expect(listExports(postgres).length).toBeLessThanOrEqual(13);
+});
+
+it('exports at most 130 names from all other entry points together', () => {
+  const names = files.filter((file) => file !== postgres).flatMap(listExports);
 
   expect(names).toEqual(expect.arrayContaining(['defineJob', 'Lanekeeper', 'tracingObserver']));
   expect(names.length).toBeLessThanOrEqual(130);

@@ -113,6 +113,16 @@ export const sampleEvents: {
   'events-replayed': { ...several, kind: 'events-replayed' },
   'orphans-collected': { ...several, kind: 'orphans-collected' },
   'jobs-deleted': { ...several, kind: 'jobs-deleted' },
+  'outbox-measured': { at: testTime(7), kind: 'outbox-measured', oldest: seconds(1), holds: 1 },
+  'outbox-held': {
+    at: testTime(7),
+    kind: 'outbox-held',
+    target: 'orders',
+    groupId: 'ada',
+    row: 'row-1',
+    failure,
+  },
+  'outbox-relay-failed': { at: testTime(7), kind: 'outbox-relay-failed', failure },
   'timer-failed': { at: testTime(7), kind: 'timer-failed', subject: job.job, failure },
   'ticks-skipped': {
     at: testTime(7),

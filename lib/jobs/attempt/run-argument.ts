@@ -3,6 +3,7 @@ import { copyArgument } from '../../core/copy-argument.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { checkContentType } from '../../ports/bucket.ts';
 import { createTables } from '../../tables/reader.ts';
+import { carryPermissions } from '../../tables/uses.ts';
 import { createChildSteps } from '../children/child-steps.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import { getPermissions } from '../define/get-definition.ts';
@@ -24,7 +25,9 @@ export function createRunArgument(
 ): Attempt<unknown> {
   const { job, backend, context: messageContext } = attempt;
   const progress = new ProgressWriter(attempt);
+  const permissions = getPermissions(definition);
   return {
+    ...carryPermissions(permissions),
     id: job.id,
     key: job.jobKey,
     groupId: job.groupId,
@@ -58,7 +61,7 @@ export function createRunArgument(
       return steps.commit(name, prepare, rest) as Promise<void>;
     },
     jobs: createAttemptClient(attempt, steps, definition, engine),
-    tables: createTables(backend, getPermissions(definition)),
+    tables: createTables(backend, permissions),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),

@@ -6,7 +6,7 @@ import type { Backend, DeployedJobs } from '../../ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../../ports/sender.ts';
 import { ignoreObserverErrors } from '../../telemetry/instrument.ts';
 import type { Engine } from '../follow-up/engine.ts';
-import { batchSends, failAll } from '../follow-up/send-batches.ts';
+import { batchSends, failAll, type Send } from '../follow-up/send-batches.ts';
 
 /** The relay has usually sent the message within this time, so a longer wait would only hold up the caller. */
 const timeout = milliseconds(500);
@@ -19,9 +19,13 @@ const pause = minutes(1);
 /** Creates the engine of a caller or a worker. Keep it for the life of the process, since it remembers failed targets. */
 export function createEngine(backend: Backend, deployed: DeployedJobs = {}): Engine {
   const { store, clock, random } = backend;
-  const sender = new EarlySender(backend);
-  const send = batchSends((target, messages) => sender.send(target, messages));
+  const send = createEarlySend(backend);
   return { store, clock, random, observe: ignoreObserverErrors(backend.observe), deployed, send };
+}
+
+export function createEarlySend(backend: Backend): Send {
+  const sender = new EarlySender(backend);
+  return batchSends((target, messages) => sender.send(target, messages));
 }
 
 /**

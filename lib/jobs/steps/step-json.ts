@@ -3,6 +3,9 @@
  * which `Promise.all` returns for each function that returns nothing. Such an item is written as the text "\0". A real
  * text that begins with this character gets a second one.
  */
+import { permanent } from '../../core/failure.ts';
+import { countBytes } from '../../core/json.ts';
+import { sizeLimits } from '../../core/resources.ts';
 import { checkValue, jsonFormat, type ValueFormat } from '../../core/values.ts';
 
 const mark = '\0';
@@ -12,14 +15,19 @@ const format: ValueFormat = {
   judge: (value) => value === undefined || jsonFormat.judge(value),
 };
 
-/** @throws Failure `step-not-json` */
+/** @throws Failure `step-not-json` or `step-too-large` */
 export function formatStepValue(name: string, value: unknown): string {
   const subject = `the value of step "${name}"`;
   checkValue(value, { code: 'step-not-json', subject, name: 'value', format });
-  return JSON.stringify(value, function (this: unknown, _, field: unknown) {
+  const json = JSON.stringify(value, function (this: unknown, _, field: unknown) {
     if (field === undefined && Array.isArray(this)) return mark;
     return isMarked(field) ? mark + field : field;
   });
+  if (countBytes(json) <= sizeLimits.stepValue) return json;
+  throw permanent(
+    'step-too-large',
+    `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
+  );
 }
 
 export function parseStepValue(json: string): unknown {

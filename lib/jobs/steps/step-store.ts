@@ -57,7 +57,7 @@ export class StepStore {
   /** Saves the value of a step, and returns it as later runs will get it. */
   async saveValue(name: string, rank: number, value: unknown): Promise<unknown> {
     if (value === undefined) return this.#saveStep(name, { rank });
-    const json = serializeValue(name, value);
+    const json = formatStepValue(name, value);
     const files = this.#attempt.listUploads().filter(({ key }) => json.includes(key));
     const place = await this.#placeValue(name, json);
     await this.#saveStep(name, { rank, ...place, ...(files.length > 0 && { files }) });
@@ -192,16 +192,6 @@ function measureStep(name: string, record: StepRecord): number {
 function measureWait({ name, record }: OpenWait): number {
   const bytes = countRowBytes({ [recordField('wait', name)]: { ...record } });
   return record.endedAt === undefined ? bytes + outcomeBytes : bytes;
-}
-
-/** @throws Failure `step-not-json` or `step-too-large` */
-function serializeValue(name: string, value: unknown): string {
-  const json = formatStepValue(name, value);
-  if (countBytes(json) <= sizeLimits.stepValue) return json;
-  throw permanent(
-    'step-too-large',
-    `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
-  );
 }
 
 function rowFullFailure(name: string): Failure {

@@ -9,6 +9,8 @@ export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
   return callingSandbox.run(gate, callHandler);
 }
 
+export const findCallingSandbox = (): FaultGate | undefined => callingSandbox.getStore();
+
 export function isInSandbox(): boolean {
   return callingSandbox.getStore() !== undefined;
 }

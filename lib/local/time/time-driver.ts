@@ -37,6 +37,7 @@ export class TimeDriver {
   readonly #clock: VirtualClock;
   readonly #activity: ActivityCounter;
   readonly #isBusy: () => boolean;
+  readonly #waitForDatabase: (() => Promise<boolean>) | undefined;
   /** How many open resources belong to other code. Timers are not counted, because they can end at any moment. */
   #unrelatedResources = countFilesAndSockets();
   readonly #timersOfJest = countTimersOfJest();
@@ -45,7 +46,9 @@ export class TimeDriver {
     clock: VirtualClock,
     activity: ActivityCounter,
     isBusy: (hasOpenResource: boolean) => boolean,
+    waitForDatabase?: () => Promise<boolean>,
   ) {
+    this.#waitForDatabase = waitForDatabase;
     this.#clock = clock;
     this.#activity = activity;
     this.#isBusy = () => isBusy(countFilesAndSockets() > this.#unrelatedResources);
@@ -68,7 +71,10 @@ export class TimeDriver {
   /** Waits until the handlers have done all that they can do at the current virtual time. */
   async waitForHandlers(): Promise<void> {
     do await this.#drainEventLoop();
-    while (this.#isBusy() && (await this.#waitForProgress()));
+    while (
+      (await this.#waitForDatabase?.()) ||
+      (this.#isBusy() && (await this.#waitForProgress()))
+    );
   }
 
   async #drainEventLoop(): Promise<void> {

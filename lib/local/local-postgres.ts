@@ -1,0 +1,129 @@
+// PostgreSQL is the one part of a local environment that is not in memory: the user's own client runs its statements.
+import { targets } from '../core/resources.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { addDuration, seconds } from '../core/time.ts';
+import type { PostgresDefinition } from '../postgres/create-postgres.ts';
+import type { Host } from '../postgres/database.ts';
+import { wakeUpGroup } from '../postgres/waker.ts';
+import type { LocalParts } from './assemble.ts';
+import type { FaultGate } from './faults/fault-gate.ts';
+import { findCallingSandbox } from './time/test-clock.ts';
+import { hostTimers } from './time/time-driver.ts';
+import { AlarmSet } from './time/virtual-clock.ts';
+
+/** For this long in real time, the clock waits for a database that shows no progress. */
+const maxWait = seconds(5);
+
+/** Connects `postgres` to a local environment until `close`: to its clock, its queues and its faults. */
+export class LocalPostgres {
+  readonly #parts: LocalParts;
+  readonly #postgres: PostgresDefinition;
+  readonly #alarms: AlarmSet;
+  readonly #host: Host;
+  readonly #formerHost: Host;
+  /** The open statements and transactions, each with its worker. Those of the test itself have none. */
+  readonly #open = new Set<{ readonly gate: FaultGate | undefined }>();
+  #lastProgress = 0;
+  /** Why the outbox may have rows. It is `undefined` once the relay has found it empty. */
+  #backlog: string | undefined;
+  #isScheduled = false;
+
+  constructor(parts: LocalParts, postgres: PostgresDefinition) {
+    const database = postgres['~database'];
+    this.#parts = parts;
+    this.#postgres = postgres;
+    this.#alarms = new AlarmSet(parts.clock);
+    this.#formerHost = database.host;
+    this.#host = {
+      backend: parts.backend,
+      run: (work) => this.#run(work),
+      onSend: () => this.#noteBacklog('a message was sent'),
+    };
+    database.host = this.#host;
+    parts.listeners.add((event) => this.#observe(event));
+  }
+
+  /** Acts like the schedule. The test may have committed rows through another client or process. */
+  wakeRelay(): void {
+    const { sendTargets, random } = this.#parts;
+    const wakeUp = { body: '{}', group: wakeUpGroup, dedupId: random.ulid() };
+    sendTargets.get(targets.postgres)?.send(wakeUp);
+  }
+
+  *findPendingWork(): Generator<string> {
+    if (this.#backlog !== undefined) yield `postgres: the outbox is not empty: ${this.#backlog}`;
+  }
+
+  /** Waits until the workers' statements have ended, so that no time passes during them. Returns whether it had to. */
+  async waitForStatements(): Promise<boolean> {
+    const hasToWait = this.#canProgress();
+    while (this.#canProgress()) await hostTimers.sleepBriefly();
+    return hasToWait;
+  }
+
+  close(): void {
+    const database = this.#postgres['~database'];
+    if (database.host === this.#host) database.host = this.#formerHost;
+    this.#alarms.close();
+  }
+
+  /** A transaction that waits for the clock may hold the lock or the only connection that the others need. */
+  #canProgress(): boolean {
+    if (this.#open.size === 0 || hostTimers.now() - this.#lastProgress > maxWait) return false;
+    return [...this.#open].every(({ gate }) => gate && isAwake(gate));
+  }
+
+  async #run<T>(work: (killed?: Promise<never>) => Promise<T>): Promise<T> {
+    const gate = findCallingSandbox();
+    await gate?.pass([], 'before');
+    const { killed, stopWatching } = watchForKill(gate);
+    const operation = { gate };
+    this.#open.add(operation);
+    this.#lastProgress = hostTimers.now();
+    try {
+      return await work(killed);
+    } finally {
+      stopWatching();
+      this.#open.delete(operation);
+      this.#lastProgress = hostTimers.now();
+      await gate?.pass([], 'after');
+    }
+  }
+
+  #observe(event: TelemetryEvent): void {
+    if (event.kind === 'outbox-held' || event.kind === 'outbox-relay-failed')
+      this.#noteBacklog(
+        `the relay last failed with ${event.failure.code}: ${event.failure.message}`,
+      );
+    if (event.kind !== 'outbox-measured') return;
+    if (event.oldest === 0) this.#backlog = undefined;
+    else this.#noteBacklog(this.#backlog ?? 'it has held rows');
+  }
+
+  /** The schedule runs only while the outbox may have rows, so that days without any pass at no cost. */
+  #noteBacklog(reason: string): void {
+    this.#backlog = reason;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#alarms.add(addDuration(this.#parts.clock.now(), this.#postgres.interval), () => {
+      this.#isScheduled = false;
+      if (this.#backlog === undefined) return;
+      this.wakeRelay();
+      this.#noteBacklog(this.#backlog);
+    });
+  }
+}
+
+/** The transaction of a dead worker is being rolled back. */
+const isAwake = ({ state, sleepingMocks }: FaultGate): boolean =>
+  state === 'dead' || (state === 'open' && sleepingMocks === 0);
+
+function watchForKill(gate: FaultGate | undefined) {
+  let stopWatching = (): void => {};
+  const killed = new Promise<never>((_, reject) => {
+    if (gate) stopWatching = gate.onKill(() => reject(new Error(`${gate.name} crashed`)));
+  });
+  // Only a transaction looks at it.
+  killed.catch(() => {});
+  return { killed, stopWatching };
+}

@@ -1,0 +1,256 @@
+import type { HandlerPromise, RetryLaterAnswer } from '../batch/answers.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
+import { resolveFunctionSettings } from '../core/function-settings.ts';
+import { checkKeyText, isName } from '../core/ids.ts';
+import { isSchema, type Schema } from '../core/schema.ts';
+import { checkSettingNames } from '../core/setting-names.ts';
+import { type Duration, days, formatDuration, minutes } from '../core/time.ts';
+import type { Jsonable } from '../core/values.ts';
+import type { HandlerContext } from '../invocation/handler-context.ts';
+import type { Attempt, Job, JobRequest, TypesOf } from '../jobs/define/define-job.ts';
+import type { Backend, TracedWork } from '../ports/backend.ts';
+import { type UsedPostgres, usedPostgres } from '../tables/uses.ts';
+import { instrument } from '../telemetry/instrument.ts';
+import type { PostgresAdapter } from './adapters.ts';
+import { Database } from './database.ts';
+import { createOnceHandler } from './handle-once.ts';
+import { Inbox, toSqlKey } from './inbox.ts';
+import { createJobRow, createMessageRow, jobsTarget } from './outbox-rows.ts';
+import { runSqlStep } from './step.ts';
+import { Transactions } from './transactions.ts';
+import { Waker } from './waker.ts';
+
+/**
+ * Connects your PostgreSQL client to lanekeeper. Call it once, at module level, and put the result into your config.
+ *
+ * @throws Failure `setting-unknown` or `setting-invalid`
+ * @example
+ * import { createPostgres, fromPrisma } from 'lanekeeper/postgres';
+ *
+ * export const postgres = createPostgres({ connect: () => fromPrisma(prisma), targets: { orders: Order } }, onAws());
+ */
+export function createPostgres<Tx, Targets extends TargetSchemas = Record<never, never>>(
+  settings: PostgresSettings<Tx, Targets>,
+  backend: Backend,
+): Postgres<Tx, Targets> {
+  const { schemas, interval, runOn } = resolveSettings(settings, backend);
+  const database = new Database(settings.connect, backend);
+  const waker = new Waker(() => database.host.backend);
+  const transactions = new Transactions(database, waker);
+  const inbox = new Inbox(database, transactions);
+
+  /** Inserts a row in a span, so that its message or job carries the caller's trace. */
+  function insertRow(tx: Tx, method: string, work: TracedWork, creating: Promise<object>) {
+    return instrument(
+      database.host.backend.observe,
+      () => work,
+      (trace) => {
+        const request = creating.then((row) => ({ ...row, trace: JSON.stringify(trace) }));
+        return transactions.call<string>(tx, method, 'send', request);
+      },
+    );
+  }
+
+  const postgres: Record<keyof Postgres, unknown> = {
+    ...usedPostgres,
+    targets: [...schemas.keys()],
+    interval,
+    runOn,
+    '~database': database,
+    transaction: (work: (tx: Tx) => unknown) =>
+      transactions.run(async (tx) => {
+        const result = await transactions.runCode(tx, () => work(tx));
+        // This statement fails if `work` has caught an SQL error, after which COMMIT would roll back in silence.
+        await database.callIn(tx, 'version');
+        return result;
+      }),
+    send(tx: Tx, target: string, message: { group: string; body: unknown }) {
+      const row = createMessageRow(schemas, target, message);
+      return insertRow(tx, 'postgres.send', { kind: 'send', target }, row);
+    },
+    submit(tx: Tx, job: Job, request: JobRequest<unknown>) {
+      const row = createJobRow(job, request);
+      return insertRow(tx, 'postgres.submit', { kind: 'submission', job: job?.name }, row);
+    },
+    wake: () => waker.wake(),
+    handleOnce: createOnceHandler.bind(undefined, inbox as Inbox<unknown>),
+    advanceVersion(tx: Tx, key: string, version: number) {
+      const request = checkVersion(key, version);
+      return transactions.call(tx, 'postgres.advanceVersion', 'advance_version', request);
+    },
+    step: (job: Attempt<unknown>, name: string, work: (tx: Tx) => unknown) =>
+      runSqlStep(inbox, job, name, work),
+  };
+  return Object.freeze(postgres) as Postgres<Tx, Targets>;
+}
+
+/** The schemas of the bodies that `send` accepts, by the name of their target. */
+type TargetSchemas = Readonly<Record<string, Schema<unknown, unknown>>>;
+
+/** Options of {@link createPostgres}. */
+export interface PostgresSettings<Tx, Targets> {
+  /**
+   * Returns the adapter for your client, such as `fromPrisma(prisma)`. It runs at the first statement of a process, and
+   * again after it has failed. So it may fetch a secret, and loading the config needs no database.
+   */
+  readonly connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>;
+  /**
+   * Where `send` can send to, with the schema of each body. A target goes to the config's queue of the same name. Give
+   * any other its queue, topic or bus in the `targets` of the construct.
+   *
+   * @default none
+   */
+  readonly targets?: Targets;
+  /**
+   * How often a schedule wakes the relay, in whole minutes up to a day. A message waits this long if its own wake-up is
+   * lost. Raise it for a database that should pause while it is idle.
+   *
+   * @default minutes(1)
+   */
+  readonly interval?: Duration;
+  /** With `'container'`, the relay has no Lambda function. Your own process runs it with `startWorker`. @default 'lambda' */
+  readonly runOn?: 'lambda' | 'container';
+}
+
+/** What the config and the relay need of {@link Postgres}. */
+export interface PostgresDefinition extends UsedPostgres {
+  /** The names of the targets. */
+  readonly targets: readonly string[];
+  readonly interval: Duration;
+  readonly runOn: 'lambda' | 'container';
+  /** Only for lanekeeper's own use. @hidden */
+  readonly '~database': Database;
+}
+
+/**
+ * The result of {@link createPostgres}. `Tx` is the type of your client's transactions.
+ *
+ * Its methods throw the Failure `postgres-schema-missing` or `postgres-forbidden` until the schema is applied and granted.
+ * Handlers and jobs wait for that, as they do while the database is down.
+ */
+export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefinition {
+  /**
+   * Runs `work` in a transaction of your client, and wakes the relay if it has sent something.
+   *
+   * @throws Failure `sql-error-ignored` if `work` has caught an SQL error, because PostgreSQL then rolls everything back
+   */
+  transaction<T>(work: (tx: Tx) => PromiseLike<T>): Promise<T>;
+  /**
+   * Adds a message to the outbox, and returns the id of its row. It is delivered at least once if `tx` commits, and
+   * otherwise never. Messages of one target and group first arrive in the order of their commits.
+   *
+   * `tx` may also be a transaction that you have opened yourself. Then call {@link wake} after its commit.
+   *
+   * @throws Failure `transaction-missing`, `target-unknown`, `group-id-invalid`, `body-invalid` or `body-too-large`
+   */
+  send<Name extends keyof Targets & string, Body extends BodyOf<Targets[Name]>>(
+    tx: Tx,
+    target: Name,
+    message: {
+      /** Any text of up to 1,024 bytes. If SQS wouldn't accept it as a `MessageGroupId`, a hash stands in for it. */
+      readonly group: string;
+      /** Up to 255 KB of JSON. */
+      readonly body: Body & Jsonable<Body>;
+    },
+  ): Promise<string>;
+  /**
+   * Adds a job to the outbox, as {@link send} does a message. Jobs of one group run in the order of their commits.
+   *
+   * `jobs.get` finds the job only once the relay has submitted it. If its key exists with another input, the relay holds
+   * its group until you drop the row.
+   *
+   * @throws Failure `transaction-missing`, or that of `jobs.submit` for an invalid request
+   */
+  submit<J extends Job>(tx: Tx, job: J, request: JobRequest<TypesOf<J>['in']>): Promise<string>;
+  /**
+   * Tells the relay to read the outbox now. Without this call, it does so within `interval`.
+   *
+   * It waits at most 500 ms and never throws. In a process that wasn't given the relay's queue, it does nothing.
+   */
+  wake(): Promise<void>;
+  /**
+   * Creates a `handle` for a queue or a consumer, whose SQL in `tx` commits once for each message, however often that
+   * arrives. An error or `retryLater` rolls it back. List `postgres` in `uses`.
+   *
+   * @param consumer - the name under which the inbox keeps the processed ids, for 36 days. Don't change it
+   * @throws Failure `setting-invalid`. A message fails with `sql-error-ignored` if `handle` has caught an SQL error
+   */
+  handleOnce<Item, Context extends HandlerContext>(
+    consumer: string,
+    handle: (
+      message: Item,
+      context: Omit<Context, 'done'> & { readonly tx: Tx },
+    ) => HandlerPromise<AnswerIn<Context>>,
+    settings?: {
+      /** Messages with the same id are duplicates. @default the id of the outbox's row, of the event, or of the SQS message */
+      readonly id?: (message: Item) => string;
+    },
+  ): (message: Item, context: Context) => HandlerPromise<AnswerIn<Context>>;
+  /**
+   * Returns whether `version` is higher than any before it for this key, and locks the key until the commit. Use it to
+   * ignore a snapshot that arrives late, even after its row was deleted. It is wrong for increments, which all count.
+   *
+   * @throws Failure `transaction-missing`, `key-invalid` or `version-invalid`
+   */
+  advanceVersion(tx: Tx, key: string, version: number): Promise<boolean>;
+  /**
+   * A step of a job whose SQL commits at most once, and has committed if the step returns. Otherwise it is like
+   * `job.step`. List `postgres` in `uses`.
+   *
+   * Once a step of a new attempt has committed, no earlier attempt can commit one. Until then, a worker that has lost
+   * the job still can, and the new attempt adopts that step's value. The SQL stays if the job fails or is cancelled later.
+   */
+  step<T, Notifications>(
+    job: Attempt<unknown, UsedPostgres, Notifications>,
+    name: string,
+    work: ((tx: Tx) => PromiseLike<T>) &
+      ([T] extends [Jsonable<T, void>] ? unknown : 'the value of a step must survive JSON'),
+  ): Promise<T>;
+}
+
+/** The JSON that a target's schema accepts. */
+type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;
+
+/** What a handler may return besides nothing. Without a backend it has no `retryLater`. */
+type AnswerIn<Context> = 'retryLater' extends keyof Context ? RetryLaterAnswer : never;
+
+function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, backend: Backend) {
+  const names = { connect: true, targets: true, interval: true, runOn: true } as const;
+  checkSettingNames('createPostgres', settings, names);
+  const { connect, targets = {}, interval = minutes(1), runOn = 'lambda' } = settings;
+  if (typeof connect !== 'function')
+    throw settingFailure(
+      `connect of createPostgres must be a function, as in () => fromPg(pool), got ${typeof connect}`,
+    );
+  if (backend?.clock === undefined)
+    throw settingFailure('createPostgres needs a backend: pass onAws() as its second argument');
+  if (!(interval >= minutes(1) && interval <= days(1) && interval % minutes(1) === 0))
+    throw settingFailure(
+      `interval of createPostgres must be whole minutes from minutes(1) to days(1), got ${formatDuration(interval)}`,
+    );
+  resolveFunctionSettings('createPostgres', { runOn });
+  for (const [name, schema] of Object.entries(targets)) checkTarget(name, schema);
+  return { schemas: new Map(Object.entries(targets)), interval, runOn };
+}
+
+function checkTarget(name: string, schema: unknown): void {
+  if (name === jobsTarget)
+    throw settingFailure(`the target "${name}" is reserved for postgres.submit. Rename yours`);
+  if (!isName(name))
+    throw settingFailure(
+      `the name of a target must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name)}`,
+    );
+  if (!isSchema(schema))
+    throw settingFailure(
+      `targets.${name} of createPostgres must be the schema of its bodies, for example from Zod, got ${Object(schema).kind ?? typeof schema}`,
+    );
+}
+
+async function checkVersion(key: string, version: number): Promise<object> {
+  checkKeyText(key, 'key-invalid', 'the key of postgres.advanceVersion');
+  if (Number.isSafeInteger(version)) return { key: toSqlKey(key), version };
+  throw permanent(
+    'version-invalid',
+    `the version of postgres.advanceVersion must be an integer, got the ${typeof version} ${String(version)}`,
+  );
+}

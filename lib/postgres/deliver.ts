@@ -1,0 +1,108 @@
+// Sends the rows of one read: the groups in parallel, and the rows of each group one after the other.
+import { classifyOwnError } from '../core/classify/classify-own-error.ts';
+import { escapeControlCharacters } from '../core/control-characters.ts';
+import type { InvocationScope } from '../core/invocation-scope.ts';
+import { toWellFormed } from '../core/json.ts';
+import { targets } from '../core/resources.ts';
+import { createEngine } from '../jobs/client/early-send.ts';
+import type { CheckedRequest } from '../jobs/client/job-request.ts';
+import { createDraft, submitJob } from '../jobs/client/submit.ts';
+import { readDeployedJobs } from '../jobs/define/deployment.ts';
+import { type Engine, sendIfQueued } from '../jobs/follow-up/engine.ts';
+import { Publisher } from '../outbox/publisher.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { SendResult } from '../ports/sender.ts';
+import { jobsTarget, type OutboxRow, readTrace, toOutgoingMessage } from './outbox-rows.ts';
+
+/** Sends one row, and never rejects. */
+export type SendRow = (row: OutboxRow) => Promise<SendResult>;
+
+/** A row that failed. Its group waits behind it, or its whole target if `group` is empty. */
+export interface Hold {
+  readonly id: string;
+  readonly target: string;
+  readonly group: string;
+  readonly kind: 'outage' | 'refused';
+  readonly reason: string;
+}
+
+/** Returns the rows that their targets have confirmed, and the holds for those that they have not. */
+export async function deliverGroups(
+  groups: Iterable<readonly OutboxRow[]>,
+  sendRow: SendRow,
+): Promise<{ readonly sent: readonly OutboxRow[]; readonly holds: readonly Hold[] }> {
+  const sent: OutboxRow[] = [];
+  const holds: Hold[] = [];
+  async function deliverGroup(rows: readonly OutboxRow[]): Promise<void> {
+    for (const row of rows) {
+      const result = await sendRow(row);
+      if (result.kind !== 'sent') return void holds.push(createHold(row, result));
+      sent.push(row);
+    }
+  }
+  await Promise.all([...groups].map(deliverGroup));
+  return { sent, holds: mergeOutages(holds, sent) };
+}
+
+function createHold(
+  { id, target, group }: OutboxRow,
+  { kind, reason }: Pick<Hold, 'kind' | 'reason'>,
+): Hold {
+  // A reason can quote anything, and PostgreSQL refuses some characters.
+  const text = escapeControlCharacters(toWellFormed(reason.slice(0, 1_000)));
+  return { id, target, group, kind, reason: text };
+}
+
+/**
+ * Holds a whole target if it took nothing, and several groups found it down. Otherwise the relay would try each of
+ * perhaps thousands of groups. One group is no proof, because the error may come from its row.
+ */
+function mergeOutages(holds: readonly Hold[], sent: readonly OutboxRow[]): readonly Hold[] {
+  return [...new Set(holds.map(({ target }) => target))].flatMap((target) => {
+    const own = holds.filter((hold) => hold.target === target);
+    const [first, second] = own.filter(({ kind }) => kind === 'outage');
+    const isDown = first && second && !sent.some((row) => row.target === target);
+    return isDown ? [{ ...first, group: '' }] : own;
+  });
+}
+
+/** Returns a function that gives each invocation its {@link SendRow}. Nothing is sent once the scope has closed. */
+export function prepareSends(backend: Backend): (scope: InvocationScope) => SendRow {
+  const publisher = new Publisher(backend);
+  // A deployment without jobs has no settings for the engine, so only the first submission creates it.
+  let engine: Engine | undefined;
+  async function submit(row: OutboxRow, scope: InvocationScope): Promise<SendResult> {
+    engine ??= createEngine(backend, await readDeployedJobs(backend)());
+    return submitRow(backend, { ...engine, scope }, row);
+  }
+  return (scope) => {
+    const send = publisher.open(scope);
+    return (row) =>
+      row.target === jobsTarget
+        ? submit(row, scope).catch(toSendResult)
+        : send(targets.outbox(row.target), toOutgoingMessage(row));
+  };
+}
+
+/** A job that exists already counts as sent, since an earlier try or another relay may have created it. */
+async function submitRow(
+  backend: Backend,
+  engine: Engine & { readonly scope: InvocationScope },
+  row: OutboxRow,
+): Promise<SendResult> {
+  const request: CheckedRequest = JSON.parse(row.body);
+  if (!Object.hasOwn(engine.deployed, request.kind)) {
+    const reason = `job "${request.kind}" is not deployed. Add it to the jobs of the config`;
+    return { kind: 'refused', reason };
+  }
+  const draft = await createDraft(backend, request, { trace: readTrace(row), scope: engine.scope });
+  const { kind, job } = await submitJob(engine, draft);
+  if (kind === 'created') await sendIfQueued(engine, job);
+  return { kind: 'sent' };
+}
+
+function toSendResult(error: unknown): SendResult {
+  const { kind, failure } = classifyOwnError(error);
+  const reason = `${failure.code}: ${failure.message}`;
+  return { kind: kind === 'outage' ? 'outage' : 'refused', reason };
+}

@@ -1,0 +1,84 @@
+import { transient } from '../core/failure.ts';
+import { formatIsoTime, type Instant } from '../core/time.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Database } from './database.ts';
+import { deliverGroups, type SendRow } from './deliver.ts';
+import type { OutboxRow } from './outbox-rows.ts';
+
+/** What one read returns at most. It may exceed `bytes` by its last row. */
+const limits = { rows: 500, rowsPerGroup: 10, bytes: 4 * 1024 * 1024 } as const;
+
+/** A read has to step over the rows of skipped groups, so it gets slower with each. */
+const maxSkippedGroups = 100;
+
+interface Read {
+  readonly rows: readonly OutboxRow[];
+  /** Whether one of the limits has left rows out. */
+  readonly hasMore: boolean;
+  /** When the first hold ends. */
+  readonly nextRetry: Instant | null;
+}
+
+/** `empty`: the outbox has no row that can be sent before `nextRetry`. */
+export type PassResult =
+  | { readonly kind: 'busy' }
+  | { readonly kind: 'empty'; readonly nextRetry: Instant | undefined };
+
+/**
+ * Moves rows from the outbox to their targets: it reads the oldest ones, sends them, and deletes those that arrived.
+ *
+ * It has no cursor, lease or lock. Every pass starts each group at its oldest row, and sends a row only after the one
+ * before it was confirmed. So any number of relays can run at once, or stop anywhere. They only send duplicates.
+ */
+export class Drain {
+  readonly #database: Database;
+  readonly #backend: Pick<Backend, 'clock' | 'observe'>;
+  readonly #sendRow: SendRow;
+  /** Busy groups sit out the next reads, so that the groups behind their rows get a turn. */
+  #skipped: readonly string[] = [];
+
+  constructor(database: Database, backend: Pick<Backend, 'clock' | 'observe'>, sendRow: SendRow) {
+    this.#database = database;
+    this.#backend = backend;
+    this.#sendRow = sendRow;
+  }
+
+  /** @throws the errors of the database */
+  async runPass(): Promise<PassResult> {
+    const skip = this.#skipped;
+    const read = await this.#database.call<Read>('read', { now: this.#formatNow(), skip, limits });
+    const groups = groupRows(read.rows);
+    const busy = [...groups].filter(([, rows]) => rows.length === limits.rowsPerGroup);
+    const skipsMore = read.hasMore && busy.length > 0 && skip.length < maxSkippedGroups;
+    this.#skipped = skipsMore ? [...skip, ...busy.map(([key]) => key)] : [];
+
+    if (groups.size > 0) await this.#deliver(groups.values());
+    if (groups.size > 0 || skip.length > 0) return { kind: 'busy' };
+    return { kind: 'empty', nextRetry: read.nextRetry ?? undefined };
+  }
+
+  async #deliver(groups: Iterable<readonly OutboxRow[]>): Promise<void> {
+    const { clock, observe } = this.#backend;
+    const { sent, holds } = await deliverGroups(groups, this.#sendRow);
+    const report = { now: this.#formatNow(), sent: sent.map(({ id }) => id), failed: holds };
+    await this.#database.call('finish', report);
+    for (const { id, target, group, kind, reason } of holds) {
+      const failure = transient(kind, reason);
+      observe({ kind: 'outbox-held', at: clock.now(), target, groupId: group, row: id, failure });
+    }
+  }
+
+  #formatNow(): string {
+    return formatIsoTime(this.#backend.clock.now());
+  }
+}
+
+/** The keys are those that the SQL function `read` compares with `skip`. */
+function groupRows(rows: readonly OutboxRow[]): ReadonlyMap<string, readonly OutboxRow[]> {
+  const groups = new Map<string, OutboxRow[]>();
+  for (const row of rows) {
+    const key = `${row.target} ${row.group}`;
+    groups.set(key, [...(groups.get(key) ?? []), row]);
+  }
+  return groups;
+}

@@ -1,0 +1,93 @@
+import { Failure, permanent } from '../core/failure.ts';
+import { toMessageGroupId } from '../core/ids.ts';
+import { durations } from '../core/resources.ts';
+import { minutes } from '../core/time.ts';
+import type { HandlerContext } from '../invocation/handler-context.ts';
+import type { Database } from './database.ts';
+import type { Transactions } from './transactions.ts';
+
+/** Identifies work that may commit only once. */
+export interface InboxEntry {
+  readonly consumer: string;
+  readonly id: string;
+  /** The fencing token of a job's attempt. */
+  readonly generation?: number;
+}
+
+type Entered =
+  | { readonly kind: 'first'; readonly transaction: string }
+  | { readonly kind: 'duplicate'; readonly result: string | null }
+  | { readonly kind: 'superseded' };
+
+/** The server ends a transaction that has been idle for this long, however much time its handler has left. */
+const maxIdleTime = minutes(5);
+
+/** A process deletes old rows after its first transaction, and then after this many. */
+const transactionsPerCleanUp = 100;
+
+/** Turns any text into a short key that PostgreSQL can store and index. A plain one stays as it is. */
+export const toSqlKey: (text: string) => string = toMessageGroupId;
+
+/** Runs transactions that commit at most once, by writing a row of the table `inbox` in each. */
+export class Inbox<Tx> {
+  readonly #database: Database<Tx>;
+  readonly #transactions: Transactions<Tx>;
+  #count = 0;
+
+  constructor(database: Database<Tx>, transactions: Transactions<Tx>) {
+    this.#database = database;
+    this.#transactions = transactions;
+  }
+
+  /**
+   * Runs `code` in a transaction, unless one for this entry has committed before. Returns the text that the code of the
+   * committed transaction returned.
+   *
+   * @throws Failure `superseded` if a transaction of a higher generation has committed
+   */
+  async runOnce(
+    { consumer, id, generation }: InboxEntry,
+    context: Pick<HandlerContext, 'signal' | 'remaining'>,
+    code: (tx: Tx) => Promise<string | undefined>,
+  ): Promise<string | undefined> {
+    const database = this.#database;
+    const key = { consumer, id: toSqlKey(id) };
+    const result = await this.#transactions.run(async (tx) => {
+      const timeout = Math.ceil(Math.min(context.remaining() + durations.gracePeriod, maxIdleTime));
+      const entered = await database.callIn<Entered>(tx, 'enter', { ...key, generation, timeout });
+      if (entered.kind === 'superseded') throw supersededFailure(id);
+      if (entered.kind === 'duplicate') return entered.result ?? undefined;
+
+      // `enter` may have waited for a lock until the time was up.
+      context.signal.throwIfAborted();
+      const result = await this.#transactions.runCode(tx, () => code(tx));
+      // If the code has caught an SQL error, PostgreSQL answers COMMIT with a rollback, which most clients report as
+      // success. One more statement brings that error to light.
+      const { transaction } = entered;
+      if (!(await database.callIn(tx, 'leave', { ...key, transaction, result })))
+        throw endedFailure();
+      context.signal.throwIfAborted();
+      return result;
+    });
+    await this.#cleanUp();
+    return result;
+  }
+
+  async #cleanUp(): Promise<void> {
+    if (this.#count++ % transactionsPerCleanUp !== 0) return;
+    // The work is committed, so an error must not fail it. The next clean-up deletes the same rows.
+    await this.#database.call('expire', { retention: durations.recordRetention }).catch(() => {});
+  }
+}
+
+function supersededFailure(step: string): Failure {
+  const message = `this attempt can't run step "${step}" any more: another worker has taken over its job`;
+  return new Failure('superseded', message, { action: 'retry-uncounted' });
+}
+
+function endedFailure(): Failure {
+  return permanent(
+    'transaction-ended',
+    'the code has committed or rolled back tx itself. Return to commit, and throw to roll back',
+  );
+}

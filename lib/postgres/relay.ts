@@ -1,0 +1,138 @@
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { parseSqsEvent } from '../batch/sqs-messages.ts';
+import { classifyError } from '../core/classify/classify-error.ts';
+import { settingFailure, unavailable } from '../core/failure.ts';
+import type { InvocationScope } from '../core/invocation-scope.ts';
+import { postgresRelayLimits, targets } from '../core/resources.ts';
+import {
+  addDuration,
+  type Duration,
+  elapsed,
+  type Instant,
+  milliseconds,
+  min,
+  multiply,
+  seconds,
+} from '../core/time.ts';
+import { traceInvocation } from '../invocation/handler.ts';
+import { getRemainingTime } from '../invocation/handler-context.ts';
+import { findWorkerLink } from '../invocation/worker-link.ts';
+import type { Backend } from '../ports/backend.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { PostgresDefinition } from './create-postgres.ts';
+import type { Database } from './database.ts';
+import { prepareSends } from './deliver.ts';
+import { Drain } from './drain.ts';
+import { Waker } from './waker.ts';
+
+const timing = {
+  /** The time at the end of an invocation in which no pass begins. */
+  margin: seconds(4),
+  /** How long the relay reads on after a wake-up: the second whose other wake-ups were dropped, and one for skewed clocks. */
+  linger: seconds(2),
+  pauseWhileLingering: milliseconds(100),
+  /** The next wake-ups wait behind this invocation, so it keeps reading until a hold ends. */
+  pauseBeforeRetry: seconds(1),
+} as const;
+
+/**
+ * Creates the relay, which moves the rows of the outbox to their targets. It is the handler of a FIFO queue of
+ * wake-ups, on Lambda or under `startWorker`. `Lanekeeper` and `lanekeeper build` generate its entry for you.
+ *
+ * An invocation starts no new work after 25 seconds. It reports errors and never fails a wake-up, because that would
+ * hold up the next ones.
+ *
+ * @param backend - by default that of `postgres`
+ * @throws Failure `setting-invalid` unless it gets the result of `createPostgres`
+ * @example
+ * export const handler = postgresRelayHandler(postgres);
+ */
+export function postgresRelayHandler(postgres: PostgresDefinition, backend?: Backend): SqsHandler {
+  const database = postgres?.['~database'];
+  if (database === undefined)
+    throw settingFailure(
+      `postgresRelayHandler needs the result of createPostgres, got ${typeof postgres}`,
+    );
+  return createRelay(database, backend ?? database.host.backend);
+}
+
+/** What one invocation works with. */
+interface RelayRun extends Pick<Backend, 'clock' | 'observe'> {
+  readonly database: Database;
+  readonly drain: Drain;
+  /** Every commit that relies on the wake-ups of this invocation is visible by then. */
+  readonly lingerUntil: Instant;
+  /** No pass begins after this time. */
+  readonly deadline: Instant;
+}
+
+function createRelay(database: Database, backend: Backend): SqsHandler {
+  const { clock } = backend;
+  const observe = ignoreObserverErrors(backend.observe);
+  const openSends = prepareSends(backend);
+  const waker = new Waker(() => backend);
+  return traceInvocation(observe, async (event, lambdaContext) => {
+    findWorkerLink(lambdaContext)?.requestWholeGroups();
+    const start = clock.now();
+    const sendTimes = parseSqsEvent(event).map(({ sentAt }) => Math.min(sentAt || start, start));
+    const lingerUntil = (Math.max(...sendTimes) + timing.linger) as Instant;
+    const remaining = getRemainingTime(lambdaContext) ?? Number.POSITIVE_INFINITY;
+    // It responds a second before the timeout. In a container it takes no longer, so that it reports its backlog as often.
+    const end = (start + Math.min(postgresRelayLimits.timeout, remaining) - seconds(1)) as Instant;
+    // However short the function's timeout is, it gets half of it for its work.
+    const deadline = Math.max(end - timing.margin, (start + end) / 2) as Instant;
+
+    const scope: InvocationScope = { isOpen: () => clock.now() < end };
+    const drain = new Drain(database, { clock, observe }, openSends(scope));
+    const run = { database, drain, clock, observe, lingerUntil, deadline };
+    if ((await stopAt(run, end, relay(run))) === 'busy') await waker.wake();
+    return { batchItemFailures: [] };
+  });
+}
+
+/** Returns `busy` if the outbox may still have rows that can be sent. */
+async function relay(run: RelayRun): Promise<'busy' | 'done'> {
+  const { database, clock, observe, deadline } = run;
+  for (let pause = seconds(1); ; pause = multiply(pause, 2)) {
+    try {
+      const state = await drainUntilEmpty(run);
+      const backlog = await database.call<{ oldest: Duration; holds: number }>('measure');
+      observe({ kind: 'outbox-measured', at: clock.now(), ...backlog });
+      return state;
+    } catch (error) {
+      reportError(run, error);
+      // The scheduled wake-ups go on from here.
+      if (addDuration(clock.now(), pause) >= deadline) return 'done';
+      await clock.sleep(pause);
+    }
+  }
+}
+
+async function drainUntilEmpty(run: RelayRun): Promise<'busy' | 'done'> {
+  const { drain, clock, lingerUntil, deadline } = run;
+  do {
+    const isLingering = clock.now() < lingerUntil;
+    const pass = await drain.runPass();
+    if (pass.kind === 'busy') continue;
+    if (isLingering) await clock.sleep(timing.pauseWhileLingering);
+    else if (pass.nextRetry === undefined || pass.nextRetry >= deadline) return 'done';
+    else await clock.sleep(min(timing.pauseBeforeRetry, elapsed(clock.now(), pass.nextRetry)));
+  } while (clock.now() < deadline);
+  return 'busy';
+}
+
+/** Gives up on a database or a target that doesn't respond. A pass that goes on later is only one more relay. */
+function stopAt<T>(run: RelayRun, end: Instant, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve) => {
+    const cancelAlarm = run.clock.alarm(end, () => {
+      const message = `the relay got no response from the database or a target in time. Check the network of the function "${targets.postgres}"`;
+      reportError(run, unavailable('timed-out', message));
+      resolve(undefined);
+    });
+    void work.finally(cancelAlarm).then(resolve);
+  });
+}
+
+function reportError({ clock, observe }: RelayRun, error: unknown): void {
+  observe({ kind: 'outbox-relay-failed', at: clock.now(), failure: classifyError(error).failure });
+}

@@ -1,0 +1,82 @@
+/** The SQL of `handleOnce`, `step` and `advanceVersion`. */
+export const inboxSql = `
+-- The processed messages, and the finished steps with their values. The consumer of a step is its job.
+create table if not exists lanekeeper.inbox (
+  consumer text,
+  id text,
+  result text,
+  created_at timestamptz not null default now(),
+  primary key (consumer, id)
+);
+create index if not exists inbox_created_at on lanekeeper.inbox (created_at);
+
+-- The newest version of each snapshot, and the newest generation of each job.
+create table if not exists lanekeeper.versions (
+  scope text,
+  key text,
+  version bigint not null,
+  changed_at timestamptz not null default now(),
+  primary key (scope, key)
+);
+create index if not exists versions_changed_at on lanekeeper.versions (changed_at) where scope = 'job';
+
+-- The first statement of a handler's or a step's transaction. A concurrent duplicate waits here until the first one ends.
+create or replace function lanekeeper.enter(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  entry jsonb := request;
+begin
+  -- Otherwise a process that Lambda has frozen would keep its locks, and the next attempt would wait for ever.
+  perform set_config('idle_in_transaction_session_timeout', entry->>'timeout', true);
+  if entry->>'generation' is not null then
+    insert into lanekeeper.versions as fence (scope, key, version)
+    values ('job', entry->>'consumer', (entry->>'generation')::bigint)
+    on conflict (scope, key) do update set version = excluded.version, changed_at = now()
+    where fence.version <= excluded.version;
+    if not found then return json_build_object('kind', 'superseded'); end if;
+  end if;
+  insert into lanekeeper.inbox (consumer, id) values (entry->>'consumer', entry->>'id') on conflict do nothing;
+  if found then return json_build_object('kind', 'first', 'transaction', pg_current_xact_id()::text); end if;
+  return json_build_object('kind', 'duplicate', 'result',
+    (select result from lanekeeper.inbox where consumer = entry->>'consumer' and id = entry->>'id'));
+end $$;
+
+-- The last statement. It saves the value of a step, and returns false if the code has ended the transaction itself.
+create or replace function lanekeeper.leave(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  entry jsonb := request;
+begin
+  if entry->>'transaction' <> pg_current_xact_id()::text then return 'false'; end if;
+  if entry->>'result' is not null then
+    update lanekeeper.inbox set result = entry->>'result' where consumer = entry->>'consumer' and id = entry->>'id';
+  end if;
+  return 'true';
+end $$;
+
+create or replace function lanekeeper.advance_version(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  entry jsonb := request;
+begin
+  if entry->>'transaction' <> pg_current_xact_id()::text then return 'null'; end if;
+  insert into lanekeeper.versions as stored (scope, key, version)
+  values ('snapshot', entry->>'key', (entry->>'version')::bigint)
+  on conflict (scope, key) do update set version = excluded.version, changed_at = now()
+  where stored.version < excluded.version;
+  return to_json(found);
+end $$;
+
+-- Deletes up to 1,000 old rows of each table. The version of a snapshot is kept for ever.
+create or replace function lanekeeper.expire(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+  cutoff timestamptz := now() - (request::jsonb->>'retention')::bigint * interval '1 millisecond';
+begin
+  delete from lanekeeper.inbox where ctid = any (array(
+    select ctid from lanekeeper.inbox where created_at < cutoff limit 1000 for update skip locked));
+  delete from lanekeeper.versions where ctid = any (array(
+    select ctid from lanekeeper.versions where scope = 'job' and changed_at < cutoff limit 1000 for update skip locked));
+  return 'null';
+end $$;
+`;

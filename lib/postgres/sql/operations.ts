@@ -1,0 +1,2 @@
+/** The SQL of the command line, the doctor and the console. */
+export const operationsSql = ``;

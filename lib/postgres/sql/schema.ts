@@ -1,0 +1,30 @@
+import { inboxSql } from './inbox.ts';
+import { operationsSql } from './operations.ts';
+import { relaySql } from './relay.ts';
+import { sendSql } from './send.ts';
+
+/** Raise it when the code begins to need a change of the SQL. The SQL must keep working for the code before it. */
+export const postgresSchemaVersion = 1;
+
+/**
+ * The SQL that creates the schema `lanekeeper`, for PostgreSQL 14 or newer. `lanekeeper postgres sql` prints it.
+ *
+ * Apply it with your migration tool, since lanekeeper never changes a schema itself. It can run again without losing a
+ * row, which is also how you update the schema.
+ */
+export const postgresSchema: string = /* @__PURE__ */ writeSchema();
+
+function writeSchema(): string {
+  return `-- The schema of lanekeeper/postgres, version ${postgresSchemaVersion}. It is safe to run this again.
+-- Each function takes one JSON text and returns one. If your app has another role than your migrations, also run:
+--   grant usage on schema lanekeeper to ROLE;
+--   grant execute on all functions in schema lanekeeper to ROLE;
+create schema if not exists lanekeeper;
+
+create or replace function lanekeeper.version(request text) returns text language sql as $$
+  select '${postgresSchemaVersion}'
+$$;
+${sendSql}${relaySql}${inboxSql}${operationsSql}
+revoke execute on all functions in schema lanekeeper from public;
+`;
+}

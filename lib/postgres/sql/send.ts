@@ -1,0 +1,72 @@
+/**
+ * The SQL of producers. It numbers messages in the order of their commits.
+ *
+ * No value that is chosen at the insert has that order, neither a time, a serial id nor the transaction's id:
+ * 1. Transaction A inserts its row and gets the number 1.
+ * 2. B inserts its row, gets the number 2, and commits. The relay sends that row.
+ * 3. A commits. Its row is the newer one now, but has the lower number.
+ *
+ * So a row gets its position during the commit, under a lock for its group. PostgreSQL releases that lock only after the
+ * commit is visible. Whoever sees a row therefore also sees all earlier rows of its group.
+ */
+export const sendSql = `
+-- With a larger cache, each connection would hand out numbers from its own range.
+create sequence if not exists lanekeeper.positions cache 1;
+
+create table if not exists lanekeeper.outbox (
+  id uuid primary key,
+  position bigint, -- null until its transaction commits
+  target text not null,
+  group_id text not null,
+  body text not null, -- not jsonb, which refuses some characters and reorders keys
+  trace text,
+  committed_at timestamptz
+) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000, vacuum_truncate = false);
+create index if not exists outbox_position on lanekeeper.outbox (position) where position is not null;
+
+create or replace function lanekeeper.identify_transaction(request text) returns text language sql as $$
+  select pg_catalog.to_json(pg_catalog.pg_current_xact_id()::text)::text
+$$;
+
+-- Takes no lock, so an open transaction holds up nobody. It only notes which of 1,024 locks its commit will need.
+create or replace function lanekeeper.send(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  message jsonb := request;
+  id uuid := gen_random_uuid();
+  locks int[] := coalesce(nullif(current_setting('lanekeeper.locks', true), ''), '{}');
+  lock int := hashtext(concat(message->>'target', ' ', message->>'group')) & 1023;
+begin
+  if message->>'transaction' <> pg_current_xact_id()::text then return 'null'; end if;
+  if lock <> all (locks) then perform set_config('lanekeeper.locks', (locks || lock)::text, true); end if;
+  insert into lanekeeper.outbox (id, target, group_id, body, trace)
+  values (id, message->>'target', message->>'group', message->>'body', message->>'trace');
+  return to_json(id);
+end $$;
+
+-- Runs for each row during COMMIT. The first run takes all locks in ascending order, so that senders can't deadlock.
+-- It finds its row by ctid, because reading an index would make SERIALIZABLE transactions fail each other.
+create or replace function lanekeeper.assign_position() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off as $$
+declare
+  locks int[] := nullif(current_setting('lanekeeper.locks', true), '');
+begin
+  if locks is not null then
+    -- The first number spells "lane" in ASCII. It keeps these locks apart from those of your app.
+    perform pg_advisory_xact_lock(1818324581, lock) from (select unnest(locks) as lock order by 1) as sorted;
+    perform set_config('lanekeeper.locks', '', true);
+  end if;
+  update lanekeeper.outbox set position = nextval('lanekeeper.positions'), committed_at = clock_timestamp()
+  where ctid = new.ctid;
+  return null;
+end $$;
+
+do $$ begin
+  if not exists (select from pg_trigger where tgrelid = 'lanekeeper.outbox'::regclass and tgname = 'assign_position') then
+    create constraint trigger assign_position after insert on lanekeeper.outbox deferrable initially deferred
+      for each row when (new.position is null) execute function lanekeeper.assign_position();
+  end if;
+end $$;
+-- Import tools turn other triggers off with session_replication_role. A row without a position would never be sent.
+alter table lanekeeper.outbox enable always trigger assign_position;
+`;

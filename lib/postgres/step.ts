@@ -1,0 +1,36 @@
+import { settingFailure } from '../core/failure.ts';
+import type { Attempt } from '../jobs/define/define-job.ts';
+import { formatStepValue, parseStepValue } from '../jobs/steps/step-json.ts';
+import { findPermissions, requireUse, usedPostgres } from '../tables/uses.ts';
+import type { Inbox } from './inbox.ts';
+
+/**
+ * Runs `postgres.step`: a step of the job around a transaction that commits at most once.
+ *
+ * The transaction stores the step's value too, for this case:
+ * 1. A worker commits the SQL, and crashes before it saves the step in DynamoDB.
+ * 2. The next attempt runs the step again, and finds its row in the inbox.
+ * 3. It skips the SQL, and saves the value from that row.
+ */
+export function runSqlStep<Tx>(
+  inbox: Inbox<Tx>,
+  job: Attempt<unknown>,
+  name: string,
+  work: (tx: Tx) => unknown,
+): Promise<unknown> {
+  if (typeof job?.step !== 'function' || typeof work !== 'function')
+    throw settingFailure(
+      "postgres.step needs the argument of a job's run, a name and a function, as in postgres.step(job, 'book', async (tx) => …)",
+    );
+  requireUse(findPermissions(job), usedPostgres);
+  // It returns the promise of `job.step` itself, by which the job notices a missing `await`.
+  return job.step(name, async ({ generation }) => {
+    const entry = { consumer: job.idempotencyKey, id: name, generation };
+    // A value that the job can't save throws here, and so rolls the SQL back.
+    const json = await inbox.runOnce(entry, job, async (tx) => {
+      const value = await work(tx);
+      return value === undefined ? undefined : formatStepValue(name, value);
+    });
+    return (json && parseStepValue(json)) as null;
+  });
+}

@@ -1,0 +1,92 @@
+import { Requests } from '../invocation/requests.ts';
+import { type Database, noTransactionFailure } from './database.ts';
+import type { Waker } from './waker.ts';
+
+/** Opens transactions, and runs the statements of `send`, `submit` and `advanceVersion` in them or in the user's own. */
+export class Transactions<Tx> {
+  readonly #database: Database<Tx>;
+  readonly #waker: Waker;
+  /** The open transactions of {@link run}, with the calls that the user's code has made in each. */
+  readonly #open = new Map<Tx, Requests>();
+  /** When the latest call in each transaction ends. */
+  readonly #lastCalls = new WeakMap<object, Promise<unknown>>();
+  #sendCount = 0;
+
+  constructor(database: Database<Tx>, waker: Waker) {
+    this.#database = database;
+    this.#waker = waker;
+  }
+
+  /**
+   * Runs a transaction, and wakes the relay if it may have sent something. `work` must pass the user's code to `runCode`.
+   *
+   * It counts the sends of the whole process, because a nested transaction of an ORM has a `tx` of its own.
+   */
+  async run<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
+    const countBefore = this.#sendCount;
+    const result = await this.#database.transaction(work);
+    if (this.#sendCount > countBefore) await this.#waker.wake();
+    return result;
+  }
+
+  /** Waits for the user's code, and for the calls that it has not awaited. Their messages and errors must not get lost. */
+  async runCode<T>(tx: Tx, code: () => T | PromiseLike<T>): Promise<T> {
+    const requests = new Requests();
+    this.#open.set(tx, requests);
+    try {
+      const result = await code();
+      await requests.waitForAll();
+      requests.throwDroppedError();
+      return result;
+    } finally {
+      // After an error too: a statement that came after the rollback would commit by itself.
+      await requests.waitForAll();
+      this.#open.delete(tx);
+    }
+  }
+
+  /**
+   * Calls an SQL function once `request` is ready, and after all earlier calls in this transaction. So messages keep the
+   * order of their calls, however long their schemas take.
+   *
+   * @param method - the subject of an error's message
+   */
+  call<Result>(tx: Tx, method: string, name: string, request: Promise<object>): Promise<Result> {
+    request.catch(() => {});
+    if (Object(tx) !== tx) return Promise.reject(noTransactionFailure(method, String(typeof tx)));
+    const requests = this.#open.get(tx);
+    const earlier = this.#lastCalls.get(tx as object);
+    const result = (async () => {
+      await earlier;
+      const fields = await request;
+      if (name === 'send') this.#noteSend();
+      return requests
+        ? this.#database.callIn<Result>(tx, name, fields)
+        : this.#callInUsersTransaction<Result>(tx, method, name, fields);
+    })();
+    this.#lastCalls.set(tx as object, Promise.allSettled([result]));
+    // `then` makes a promise that nothing has handled, so Node.js reports the error of a call that is not awaited.
+    return requests?.add(result) ?? result.then();
+  }
+
+  #noteSend(): void {
+    this.#sendCount += 1;
+    this.#database.host.onSend?.();
+  }
+
+  /**
+   * A connection without `BEGIN` looks like a transaction, but commits each statement by itself. So we ask for the id of
+   * the transaction first. The SQL function returns `null` and does nothing if it runs in another one.
+   */
+  async #callInUsersTransaction<Result>(tx: Tx, method: string, name: string, fields: object) {
+    const database = this.#database;
+    if (tx === (await database.getAdapter()).client)
+      throw noTransactionFailure(method, 'the client itself');
+    const transaction = await database.callIn<string>(tx, 'identify_transaction').catch((error) => {
+      throw error instanceof TypeError ? noTransactionFailure(method, 'another object') : error;
+    });
+    const result = await database.callIn<Result | null>(tx, name, { ...fields, transaction });
+    if (result === null) throw noTransactionFailure(method, 'a connection outside of one');
+    return result;
+  }
+}
