@@ -8,14 +8,14 @@ import { wakeUpGroup } from '../postgres/waker.ts';
 import type { LocalParts } from './assemble.ts';
 import type { FaultGate } from './faults/fault-gate.ts';
 import { findCallingSandbox } from './time/test-clock.ts';
-import { hostTimers } from './time/time-driver.ts';
+import { type DatabaseWatch, hostTimers } from './time/time-driver.ts';
 import { AlarmSet } from './time/virtual-clock.ts';
 
 /** For this long in real time, the clock waits for a database that shows no progress. */
 const maxWait = seconds(5);
 
 /** Connects `postgres` to a local environment until `close`: to its clock, its queues and its faults. */
-export class LocalPostgres {
+export class LocalPostgres implements DatabaseWatch {
   readonly #parts: LocalParts;
   readonly #postgres: PostgresDefinition;
   readonly #alarms: AlarmSet;
@@ -54,11 +54,14 @@ export class LocalPostgres {
     if (this.#backlog !== undefined) yield `postgres: the outbox is not empty: ${this.#backlog}`;
   }
 
-  /** Waits until the workers' statements have ended, so that no time passes during them. Returns whether it had to. */
   async waitForStatements(): Promise<boolean> {
     const hasToWait = this.#canProgress();
     while (this.#canProgress()) await hostTimers.sleepBriefly();
     return hasToWait;
+  }
+
+  isStalled(): boolean {
+    return [...this.#open].some(({ gate }) => gate === undefined || !isAwake(gate));
   }
 
   close(): void {
@@ -67,10 +70,9 @@ export class LocalPostgres {
     this.#alarms.close();
   }
 
-  /** A transaction that waits for the clock may hold the lock or the only connection that the others need. */
   #canProgress(): boolean {
-    if (this.#open.size === 0 || hostTimers.now() - this.#lastProgress > maxWait) return false;
-    return [...this.#open].every(({ gate }) => gate && isAwake(gate));
+    const isRecent = hostTimers.now() - this.#lastProgress <= maxWait;
+    return this.#open.size > 0 && isRecent && !this.isStalled();
   }
 
   async #run<T>(work: (killed?: Promise<never>) => Promise<T>): Promise<T> {

@@ -219,7 +219,7 @@ function createTimeDriver(
     clock,
     activity,
     (hasOpenResource) => functions.some((lambda) => lambda.isBusy(hasOpenResource)),
-    postgres && (() => postgres.waitForStatements()),
+    postgres,
   );
 }
 

@@ -201,7 +201,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * the job still can, and the new attempt adopts that step's value. The SQL stays if the job fails or is cancelled later.
    */
   step<T, Notifications>(
-    job: Attempt<unknown, UsedPostgres, Notifications>,
+    job: Attempt<unknown, Postgres<Tx, Targets>, Notifications>,
     name: string,
     work: ((tx: Tx) => PromiseLike<T>) &
       ([T] extends [Jsonable<T, void>] ? unknown : 'the value of a step must survive JSON'),

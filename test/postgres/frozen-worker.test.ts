@@ -1,3 +1,4 @@
+/// <reference lib="es2024.promise" />
 import { type Attempt, defineJob, minutes, seconds } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { fromPg } from 'lanekeeper/postgres';
@@ -63,7 +64,7 @@ describe('a stale worker that has not noticed its takeover', () => {
       signal: new AbortController().signal,
       remaining: () => remaining,
       step: async (_: string, run: (step: object) => unknown) => run({ generation }),
-    }) as unknown as Attempt<unknown, { kind: 'postgres'; name: 'postgres' }>;
+    }) as unknown as Attempt<unknown, unknown>;
 
   /** Returns a step's function that writes, and then waits until `thaw`. */
   function createFreezingWork(text: string) {

@@ -117,7 +117,7 @@ describe('the relay', () => {
     const commitLater = defineJob({
       name: 'commit-later',
       input: z.null(),
-      async run(job) {
+      async run(job): Promise<{ arrived: number; statements: number }> {
         await job.sleep('first', minutes(1));
         await job.step('commit', () => shop.send('audit', 'ada', 'a'));
         await job.sleep('second', seconds(3));
@@ -159,7 +159,7 @@ describe('the relay', () => {
     const forgetful = defineJob({
       name: 'forgetful',
       input: z.null(),
-      async run() {
+      async run(): Promise<number> {
         await local.clock.sleep(seconds(10));
         await db.transaction((tx) =>
           postgres.send(tx, 'audit', { group: 'a', body: { text: 'a' } }),

@@ -15,6 +15,14 @@ export interface ActivityCounter {
   timedOutWaits?: number;
 }
 
+/** What the driver knows of the user's SQL database. */
+export interface DatabaseWatch {
+  /** Waits until the workers' statements have ended, so that no time passes during them. Returns whether it had to. */
+  waitForStatements(): Promise<boolean>;
+  /** Whether a transaction waits for the clock. It may hold the lock or the only connection that the others need. */
+  isStalled(): boolean;
+}
+
 /** How much real time a handler gets for its next step, depending on whether a file, socket or timer is open. */
 const maxWait = { withOpenResource: seconds(30), otherwise: milliseconds(150) } as const;
 
@@ -37,7 +45,7 @@ export class TimeDriver {
   readonly #clock: VirtualClock;
   readonly #activity: ActivityCounter;
   readonly #isBusy: () => boolean;
-  readonly #waitForDatabase: (() => Promise<boolean>) | undefined;
+  readonly #database: DatabaseWatch | undefined;
   /** How many open resources belong to other code. Timers are not counted, because they can end at any moment. */
   #unrelatedResources = countFilesAndSockets();
   readonly #timersOfJest = countTimersOfJest();
@@ -46,9 +54,9 @@ export class TimeDriver {
     clock: VirtualClock,
     activity: ActivityCounter,
     isBusy: (hasOpenResource: boolean) => boolean,
-    waitForDatabase?: () => Promise<boolean>,
+    database?: DatabaseWatch,
   ) {
-    this.#waitForDatabase = waitForDatabase;
+    this.#database = database;
     this.#clock = clock;
     this.#activity = activity;
     this.#isBusy = () => isBusy(countFilesAndSockets() > this.#unrelatedResources);
@@ -72,7 +80,7 @@ export class TimeDriver {
   async waitForHandlers(): Promise<void> {
     do await this.#drainEventLoop();
     while (
-      (await this.#waitForDatabase?.()) ||
+      (await this.#database?.waitForStatements()) ||
       (this.#isBusy() && (await this.#waitForProgress()))
     );
   }
@@ -112,6 +120,7 @@ export class TimeDriver {
   }
 
   #chooseMaxWait(resources: number): Duration {
+    if (this.#database?.isStalled()) return maxWait.otherwise;
     return resources > this.#unrelatedResources ? maxWait.withOpenResource : maxWait.otherwise;
   }
 }
