@@ -44,7 +44,7 @@ describe('lanekeeper jobs retry with filters', () => {
     const { code, stdout, stderr } = await retry('--kind count --json');
 
     expect(parseJsonLines(stdout)).toMatchObject([old, recent].map((id) => ({ id, kind: 'done' })));
-    expect(stderr).toMatch(/\nretried 2 of 2 jobs\n$/);
+    expect(stderr).toBe('retried 2 of 2 jobs\n');
     expect([code, await readStatuses()]).toEqual([0, ['queued', 'queued']]);
   });
 

@@ -11,10 +11,17 @@ const { positionals } = parseArgs({ allowPositionals: true });
 const folders =
   positionals.length > 0 ? positionals : ['batch', 'queue', 'jobs', 'timer', 'outbox'];
 
+/** The folders of lib/ that have no tests of their own, by the folder whose tests cover them. */
+const coveredFolders: Readonly<Record<string, readonly string[]>> = {
+  batch: ['invocation', 'core/classify'],
+  queue: ['store'],
+};
+
 for (const folder of folders) {
   // vitest.config.ts selects the tests by this variable.
   process.env['MUTATED_FOLDER'] = folder;
-  const files = globSync(`lib/${folder}/**/*.ts`).sort();
+  const sources = [folder, ...(coveredFolders[folder] ?? [])];
+  const files = globSync(sources.map((name) => `lib/${name}/**/*.ts`)).sort();
   const { killed, survived } = await runStryker(files);
 
   const conditions = findConditions(files);

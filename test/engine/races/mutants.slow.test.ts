@@ -50,7 +50,7 @@ function createMutation(edits: Mutant['edits']): Plugin {
   return {
     name: 'mutation',
     setup(bundler) {
-      bundler.onLoad({ filter: /lib.(jobs|queue|timer)/ }, ({ path }) => {
+      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const contents = sources.get(path);
         return contents === undefined ? undefined : { contents, loader: 'ts' };
       });
