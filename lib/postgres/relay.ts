@@ -45,7 +45,9 @@ const timing = {
  * @param backend - by default that of `postgres`
  * @throws Failure `setting-invalid` unless it gets the result of `createPostgres`
  * @example
- * export const handler = postgresRelayHandler(postgres);
+ * import { postgresRelayHandler } from 'lanekeeper/postgres';
+ *
+ * export const handler = postgresRelayHandler(database);
  */
 export function postgresRelayHandler(postgres: PostgresDefinition, backend?: Backend): SqsHandler {
   const database = postgres?.['~database'];

@@ -51,6 +51,8 @@ declare const onAws: (settings?: { readonly observe: lk.Observer }) => lk.Backen
 declare const pino: (settings: { readonly mixin: () => object }) => object;
 const Order = z.object({ id: z.string() });
 declare const ship: (order: { id: string }, options: { idempotencyKey: string }) => Promise<void>;
+declare const prisma: import('@prisma/client').PrismaClient;
+declare const database: import('lanekeeper/postgres').Postgres;
 declare const stack: import('aws-cdk-lib').Stack;
 declare const shop: import('aws-cdk-lib').aws_lambda.Function;
 declare const exportJob: lk.Job<'export', { dataset: string }, { rows: number }>;

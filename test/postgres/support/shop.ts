@@ -1,5 +1,6 @@
 // A small shop for tests that run in `startLocal`. Its handlers and jobs write what they do into the table `effects`.
-import { PGlite } from '@electric-sql/pglite';
+import { PGlite, type Transaction } from '@electric-sql/pglite';
+import { defineQueue } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import {
   createPostgres,
@@ -39,6 +40,21 @@ export function createShop<Tx extends Queryable>(
     },
   };
 }
+
+export type Shop = ReturnType<typeof createShop<Transaction>>;
+
+export const defineNotes = ({ postgres }: Shop) =>
+  defineQueue({
+    name: 'notes',
+    schema: Note,
+    uses: [postgres],
+    handle: postgres.handleOnce('notes', async ({ body }, { tx }) => {
+      await writeEffect(tx, body.text);
+    }),
+  });
+
+export const textsOf = (messages: readonly { body: unknown }[]): string[] =>
+  messages.map(({ body }) => Object(body).text);
 
 /** Returns the number of the new row. */
 export async function writeEffect(tx: Queryable, text: string): Promise<number> {

@@ -1,0 +1,171 @@
+import {
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  fifoHandler,
+  minutes,
+  permanent,
+  seconds,
+} from 'lanekeeper';
+import { startLocal } from 'lanekeeper/local';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
+
+const { db, adapter } = usePglite();
+const idle = { kind: 'idle' };
+
+describe('handleOnce', () => {
+  it('has one effect for a message that SQS delivers twice', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
+    local.faults.deliverTwice('notes.fifo');
+
+    await shop.send('notes', 'ada', 'a');
+    await local.runUntilIdle();
+
+    expect(local.telemetry('message-done')).toHaveLength(2);
+    expect(await shop.readEffects()).toEqual(['a']);
+  });
+
+  it('has one effect for a row that is relayed again after SQS has forgotten it', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
+    await shop.send('notes', 'ada', 'a');
+    await db.exec('create temporary table copy as select * from lanekeeper.outbox');
+    await local.clock.advance(minutes(6));
+
+    await db.exec('insert into lanekeeper.outbox select * from copy; drop table copy');
+    await local.runUntilIdle();
+
+    expect(new Set(local.telemetry('message-done').map(({ messageId }) => messageId)).size).toBe(2);
+    expect(await shop.readEffects()).toEqual(['a']);
+  });
+
+  it('rolls back after an error, after retryLater, and when its time is up', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    let calls = 0;
+    const notes = defineQueue({
+      name: 'notes',
+      schema: Note,
+      uses: [postgres],
+      handle: postgres.handleOnce('notes', async (_, { tx, retryLater, remaining }) => {
+        await writeEffect(tx, `call ${++calls}`);
+        await postgres.send(tx, 'audit', { group: 'ada', body: { text: `call ${calls}` } });
+        if (calls === 1) throw new Error('first');
+        if (calls === 2) return retryLater({ after: seconds(30) });
+        if (calls === 3) await local.clock.sleep(seconds(remaining() / 1_000 + 0.1));
+      }),
+    });
+    await using local = await startLocal({ postgres, queues: [notes] });
+
+    await shop.send('notes', 'ada', 'a');
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+    expect(await shop.readEffects()).toEqual(['call 4']);
+    expect(textsOf(local.sentTo('audit'))).toEqual(['call 4']);
+  });
+
+  it.each([
+    ['sql-error-ignored', 'select 1 / 0'],
+    ['transaction-ended', 'rollback'],
+  ])('fails the message with %s instead of losing its effect', async (code, statement) => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const notes = defineQueue({
+      name: 'notes',
+      schema: Note,
+      uses: [postgres],
+      handle: postgres.handleOnce('notes', async (_, { tx }) => {
+        await writeEffect(tx, 'lost');
+        await tx.query(statement).catch(() => {});
+      }),
+    });
+    await using local = await startLocal({ postgres, queues: [notes] });
+
+    await shop.send('notes', 'ada', 'a');
+    await local.runUntilIdle();
+
+    expect(local.queue(notes).deadLetters()).toMatchObject([{ code }]);
+    expect(await shop.readEffects()).toEqual([]);
+  });
+
+  it('takes any text as an id, and works in a fifoHandler without a backend', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const handler = fifoHandler({
+      schema: Note,
+      handle: postgres.handleOnce(
+        'notes',
+        async ({ body }, { tx }) => void (await writeEffect(tx, `${body.text.length}`)),
+        { id: ({ body }) => body.text },
+      ),
+    });
+    await using local = await startLocal({ postgres, handlers: { 'notes.fifo': () => handler } });
+
+    await shop.send('notes', 'ada', '\0', '\0', '\0'.repeat(1_024));
+    await local.runUntilIdle();
+
+    expect(await shop.readEffects()).toEqual(['1', '1024']);
+  });
+
+  it('commits SQL only for a job that succeeds, as a consumer of its event', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const pay = defineJob({
+      name: 'pay',
+      input: z.boolean(),
+      async run(job) {
+        if (!job.input) throw permanent('declined', 'the card was declined');
+      },
+    });
+    const books = defineConsumer({
+      name: 'books',
+      events: pay,
+      uses: [postgres],
+      handle: postgres.handleOnce('books', async (event, { tx }) => {
+        if (event.type === 'pay.succeeded') await writeEffect(tx, event.type);
+      }),
+    });
+    await using local = await startLocal({ postgres, jobs: [pay], consumers: [books] });
+    local.faults.crash({ at: 'commit', when: 'before', functionName: 'books' });
+
+    await local.jobs.submit(pay, { key: 'a', input: true });
+    await local.runUntilIdle();
+    await local.jobs.submit(pay, { key: 'b', input: false });
+    await local.runUntilIdle();
+
+    expect(local.triggeredFaults()).toHaveLength(1);
+    expect(await shop.readEffects()).toEqual(['pay.succeeded']);
+  });
+
+  it('deletes inbox rows and the generations of jobs after 36 days, but never a snapshot', async () => {
+    const shop = createShop(adapter);
+    await db.exec(`
+      insert into lanekeeper.inbox values ('c', 'old', null, now() - interval '37 days'), ('c', 'new', null, now() - interval '35 days');
+      insert into lanekeeper.versions values ('job', 'old', 1, now() - interval '37 days'), ('snapshot', 'kept', 1, now() - interval '9 years')`);
+    await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
+
+    await shop.send('notes', 'ada', 'a');
+    await local.runUntilIdle();
+
+    const { rows } = await db.query(
+      "select id from lanekeeper.inbox where consumer = 'c' union all select key from lanekeeper.versions",
+    );
+    expect(rows).toEqual([{ id: 'new' }, { id: 'kept' }]);
+  });
+});
+
+it('advanceVersion accepts only a version above all earlier ones of its key', async () => {
+  const { postgres } = createShop(adapter);
+  const advance = (key: string, version: number) =>
+    postgres.transaction((tx) => postgres.advanceVersion(tx, key, version));
+
+  const results = [];
+  for (const version of [2, 1, 2, 3]) results.push(await advance('order \0 7', version));
+
+  expect(results).toEqual([true, false, false, true]);
+  expect(await advance('order 8', 0)).toBe(true);
+  await expect(advance('order 8', 1.5)).rejects.toMatchObject({ code: 'version-invalid' });
+});

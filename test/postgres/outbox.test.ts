@@ -1,0 +1,292 @@
+import { defineJob, defineQueue, hours, minutes, seconds } from 'lanekeeper';
+import { startLocal } from 'lanekeeper/local';
+import { postgresSchema } from 'lanekeeper/postgres';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
+
+const { db, adapter } = usePglite();
+const idle = { kind: 'idle' };
+
+describe('send', () => {
+  it('delivers the messages of a committed transaction, and none of one that was rolled back', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    await using local = await startLocal({ postgres, queues: [defineNotes(shop)] });
+
+    await shop.send('notes', 'ada', 'a', 'b');
+    const failing = postgres.transaction(async (tx) => {
+      await postgres.send(tx, 'notes', { group: 'ada', body: { text: 'rolled back' } });
+      throw new Error('out of stock');
+    });
+    await expect(failing).rejects.toThrow('out of stock');
+    await shop.send('notes', 'ada', 'c');
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+    expect(await shop.readEffects()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('keeps the order of calls that were not awaited, and commits only after them', async () => {
+    const { postgres } = createShop(adapter);
+    await using local = await startLocal({ postgres });
+
+    await postgres.transaction(async (tx) => {
+      const body = { text: '' };
+      for (const text of ['a', 'b', 'c'])
+        void postgres.send(tx, 'audit', { group: 'ada', body: Object.assign(body, { text }) });
+    });
+    await local.runUntilIdle();
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b', 'c']);
+  });
+
+  it('rolls the transaction back if a call that was not awaited fails', async () => {
+    const { postgres, readEffects } = createShop(adapter);
+
+    const saving = postgres.transaction(async (tx) => {
+      void postgres.send(tx, 'audit', { group: '', body: { text: 'a' } });
+      await writeEffect(tx, 'saved');
+    });
+
+    await expect(saving).rejects.toMatchObject({ code: 'group-id-invalid' });
+    expect(await readEffects()).toEqual([]);
+  });
+
+  it.each([
+    ['target-unknown', 'order', { text: '' }, /no target "order".*notes, audit/],
+    ['body-invalid', 'audit', { text: 7 }, /for "audit" is invalid: text/],
+    ['body-invalid', 'audit', { text: '', at: new Date(0) }, /body\.at/],
+    ['body-too-large', 'audit', { text: 'x'.repeat(262_144) }, /at most 261120 bytes.*262155/],
+  ])('refuses a bad message with %s', async (code, target, body, message) => {
+    const { postgres } = createShop(adapter);
+
+    const sending = postgres.transaction((tx) =>
+      postgres.send(tx, target as 'audit', { group: 'ada', body: body as never }),
+    );
+
+    await expect(sending).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
+  });
+
+  it('delivers the largest body, and any text as group or body', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres });
+    const texts = ['x'.repeat(261_120 - 11), "\0 \uffff \ud800 訂單 🙂 ' \\ $1"];
+
+    await shop.send('audit', 'Zoë \0 🙂', ...texts);
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+    expect(textsOf(local.sentTo('audit'))).toEqual(texts);
+  });
+});
+
+describe('the relay', () => {
+  it('is woken by a commit, and then leaves the database alone until the next one', async () => {
+    let statements = 0;
+    const call: typeof adapter.call = (...args) => {
+      statements += 1;
+      return adapter.call(...args);
+    };
+    const shop = createShop({ ...adapter, call }, { interval: hours(6) });
+    const { postgres } = shop;
+    const commitLater = defineJob({
+      name: 'commit-later',
+      input: z.null(),
+      async run(job): Promise<{ arrived: number; statements: number }> {
+        await job.sleep('first', minutes(1));
+        await job.step('commit', () => shop.send('audit', 'ada', 'a'));
+        await job.sleep('second', seconds(3));
+        const arrived = local.sentTo('audit').length;
+        return { arrived, statements };
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [commitLater] });
+
+    await local.jobs.submit(commitLater, { key: 'a', input: null });
+    await local.clock.advance(hours(5));
+
+    const { output } = Object(await local.jobs.get(commitLater, 'a'));
+    expect(output).toEqual({ arrived: 1, statements });
+  });
+
+  it('sends a message whose wake-up was dropped as a duplicate of the same second', async () => {
+    const shop = createShop(adapter, { interval: hours(6) });
+    const twice = defineJob({
+      name: 'twice',
+      input: z.null(),
+      async run() {
+        await local.clock.sleep(seconds(10));
+        await shop.send('audit', 'ada', 'a');
+        await local.clock.sleep(seconds(0.999));
+        await shop.send('audit', 'ada', 'b');
+      },
+    });
+    await using local = await startLocal({ postgres: shop.postgres, jobs: [twice] });
+
+    await local.jobs.submit(twice, { key: 'a', input: null });
+    await local.clock.advance(seconds(12));
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b']);
+  });
+
+  it("finds a message within its interval if the user's own transaction didn't wake it", async () => {
+    const { postgres } = createShop(adapter);
+    const forgetful = defineJob({
+      name: 'forgetful',
+      input: z.null(),
+      async run(): Promise<number> {
+        await local.clock.sleep(seconds(10));
+        await db.transaction((tx) =>
+          postgres.send(tx, 'audit', { group: 'a', body: { text: 'a' } }),
+        );
+        await local.clock.sleep(seconds(30));
+        return local.sentTo('audit').length;
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [forgetful] });
+
+    await local.jobs.submit(forgetful, { key: 'a', input: null });
+    await local.clock.advance(seconds(75));
+
+    expect(await local.jobs.get(forgetful, 'a')).toMatchObject({ output: 0 });
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a']);
+  });
+
+  it.each(['before', 'after'] as const)('keeps the order if it crashes %s a send', async (when) => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
+    local.faults.crash({ at: 'publish', when, functionName: 'postgres', nth: 2 });
+
+    await shop.send('notes', 'ada', 'a', 'b', 'c');
+    await local.clock.advance(seconds(45));
+
+    expect(local.triggeredFaults()).toHaveLength(1);
+    expect(await shop.readEffects()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('holds a whole target during its outage, and then sends everything in order', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres });
+    local.faults.outage('sqs', minutes(10));
+    for (const group of ['ada', 'bob']) await shop.send('audit', group, `${group} 1`, `${group} 2`);
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+    expect(textsOf(local.sentTo('audit')).toSorted()).toEqual(['ada 1', 'ada 2', 'bob 1', 'bob 2']);
+  });
+
+  it('retries a refused row after a second, and sends nothing of its group before that', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres });
+    await shop.send('audit', 'ada', 'a1', 'a2');
+    await shop.send('audit', 'bob', 'b1');
+    local.faults.rejectMessage();
+
+    await local.clock.advance(seconds(0.9));
+    expect(textsOf(local.sentTo('audit'))).toEqual(['b1']);
+    await local.clock.advance(seconds(0.2));
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['b1', 'a1', 'a2']);
+    expect(local.telemetry('outbox-held')).toMatchObject([{ target: 'audit', groupId: 'ada' }]);
+  });
+
+  it('gives a quiet group its turn behind several busy ones', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres });
+    await db.exec(`insert into lanekeeper.outbox (id, target, group_id, body)
+      select gen_random_uuid(), 'audit', 'busy-' || n / 600, json_build_object('text', n::text) from generate_series(0, 1799) n`);
+    await shop.send('audit', 'quiet', 'quiet');
+
+    await local.runUntilIdle();
+
+    const sent = local.sentTo('audit');
+    expect(textsOf(sent).indexOf('quiet')).toBeLessThanOrEqual(30);
+    const numbers = textsOf(sent.filter(({ group }) => group === 'busy-1')).map(Number);
+    expect(numbers).toEqual(Array.from({ length: 600 }, (_, index) => 600 + index));
+  });
+
+  it('runs in a container too', async () => {
+    const shop = createShop(adapter, { runOn: 'container' });
+    const config = { postgres: shop.postgres, queues: [defineNotes(shop)] };
+    await using local = await startLocal({ ...config, runOn: 'container' });
+
+    await shop.send('notes', 'ada', 'a', 'b');
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+    expect(await shop.readEffects()).toEqual(['a', 'b']);
+  });
+
+  it('waits for a schema that is gone, and says how to apply it', async () => {
+    const shop = createShop(adapter);
+    await using local = await startLocal({ postgres: shop.postgres });
+    await db.exec('drop schema lanekeeper cascade');
+
+    const result = await local.runUntilIdle({ timeout: minutes(2) });
+    expect(result).toEqual({
+      kind: 'stuck',
+      waiting: expect.arrayContaining([expect.stringContaining('"lanekeeper postgres sql"')]),
+    });
+    await db.exec(postgresSchema);
+
+    expect(await local.runUntilIdle()).toEqual(idle);
+  });
+});
+
+describe('the config', () => {
+  it('refuses step and handleOnce without postgres in uses', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const notes = defineQueue({
+      name: 'notes',
+      schema: Note,
+      handle: postgres.handleOnce('n', async () => {}),
+    });
+    const book = defineJob({
+      name: 'book',
+      input: z.null(),
+      // @ts-expect-error postgres is not in uses.
+      run: (job) => postgres.step(job, 'book', async () => {}),
+    });
+    await using local = await startLocal({ postgres, jobs: [book], queues: [notes] });
+
+    await shop.send('notes', 'ada', 'a');
+    await local.jobs.submit(book, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(local.queue(notes).deadLetters()).toMatchObject([
+      { code: 'not-in-uses', reason: 'queue "notes" may not use postgres. Add it to uses' },
+    ]);
+    expect(await local.jobs.get(book, 'a')).toMatchObject({ failure: { code: 'not-in-uses' } });
+  });
+
+  it('must have the postgres that its definitions use', async () => {
+    const queues = [defineNotes(createShop(adapter))];
+
+    await expect(startLocal({ queues })).rejects.toThrow('Add postgres to the config');
+    const { postgres } = createShop(adapter);
+    await expect(startLocal({ postgres, queues })).rejects.toThrow('Call createPostgres once');
+  });
+
+  it.each([
+    ['missing', 'drop schema lanekeeper cascade', 'lacks the schema "lanekeeper"'],
+    [
+      'older',
+      "create or replace function lanekeeper.version(request text) returns text language sql as $$ select '0' $$",
+      'has version 0, but this code needs 1',
+    ],
+  ])('does not start with a schema that is %s', async (_, statement, sentence) => {
+    await db.exec(statement);
+
+    await expect(startLocal({ postgres: createShop(adapter).postgres })).rejects.toThrow(sentence);
+  });
+
+  it('keeps all rows when the schema is applied again', async () => {
+    const shop = createShop(adapter);
+    await shop.send('audit', 'ada', 'a');
+
+    await db.exec(postgresSchema);
+    await shop.send('audit', 'ada', 'b');
+    await using local = await startLocal({ postgres: shop.postgres });
+    await local.runUntilIdle();
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b']);
+  });
+});
