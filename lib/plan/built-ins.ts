@@ -17,8 +17,8 @@ import {
   getJobIdPattern,
   jobRows,
   listCommandTargets,
+  listGroupRows,
   listJobRows,
-  listLineRows,
   listObjects,
 } from './job-access.ts';
 import { getBuiltInEntry } from './own-files.ts';
@@ -146,7 +146,7 @@ export const relayMapping = {
 } as const;
 
 function planRelay(allTargets: Targets): PlannedFunction {
-  const streamActions = ['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams'];
+  const streamActions = ['DescribeStream', 'GetRecords', 'GetShardIterator'];
   return {
     ...buildDefaults('relay'),
     targets: allTargets,
@@ -156,6 +156,8 @@ function planRelay(allTargets: Targets): PlannedFunction {
         actions: streamActions.map((name) => `dynamodb:${name}`),
         resources: [{ kind: 'stream', name: tables.jobs }],
       },
+      // This action takes no ARN (service authorization reference, "Amazon DynamoDB").
+      { actions: ['dynamodb:ListStreams'], resources: [{ kind: 'any' }] },
       ...allowJobRows(allJobRows),
       ...allowSends(allTargets),
     ],
@@ -204,7 +206,7 @@ function planSweeper(): PlannedFunction {
       allowIndexes(tables.jobs, [dueIndex]),
       allowTable(tables.jobs, ['read', 'update', 'delete'], jobRows),
       allowTable(tables.jobs, ['query', 'delete'], batchRows),
-      ...allowObjects(['results/*', 'inputs/*'], ['read', 'delete']),
+      ...allowObjects(['results/*', 'inputs/*'], ['delete']),
     ],
   };
 }
@@ -223,10 +225,14 @@ function planSchedules(
     entry: schedulesEntry,
     targets: queues,
     statements: [
-      ...allowJobRows([...listJobRows(jobs), ...listLineRows(jobs)]),
-      allowTable(tables.messages, ['read', 'put', 'update'], ['schedule#*']),
-      ...allowObjects(listObjects('inputs', jobs), ['read', 'write']),
-      ...allowSends(queues, ['sqs:GetQueueUrl']),
+      allowTable(
+        tables.jobs,
+        ['read', 'put', 'update', 'check'],
+        [...listJobRows(jobs), ...listGroupRows(jobs)],
+      ),
+      allowTable(tables.messages, ['read', 'update'], ['schedule#*']),
+      ...allowObjects(listObjects('inputs', jobs), ['read', 'put']),
+      ...allowSends(queues),
     ],
   };
 }

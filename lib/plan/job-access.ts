@@ -54,7 +54,7 @@ export function allowAllCalls(): Statement[] {
   return [
     ...allowJobRows([...jobRows, ...lineRows]),
     allowIndexes(tables.jobs, jobIndexes),
-    ...allowObjects(['inputs/*'], ['read', 'write']),
+    ...allowObjects(['inputs/*'], ['read', 'put']),
     ...allowObjects(['results/*'], ['read']),
   ];
 }
@@ -70,7 +70,7 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
   return [
     ...allowJobRows(rows),
     allowListing(jobs),
-    ...allowObjects(listObjects('inputs', jobs), ['read', 'write']),
+    ...allowObjects(listObjects('inputs', jobs), ['read', 'put']),
     ...allowObjects(listObjects('results', jobs), ['read']),
   ];
 }
@@ -80,9 +80,8 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
  * reveals little, because an entry there has hardly more than a job's id.
  */
 function allowListing(jobs: Jobs): Statement {
-  const groups = jobs.flatMap(({ group }) => (group ? `group#${group}#*` : []));
   const kinds = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
-  return allowIndexes(tables.jobs, jobIndexes, [...new Set(['check#?', ...kinds, ...groups])]);
+  return allowIndexes(tables.jobs, jobIndexes, ['check#?', ...kinds, ...listGroupRows(jobs)]);
 }
 
 /** What the worker of jobs may reach. */
@@ -123,12 +122,12 @@ export function allowWork(reach: WorkerReach, allJobs: Jobs, owner: string): Sta
   const rows = [...listJobRows(written), ...lineRows, ...batches];
   checkPolicySize(rows, owner, written);
   const usedJobs = called.filter((job) => !ownJobs.includes(job));
-  const ownObjects = [...listObjects('inputs', called), ...listObjects('results', ownJobs)];
   const histories = ownJobs.map(({ name }) => `history#${getJobIdPattern(name)}`);
   return [
     ...allowJobRows(rows),
     allowListing(called),
-    ...allowObjects(ownObjects, ['read', 'write']),
+    ...allowObjects(listObjects('inputs', called), ['read', 'put']),
+    ...allowObjects(listObjects('results', ownJobs), ['read', 'write']),
     ...allowObjects(listObjects('results', usedJobs), ['read']),
     allowTable(tables.messages, ['put'], histories),
   ];
@@ -147,9 +146,8 @@ export function listJobRows(jobs: readonly { readonly name: string }[]): readonl
   return jobs.map(({ name }) => `job#${getJobIdPattern(name)}`);
 }
 
-export function listLineRows(jobs: Jobs): readonly string[] {
-  const lines = jobs.flatMap(({ group, limit }) => Object.entries({ group, limit }));
-  return [...new Set(lines.flatMap(([line, name]) => (name ? `${line}#${name}#*` : [])))];
+export function listGroupRows(jobs: Jobs): readonly string[] {
+  return [...new Set(jobs.flatMap(({ group }) => (group ? `group#${group}#*` : [])))];
 }
 
 export function listObjects(folder: 'inputs' | 'results', jobs: Jobs): readonly string[] {

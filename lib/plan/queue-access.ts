@@ -7,7 +7,6 @@ import {
   allowNamed,
   allowObjects,
   allowTable,
-  itemOperations,
   ownQueueName,
   type Statement,
 } from './statements.ts';
@@ -37,8 +36,8 @@ export function allowMessageState(id: string, inboxNames: readonly string[] = []
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
   const ownRows = [`failures#${ownQueueName}#*`, `group#${ownQueueName}#*`, ...inboxes];
   return [
-    allowTable(tables.messages, [...itemOperations, 'query'], ownRows),
-    ...allowObjects([`parked/${ownQueueName}/*`], ['write', 'read', 'delete']),
+    allowTable(tables.messages, ['read', 'put', 'update', 'delete', 'query'], ownRows),
+    ...allowObjects([`parked/${ownQueueName}/*`], ['put', 'read', 'delete']),
     // A very long release replaces its message before that reaches the queue's maxReceiveCount.
     ...allowNamed(['sqs:SendMessage'], 'queue', [id]),
   ];

@@ -35,7 +35,7 @@ const tableActions = {
 } as const;
 
 /** All operations on single rows. */
-export const itemOperations = ['read', 'put', 'update', 'delete', 'check'] as const;
+const itemOperations = ['read', 'put', 'update', 'delete', 'check'] as const;
 
 /**
  * `partitionKeyPatterns` limit the operations to matching rows, where `*` stands for any text and `?` for one character
@@ -72,7 +72,7 @@ export function allowUserTable(name: string, access: 'read' | 'write'): Statemen
   return allowTable(name, [...onItems, 'query', 'scan']);
 }
 
-/** `put` is for an object that is uploaded in one request, and `write` for one that may be uploaded in parts. */
+/** `put` is for an object that is uploaded in one request, and `write` for one that may be larger than a part. */
 const objectActions = {
   read: ['s3:GetObject'],
   put: ['s3:PutObject'],

@@ -103,7 +103,6 @@ describe.each([
     const tasks = 'arn:AWS::Partition:ecs:AWS::Region:AWS::AccountId:task/*';
     const expected = [
       ...ofFunction.filter((permission) => !permission.startsWith('logs:')),
-      `ecs:GetTaskProtection on ${tasks}`,
       `ecs:UpdateTaskProtection on ${tasks}`,
     ];
 

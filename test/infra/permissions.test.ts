@@ -20,14 +20,7 @@ const table = (name: string, ...actions: string[]) =>
   actions.map((action) => `dynamodb:${action} on Tables${name}`);
 const objects = (prefix: string, ...actions: string[]) =>
   actions.map((action) => `s3:${action} on ResultsBucket/${prefix}/*`);
-const messages = table(
-  'Messages',
-  'ConditionCheckItem',
-  'DeleteItem',
-  'GetItem',
-  'PutItem',
-  'UpdateItem',
-);
+const messages = table('Messages', 'DeleteItem', 'GetItem', 'PutItem', 'UpdateItem');
 const jobs = table(
   'Jobs',
   'ConditionCheckItem',
@@ -54,12 +47,7 @@ describe('IAM permissions', () => {
         ...jobs,
         ...['due', 'group', 'list'].map((index) => `dynamodb:Query on TablesJobs/index/${index}`),
         ...logs('Jobcopy'),
-        ...objects(
-          `inputs/copy-${'?'.repeat(32)}`,
-          'AbortMultipartUpload',
-          'GetObject',
-          'PutObject',
-        ),
+        ...objects(`inputs/copy-${'?'.repeat(32)}`, 'GetObject', 'PutObject'),
         ...objects(
           `results/copy-${'?'.repeat(32)}`,
           'AbortMultipartUpload',
@@ -78,13 +66,7 @@ describe('IAM permissions', () => {
         ...messages,
         ...table('Messages', 'Query'),
         ...logs('Consumeraudit'),
-        ...objects(
-          'parked/ConsumerauditMessagesQueue',
-          'AbortMultipartUpload',
-          'DeleteObject',
-          'GetObject',
-          'PutObject',
-        ),
+        ...objects('parked/ConsumerauditMessagesQueue', 'DeleteObject', 'GetObject', 'PutObject'),
         listBucket,
         ...queue('Consumeraudit'),
         'sqs:SendMessage on ConsumerauditMessagesQueue',
@@ -94,9 +76,10 @@ describe('IAM permissions', () => {
       'the relay to the stream, the jobs and the targets',
       'RelayFunctionRole',
       [
-        ...['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams'].map(
+        ...['DescribeStream', 'GetRecords', 'GetShardIterator'].map(
           (action) => `dynamodb:${action} on TablesJobs stream`,
         ),
+        'dynamodb:ListStreams on *',
         ...jobs,
         ...logs('Relay'),
         ...sendToAll,
@@ -123,8 +106,8 @@ describe('IAM permissions', () => {
         ...table('Jobs', 'DeleteItem', 'GetItem', 'Query', 'UpdateItem'),
         'dynamodb:Query on TablesJobs/index/due',
         ...logs('Sweeper'),
-        ...objects('inputs', 'DeleteObject', 'GetObject'),
-        ...objects('results', 'DeleteObject', 'GetObject'),
+        ...objects('inputs', 'DeleteObject'),
+        ...objects('results', 'DeleteObject'),
         listBucket,
       ],
     ],

@@ -60,9 +60,9 @@ function denyVpcChangesToCode(role: iam.IRole): void {
 export function grantTaskProtection(grantee: iam.IGrantable, stack: Stack): void {
   if (!mayBeTaskRole(grantee.grantPrincipal)) return;
   const tasksArn = stack.formatArn({ service: 'ecs', resource: 'task', resourceName: '*' });
-  allow(grantee, ['ecs:GetTaskProtection', 'ecs:UpdateTaskProtection'], [tasksArn]);
+  allow(grantee, ['ecs:UpdateTaskProtection'], [tasksArn]);
   const reason =
-    'Task ids and the cluster are not known in advance. The actions cover only scale-in protection.';
+    'Task ids and the cluster are not known in advance. The action covers only scale-in protection.';
   acknowledgeResource(grantee, tasksArn, reason);
 }
 
