@@ -27,7 +27,7 @@ import { ContainerService } from './compute/container-service.ts';
 import { type CreateHandler, LambdaFunction } from './compute/lambda-function.ts';
 import { QueueMapping } from './compute/queue-mapping.ts';
 import { detectRecursiveLoops } from './compute/recursive-loops.ts';
-import { createSandboxBackend } from './compute/sandbox.ts';
+import { createSandboxBackend, type WrapBackend } from './compute/sandbox.ts';
 import { StreamMapping } from './compute/stream-mapping.ts';
 import { ChangeStream } from './dynamodb/change-stream.ts';
 import { createMemoryStore, type MemoryStore } from './dynamodb/memory-store.ts';
@@ -67,6 +67,8 @@ export interface SimulationHooks {
   /** Returns how long the next attempt waits before it runs the job's code. */
   readonly jobDelay?: () => Duration | undefined;
   readonly onEffect?: (effect: Effect) => void;
+  /** Lets a test see every call of a function, or of the code `outside`. */
+  readonly wrapBackend?: WrapBackend | undefined;
   readonly onFault?: (fault: TriggeredFault) => void;
   /** Lambda divides each shard by item into this many parts, which the relay can't tell from shards. @default 1 */
   readonly parallelizationFactor?: number | undefined;
@@ -331,6 +333,12 @@ function createClientBackend(services: Services): Backend {
   if (!hooks.hasClientFaults) return { ...backend, readDeployedJobs };
   // The gate gets an injector without faults: a client's calls can fail, but it never crashes or freezes.
   const gate = new FaultGate('outside', 0, new FaultInjector(clock), activity);
-  const withFaults = createSandboxBackend(backend, { gate, faults, clock, clockSkew: 0 });
+  const withFaults = createSandboxBackend(backend, {
+    gate,
+    faults,
+    clock,
+    clockSkew: 0,
+    wrapBackend: hooks.wrapBackend,
+  });
   return { ...withFaults, readDeployedJobs };
 }

@@ -1,14 +1,12 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { readFileSync } from 'node:fs';
-import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import * as z from 'zod';
 import { createApi } from '../../lib/console/routes.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { followUpJob } from '../cli/deployment.ts';
-import { type AccessRequest, compilePolicy, type Statement } from '../stacks/policy.ts';
-import { toAccessRequests } from '../stacks/sdk-calls.ts';
+import { findUnneededGrants } from '../judges/grants.ts';
+import { type AccessRequest, findRefused, toRoleArn } from '../judges/iam.ts';
+import { readOperatorPolicies, recordCalls } from '../judges/operator.ts';
 import { createMapping } from './support/mappings.ts';
 import { startRunningStack } from './support/running-stack.ts';
 
@@ -29,19 +27,18 @@ const webhooks = defineQueue({
 });
 const mails = defineQueue({ name: 'mails', schema: z.number(), handle: fail });
 
-/** No call of this test needs these, but a stack's outputs, a missing object, a broken upload and a race do. */
+/** No call of this test needs these, but a stack's outputs, a missing object and a race do. */
 const unusedActions = [
   'cloudformation:DescribeStacks',
-  's3:ListBucket',
-  's3:AbortMultipartUpload',
   'dynamodb:ConditionCheckItem',
+  's3:ListBucket',
 ];
 
 it("allows the calls of the console's pages and actions in the operator's policies, and no others", async () => {
   await using stack = await startRunningStack({ jobs: [payout], queues: [webhooks, mails] });
   const { source } = stack;
   const api = createApi({ getSource: () => source, canWrite: true });
-  const calls = recordCalls();
+  const calls = recordCalls(stack.prefix);
   const [looks, acts]: [AccessRequest[], AccessRequest[]] = [[], []];
   async function call(path: string, body?: object) {
     const post = { method: 'POST', headers: { 'content-type': 'application/json' } };
@@ -92,47 +89,14 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
 
-  const [toLook = [], toAct = []] = readPolicies(stack.prefix);
-  expect(findDenied(looks, toLook)).toEqual([]);
-  expect(findDenied(acts, [...toLook, ...toAct])).toEqual([]);
-  expect([...findUnused(looks, toLook), ...findUnused(acts, toAct)]).toEqual([]);
+  const { toLook, toAct } = readOperatorPolicies(stack.prefix);
+  const looker = { principal: toRoleArn('Looker'), statements: toLook, requests: looks };
+  const [beyondLooking = []] = await findRefused([{ ...looker, requests: acts }]);
+  const trials = [
+    looker,
+    { principal: toRoleArn('Actor'), statements: toAct, requests: beyondLooking },
+  ];
+  expect(await findRefused(trials)).toEqual([[], []]);
+  const unneeded = await findUnneededGrants([{ trials, resourcePolicies: {} }]);
+  expect(unneeded.map((grant) => grant.split(' ')[1]).sort()).toEqual(unusedActions);
 });
-
-/** Returns a storage. The calls of the AWS SDK within its `run` are added to the list that `run` got. */
-function recordCalls() {
-  const storage = new AsyncLocalStorage<AccessRequest[]>();
-  const baseClient = Object.getPrototypeOf(DynamoDBClient.prototype);
-  const { send } = baseClient;
-  const spy = vi.spyOn(baseClient, 'send').mockImplementation(function (
-    this: DynamoDBClient,
-    ...args
-  ) {
-    const { input, constructor: type } = Object(args[0]);
-    const call = { service: this.config.serviceId, operation: type.name.replace(/Command$/, '') };
-    storage.getStore()?.push(...toAccessRequests({ ...call, input, functionName: '' }));
-    return send.apply(this, args);
-  });
-  onTestFinished(() => spy.mockRestore());
-  return storage;
-}
-
-/** Gives the policies of the docs the names of the emulator. A request here doesn't say which function a mapping has. */
-function readPolicies(prefix: string): Statement[][] {
-  const page = readFileSync('docs/reference/operator-policy.md', 'utf8')
-    .replaceAll('shop-', `${prefix}-`)
-    .replaceAll('*Dead*', '*dead*')
-    .replaceAll(/:sns:[\w-]+:\d+/g, ':sns:*:*');
-  return [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) =>
-    JSON.parse(json).Statement.map(({ Condition: _, ...statement }: Statement) => statement),
-  );
-}
-
-function findDenied(requests: readonly AccessRequest[], statements: readonly Statement[]) {
-  const allows = compilePolicy(statements);
-  return requests.filter((request) => !allows(request));
-}
-
-function findUnused(requests: readonly AccessRequest[], statements: readonly Statement[]) {
-  const used = [...unusedActions, ...requests.map(({ action }) => action)];
-  return statements.flatMap(({ Action }) => Action).filter((action) => !used.includes(action));
-}

@@ -5,7 +5,6 @@ import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs } from '../../lib/index.ts';
 import { readText } from '../../lib/ports/bucket.ts';
 import { type Account, patiently } from '../stacks/account.ts';
-import { toAccessRequests } from '../stacks/sdk-calls.ts';
 
 /** Defines the tests of a deployed example. Each builds on the one before it. */
 export function testDeployment(getAccount: () => Account): void {
@@ -34,17 +33,12 @@ export function testDeployment(getAccount: () => Account): void {
       .toHaveProperty('arrivedAt');
   });
 
-  it('allows each call that its functions have made', () => {
+  it('allows each call that its functions have made', async () => {
     const account = getAccount();
 
     expect(account.functions.size).toBe(8);
-    for (const [id, { isAllowed }] of account.functions) {
-      const requests = account.listCalls(id).flatMap(toAccessRequests);
-      const refused = requests.filter((request) => !isAllowed(request));
-
-      expect(requests, id).not.toEqual([]);
-      expect(refused, id).toEqual([]);
-    }
+    for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
+    expect(await account.findRefusedCalls()).toEqual([]);
   });
 }
 

@@ -7,7 +7,6 @@ import { parseGroupId } from '../../lib/core/ids.ts';
 import { installCfnLint, lintTemplates } from '../infra/cfn-lint.ts';
 import { memoize } from '../infra/stacks.ts';
 import { Account, patiently } from '../stacks/account.ts';
-import { toAccessRequests } from '../stacks/sdk-calls.ts';
 import { synthesizeWorkerFacts } from './cdk.ts';
 import { listEdits, listFacts, type Template, type Untyped } from './facts.ts';
 import { alarmTopicArn, buildProject } from './project.ts';
@@ -60,11 +59,9 @@ describe('the deployed SAM example', { timeout: 300_000 }, () => {
       await sender.send('Orders', [{ id: String(id), groupId: parseGroupId('a'), body }]);
     await vi.waitFor(() => expect(account.readLog()).toContain('{"shipped":"first"}'), patiently);
 
-    const requests = account.listCalls('Orders').flatMap(toAccessRequests);
+    const requests = account.listRequests('Orders');
     expect(requests.map(({ action }) => action)).toContain('sqs:SendMessage');
-    expect(requests.filter((made) => !account.functions.get('Orders')?.isAllowed(made))).toEqual(
-      [],
-    );
+    expect(await account.findRefusedCalls()).toEqual([]);
   });
 });
 

@@ -15,6 +15,7 @@ import {
   createRole,
   createStackWithParameter,
   importQueues,
+  keyArn,
   parameterName,
 } from './company-stacks.ts';
 import { listDataAccess, listPermissions } from './permissions.ts';
@@ -29,7 +30,7 @@ describe('callers in another app', () => {
         `dynamodb:PutItem on ${arn('dynamodb', 'table/TablesJobs')}`,
         's3:PutObject on arn:aws:s3:::results-bucket/inputs/*',
         `sqs:SendMessage on ${arn('sqs', 'JobcopyMessagesQueue')}`,
-        `kms:Decrypt on ${arn('kms', 'key/shop')}`,
+        `kms:Decrypt on ${keyArn}`,
       ]),
     );
   });

@@ -26,6 +26,9 @@ export const env = { account: '123456789012', region: 'eu-west-1' };
 export const arn = (service: string, resource: string): string =>
   `arn:aws:${service}:${env.region}:${env.account}:${resource}`;
 
+/** CDK's validation refuses a key whose id is no UUID. */
+export const keyArn = arn('kms', 'key/11111111-1111-4111-8111-111111111111');
+
 /** Makes the package's name lead to its sources. */
 export const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
 
@@ -83,7 +86,7 @@ export function createExistingStack(
       topicArn: arn('sns', 'shop.fifo'),
       keyArn: arn('kms', 'key/topic'),
     }),
-    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/shop')),
+    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', keyArn),
     eventBus: events.EventBus.fromEventBusName(stack, 'Bus', 'shop'),
   });
   new QueueFunction(stack, 'Orders', {
@@ -117,7 +120,7 @@ export function createOwnerStack(app: App): Stack {
   const stack = new Stack(app, 'Jobs', { env });
   createRunnableLanekeeper(stack, {
     parameterName,
-    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', arn('kms', 'key/shop')),
+    encryptionKey: kms.Key.fromKeyArn(stack, 'Key', keyArn),
     monitoring: false,
   });
   return stack;

@@ -6,8 +6,8 @@ import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { groupKey } from '../../lib/queue/parked-group.ts';
 import { arn } from '../infra/company-stacks.ts';
+import type { AccessRequest } from '../judges/iam.ts';
 import type { Account } from './account.ts';
-import type { AccessRequest } from './policy.ts';
 import { toQueueArn } from './sdk-calls.ts';
 
 type Rule = readonly [requests: readonly AccessRequest[], allowed: readonly string[]];
@@ -23,10 +23,13 @@ const callers = ['Api', 'Jobsendinvoice0'];
 export const toFunctionId = (kind: 'Job' | 'Consumer', name: string): string =>
   `${kind}${name.replaceAll('-', '')}`;
 
+/** All functions try each rule, which takes too long for 60 jobs. Of the numbered ones, these have the most similar names. */
+const hasRules = (name: string): boolean => /\D(0|1|10)?$/.test(name);
+
 export function listAccessRules(names: Names, { functions }: Account): readonly Rule[] {
   const deadLetterRules = [...functions].flatMap(([id, { variables }]) => {
     const url = JSON.parse(variables['LANEKEEPER_TARGETS'] ?? '{}')['dead-letters'];
-    return url ? listQueueRules(url, 'none', [id]) : [];
+    return url && hasRules(id) ? listQueueRules(url, 'none', [id]) : [];
   });
   return [
     ...Object.entries(names.targets).flatMap(([name, url]) => listTargetRules(names, name, url)),
@@ -39,7 +42,7 @@ export function listAccessRules(names: Names, { functions }: Account): readonly 
 function listTargetRules(names: Names, target: string, url: string): readonly Rule[] {
   const [, kind, name] = /^(commands|consumer)-(.+)/.exec(target) ?? [];
   if (target === 'wake-ups') return listQueueRules(url, 'Timer', publishers);
-  if (name === undefined) return [];
+  if (name === undefined || !hasRules(name)) return [];
   if (name === canaryJobName) return listQueueRules(url, 'CanaryWorker', publishers);
   if (kind === 'commands') return listJobRules(names, name, url);
   return listConsumerRules(names, toFunctionId('Consumer', name), name, url);
@@ -62,10 +65,10 @@ function listJobRules(names: Names, job: string, queueUrl: string): readonly Rul
     [rows('jobs', batches, 'PutItem UpdateItem'), [worker, ...publishers]],
     [rows('jobs', batches, 'Query DeleteItem'), [worker, ...publishers, ...sweeper]],
     [rows('messages', historyKey(id), 'PutItem'), [worker]],
-    [objects(`inputs/${id}/`, 'GetObject'), [...submitters, ...callers, ...sweeper]],
+    [objects(`inputs/${id}/`, 'GetObject'), [...submitters, ...callers]],
     [objects(`inputs/${id}/`, 'PutObject'), [...submitters, ...callers]],
     [objects(`inputs/${id}/`, 'DeleteObject'), sweeper],
-    [objects(`results/${id}/`, 'GetObject'), [...submitters, ...callers, ...sweeper]],
+    [objects(`results/${id}/`, 'GetObject'), [...submitters, ...callers]],
     [objects(`results/${id}/`, 'PutObject AbortMultipartUpload'), [worker]],
     [objects(`results/${id}/`, 'DeleteObject'), sweeper],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [worker]],
@@ -88,7 +91,10 @@ function listConsumerRules(
     groupKey({ queue, groupId: 'a' }).pk,
   ];
   return [
-    [keys.flatMap((key) => rows('messages', key, rowActions)), [id]],
+    [
+      keys.flatMap((key) => rows('messages', key, 'GetItem PutItem UpdateItem DeleteItem Query')),
+      [id],
+    ],
     [objects(`parked/${queue}/`, objectActions), [id]],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [id]],
     ...listQueueRules(queueUrl, id, [id]),
@@ -121,7 +127,7 @@ function listSharedRules(names: Names, functionIds: readonly string[]): readonly
     [toRequests('sns', String(names.targets['events']), 'Publish'), [...publishers, 'Jobarchive']],
     [toRequests('sns', String(names.targets['events']), 'Subscribe'), []],
     [toRequests('events', arn('events', 'event-bus/shop'), 'PutEvents'), ['Consumerlanekeeperbus']],
-    [toRequests('ec2', '*', 'DeleteNetworkInterface'), []],
+    [toRequests('ec2', arn('ec2', 'network-interface/eni-1'), 'DeleteNetworkInterface'), []],
   ];
 }
 

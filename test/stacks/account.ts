@@ -29,13 +29,21 @@ import { startMiniStack } from '../../scripts/emulators/ministack.ts';
 import { createZip } from '../aws/support/zip.ts';
 import { env } from '../infra/company-stacks.ts';
 import { formatValue } from '../infra/permissions.ts';
-import { compilePolicy, type Policy } from './policy.ts';
-import type { SdkCall } from './sdk-calls.ts';
+import {
+  type AccessRequest,
+  findRefused,
+  removeDuplicates,
+  type Statement,
+  toRoleArn,
+} from '../judges/iam.ts';
+import { type SdkCall, toAccessRequests } from './sdk-calls.ts';
 
 interface DeployedFunction {
   readonly functionName: string;
   readonly variables: Readonly<Record<string, string>>;
-  readonly isAllowed: Policy;
+  /** The ARN of its role. */
+  readonly principal: string;
+  readonly statements: readonly Statement[];
 }
 
 const assetBucket = `cdk-hnb659fds-assets-${env.account}-${env.region}`;
@@ -61,6 +69,8 @@ export class Account {
   readonly templates: Record<string, string> = {};
   /** By their shortened ids. */
   readonly functions = new Map<string, DeployedFunction>();
+  /** The names that CloudFormation has chosen, by logical id. */
+  readonly physicalIds = new Map<string, string>();
   #emulator: Emulator | undefined;
 
   /** Starts the emulator, and directs the SDK of this process to it. */
@@ -77,7 +87,6 @@ export class Account {
     vi.stubEnv('AWS_ACCESS_KEY_ID', env.account);
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'test');
     vi.stubEnv('AWS_REGION', env.region);
-    vi.stubEnv('CDK_VALIDATION', 'false');
     await this.create('Bootstrap', bootstrapResources);
   }
 
@@ -92,10 +101,16 @@ export class Account {
     rmSync(this.folder, { recursive: true });
   }
 
-  /** Creates an app that bundles its functions. */
+  /** Creates an app that bundles its functions, and stops at an error of CDK's validation. */
   createApp(context: Record<string, unknown> = {}): App {
     const outdir = mkdtempSync(join(this.folder, 'cdk.out-'));
-    return new App({ outdir, context, stackTraces: false, treeMetadata: false });
+    const flags = { '@aws-cdk/core:validateAgainstDefaultRules': true };
+    return new App({
+      outdir,
+      context: { ...flags, ...context },
+      stackTraces: false,
+      treeMetadata: false,
+    });
   }
 
   /** Creates resources that exist before a test's stack does. */
@@ -104,7 +119,7 @@ export class Account {
   }
 
   /** Uploads a stack's assets and creates it, as `cdk deploy` does. */
-  async deploy(stack: Stack): Promise<void> {
+  async deploy(stack: Stack, zip = zipFolder): Promise<void> {
     const { directory } = (stack.node.root as App).synth();
     const { files } = JSON.parse(
       readFileSync(join(directory, `${stack.artifactId}.assets.json`), 'utf8'),
@@ -114,7 +129,7 @@ export class Account {
       const path = join(directory, source.path);
       const isTemplate = path.endsWith('.json');
       const Key = `${hash}.${isTemplate ? 'json' : 'zip'}`;
-      const Body = isTemplate ? removeMetricMath(readFileSync(path, 'utf8')) : zipFolder(path);
+      const Body = isTemplate ? removeMetricMath(readFileSync(path, 'utf8')) : zip(path);
       const url = await upload(Key, Body);
       if (isTemplate) this.templates[source.path] = readFileSync(path, 'utf8');
       if (source.path === stack.templateFile) TemplateURL = url;
@@ -164,11 +179,35 @@ export class Account {
     return readFileSync(join(this.folder, 'log'), 'utf8').split('\n');
   }
 
-  listCalls(id: string): readonly SdkCall[] {
+  /** Returns what IAM would have been asked for the calls of a function. */
+  listRequests(id: string): readonly AccessRequest[] {
     const start = `{"functionName":"${this.functions.get(id)?.functionName}"`;
     // A function may still be writing the last line.
     const lines = readFileSync(join(this.folder, 'calls'), 'utf8').split('\n').slice(0, -1);
-    return lines.filter((line) => line.startsWith(start)).map((line) => JSON.parse(line));
+    const calls = lines.filter((line) => line.startsWith(start));
+    return removeDuplicates(calls.flatMap((line) => toAccessRequests(JSON.parse(line) as SdkCall)));
+  }
+
+  /** Returns the calls of all functions that their roles refuse. The emulator itself enforces no permissions. */
+  async findRefusedCalls(): Promise<readonly object[]> {
+    const trials = [...this.functions].map(([id, role]) => ({
+      ...role,
+      id,
+      requests: this.listRequests(id),
+    }));
+    const refused = await findRefused(trials);
+    return trials.flatMap(
+      ({ id }, index) => refused[index]?.map((request) => ({ id, ...request })) ?? [],
+    );
+  }
+
+  /** Returns for each request the ids of the functions whose roles allow it. */
+  async listAllowed(requests: readonly AccessRequest[]): Promise<readonly string[][]> {
+    const refused = await findRefused(
+      [...this.functions.values()].map((role) => ({ ...role, requests })),
+    );
+    const ids = [...this.functions.keys()];
+    return requests.map((request) => ids.filter((_, index) => !refused[index]?.includes(request)));
   }
 
   async #createStack(input: CreateStackCommandInput & { StackName: string }): Promise<void> {
@@ -187,6 +226,7 @@ export class Account {
     expect(stack.StackStatus, stack.StackStatusReason).toBe('CREATE_COMPLETE');
 
     for await (const { type, id, name } of listResources(input.StackName)) {
+      this.physicalIds.set(id, name);
       if (type === 'AWS::Lambda::Function') await this.addFunction(shortenFunctionId(id), name);
       if (type === 'AWS::SNS::Topic' && name.endsWith('.fifo')) await makeTopicFifo(name);
     }
@@ -246,12 +286,13 @@ async function readFunction(functionName: string): Promise<DeployedFunction> {
   const { Role = '', Environment } = await new LambdaClient().send(
     new GetFunctionConfigurationCommand({ FunctionName: functionName }),
   );
-  const isAllowed = await readPolicy(Role.replace(/.*\//, ''));
-  return { functionName, variables: Environment?.Variables ?? {}, isAllowed };
+  const roleName = Role.replace(/.*\//, '');
+  const role = { principal: toRoleArn(roleName), statements: await readStatements(roleName) };
+  return { functionName, variables: Environment?.Variables ?? {}, ...role };
 }
 
 /** Reads the inline and managed policies of a role, in which CloudFormation has filled in the real names. */
-async function readPolicy(RoleName: string): Promise<Policy> {
+async function readStatements(RoleName: string): Promise<Statement[]> {
   const documents: string[] = [];
   for (const PolicyName of await callIam('ListRolePolicies', { RoleName }, 'member'))
     documents.push(...(await callIam('GetRolePolicy', { RoleName, PolicyName }, 'PolicyDocument')));
@@ -259,7 +300,7 @@ async function readPolicy(RoleName: string): Promise<Policy> {
     documents.push(
       ...(await callIam('GetPolicyVersion', { PolicyArn, VersionId: 'v1' }, 'Document')),
     );
-  return compilePolicy(documents.flatMap((text) => JSON.parse(decodeURIComponent(text)).Statement));
+  return documents.flatMap((text) => JSON.parse(decodeURIComponent(text)).Statement);
 }
 
 /** Returns the texts of one element of the response. */

@@ -17,7 +17,6 @@ import { type Backend, createJobs } from '../../lib/index.ts';
 import type { Lanekeeper } from '../../lib/infra/index.ts';
 import { arn } from '../infra/company-stacks.ts';
 import { Account, patiently } from './account.ts';
-import { toAccessRequests } from './sdk-calls.ts';
 
 /** Copies the example into a project in which `lanekeeper` stands for this repository's sources. */
 function installExample(project: string): void {
@@ -95,26 +94,23 @@ describe('the payouts example on an emulator', { timeout: 300_000 }, () => {
     await expect
       .poll(() => jobs.get(statement, '2026-01/ada'), patiently)
       .toMatchObject({ status: 'succeeded', output: { paid: 300 } });
-    for (const id of ['JobsQueuewebhooks', 'JobsJobpayout', 'JobsJobstatement', 'Api']) {
-      const requests = account.listCalls(id).flatMap(toAccessRequests);
-      expect(requests, id).not.toEqual([]);
-      expect(
-        requests.filter((made) => !account.functions.get(id)?.isAllowed(made)),
-        id,
-      ).toEqual([]);
-    }
+    for (const id of ['JobsQueuewebhooks', 'JobsJobpayout', 'JobsJobstatement', 'Api'])
+      expect(account.listRequests(id), id).not.toEqual([]);
+    expect(await account.findRefusedCalls()).toEqual([]);
   });
 
   it.each(['PutItem', 'UpdateItem', 'DeleteItem'])(
     'allows %s on the sellers to payout, but not to statement',
-    (name) => {
+    async (name) => {
       const request = {
         action: `dynamodb:${name}`,
         resource: arn('dynamodb', `table/${sellersTable}`),
       };
 
-      expect(account.functions.get('JobsJobpayout')?.isAllowed(request)).toBe(true);
-      expect(account.functions.get('JobsJobstatement')?.isAllowed(request)).toBe(false);
+      const [allowed] = await account.listAllowed([request]);
+
+      expect(allowed).toContain('JobsJobpayout');
+      expect(allowed).not.toContain('JobsJobstatement');
     },
   );
 

@@ -1,5 +1,5 @@
 import { arn } from '../infra/company-stacks.ts';
-import type { AccessRequest } from './policy.ts';
+import type { AccessRequest } from '../judges/iam.ts';
 
 /** A line that record-calls.ts wrote. */
 export interface SdkCall {
@@ -12,6 +12,9 @@ export interface SdkCall {
 /** The operations whose action has another name (service authorization reference). */
 const actionNames: Readonly<Record<string, string>> = {
   HeadObject: 'GetObject',
+  CreateMultipartUpload: 'PutObject',
+  UploadPart: 'PutObject',
+  CompleteMultipartUpload: 'PutObject',
   ListObjectsV2: 'ListBucket',
   GetBucketLifecycleConfiguration: 'GetLifecycleConfiguration',
 };
@@ -22,15 +25,29 @@ export function toAccessRequests(call: SdkCall): readonly AccessRequest[] {
   if (call.service === 'DynamoDB') return [toTableRequest(call.operation, call.input)];
   const prefix = call.service === 'EventBridge' ? 'events' : call.service.toLowerCase();
   const name = actionNames[call.operation] ?? call.operation.replace(/Batch$/, '');
-  return [{ action: `${prefix}:${name}`, resource: findResource(call.input) }];
+  const context = name === 'PutObject' && { context: describeUpload(call) };
+  return [{ action: `${prefix}:${name}`, resource: findResource(call.input), ...context }];
 }
 
-/** AWS doesn't document whether an item is checked with its own key or with all keys of its table, so both must pass. */
+/** The bucket's policy demands the header of the request that creates an object ("Enforce conditional writes", S3 user guide). */
+function describeUpload({ operation, input }: SdkCall): Record<string, string> {
+  const { IfNoneMatch } = Object(input);
+  const createsObject = ['PutObject', 'CompleteMultipartUpload'].includes(operation);
+  return {
+    's3:ObjectCreationOperation': String(createsObject),
+    ...(IfNoneMatch && { 's3:if-none-match': IfNoneMatch }),
+  };
+}
+
 function splitTransaction(input: object): readonly AccessRequest[] {
   const items: object[] = Object(input).TransactItems;
-  const requests = items
-    .flatMap(Object.entries)
-    .map(([kind, item]) => toTableRequest(`${kind}Item`, item));
+  return addJointRequests(
+    items.flatMap(Object.entries).map(([kind, item]) => toTableRequest(`${kind}Item`, item)),
+  );
+}
+
+/** AWS doesn't document whether an item of a transaction is checked with its own key or with all keys of its table, so both must pass. */
+export function addJointRequests(requests: readonly AccessRequest[]): readonly AccessRequest[] {
   const listKeys = (table: string) =>
     requests.flatMap(({ resource, keys = [] }) => (resource === table ? keys : []));
   return requests.flatMap((request) => [request, { ...request, keys: listKeys(request.resource) }]);
@@ -52,8 +69,15 @@ function findResource(input: object): string {
   if (QueueUrl ?? QueueName) return toQueueArn(QueueUrl ?? QueueName);
   if (SubscriptionArn) return SubscriptionArn.replace(/:[^:]+$/, '');
   if (UUID) return arn('lambda', `event-source-mapping:${UUID}`);
-  if (rest.FunctionName) return toFunctionArn(rest.FunctionName);
-  return rest.TopicArn ?? rest.Entries?.[0].EventBusName ?? '*';
+  return findNamedResource(rest);
+}
+
+function findNamedResource(input: object): string {
+  const { StackName, AlarmName, FunctionName, TopicArn, Entries } = Object(input);
+  if (StackName) return arn('cloudformation', `stack/${StackName}/1`);
+  if (AlarmName) return arn('cloudwatch', `alarm:${AlarmName}`);
+  if (FunctionName) return toFunctionArn(FunctionName);
+  return TopicArn ?? Entries?.[0].EventBusName ?? '*';
 }
 
 export const toQueueArn = (url: string): string => arn('sqs', url.replace(/.*\//, ''));

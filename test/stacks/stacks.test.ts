@@ -26,7 +26,6 @@ import { listAccessRules, toFunctionId } from './access-rules.ts';
 import { Account, patiently, readParameter } from './account.ts';
 import { createExistingResources, describeRole } from './existing-resources.ts';
 import { archive, copy, longText, numberedJobs } from './functions/jobs.ts';
-import { toAccessRequests } from './sdk-calls.ts';
 
 type TextJob = Job<string, string>;
 
@@ -148,32 +147,27 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
       .filter((job) => !jobs.includes(job))
       .map(({ name }) => toFunctionId('Job', name));
 
-    for (const [id, { isAllowed }] of account.functions) {
-      if (idle.includes(id)) continue;
-      await expect.poll(() => account.listCalls(id), { ...patiently, message: id }).not.toEqual([]);
-      const requests = account.listCalls(id).flatMap(toAccessRequests);
+    for (const id of account.functions.keys())
+      if (!idle.includes(id))
+        await expect
+          .poll(() => account.listRequests(id), { ...patiently, message: id })
+          .not.toEqual([]);
 
-      expect
-        .soft(
-          requests.filter((made) => !isAllowed(made)),
-          id,
-        )
-        .toEqual([]);
-    }
+    expect(await account.findRefusedCalls()).toEqual([]);
   });
 
   it('refuses each function the rows, objects and queues of the others', async () => {
     const ids = [...account.functions.keys()];
+    const rules = listAccessRules(await readNames(account), account).flatMap(
+      ([requests, allowed]) =>
+        requests.map((tried) => ({ tried, allowed: ids.filter((id) => allowed.includes(id)) })),
+    );
+
+    const actual = await account.listAllowed(rules.map(({ tried }) => tried));
 
     expect(ids).toHaveLength(scenario.functionCount);
-    for (const [requests, allowed] of listAccessRules(await readNames(account), account))
-      for (const tried of requests)
-        expect
-          .soft(
-            ids.filter((id) => account.functions.get(id)?.isAllowed(tried)),
-            JSON.stringify(tried),
-          )
-          .toEqual(ids.filter((id) => allowed.includes(id)));
+    for (const [index, { tried, allowed }] of rules.entries())
+      expect.soft(actual[index], JSON.stringify(tried)).toEqual(allowed);
   });
 
   it('has no finding of cdk-nag or cfn-lint', async () => {

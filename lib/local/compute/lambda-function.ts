@@ -28,6 +28,7 @@ export interface LambdaFunctionSettings<Event, Response> {
   readonly activity: ActivityCounter;
   readonly clockSkews?: readonly number[];
   readonly latency?: (() => Duration | undefined) | undefined;
+  readonly wrapBackend?: SandboxContext['wrapBackend'];
   readonly onEffect?: EffectListener | undefined;
 }
 
@@ -177,11 +178,11 @@ export function createSandbox(
   worker: number,
   starts: number,
 ): { name: string; gate: FaultGate; backend: Backend; context: SandboxContext } {
-  const { faults, activity, latency, clockSkews, onEffect } = settings;
+  const { faults, activity, latency, clockSkews, onEffect, wrapBackend } = settings;
   const gate = new FaultGate(settings.name, worker, faults, activity);
   const name = starts === 1 ? gate.name : `${gate.name} (${starts})`;
   const clockSkew = Math.round(clockSkews?.[worker - 1] ?? 0);
-  const context = { gate, faults, clock: settings.backend.clock, clockSkew, latency };
+  const context = { gate, faults, clock: settings.backend.clock, clockSkew, latency, wrapBackend };
   const backend = createSandboxBackend(recordEffects(settings.backend, name, onEffect), context);
   return { name, gate, backend, context };
 }

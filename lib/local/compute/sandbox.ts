@@ -34,7 +34,10 @@ export interface SandboxContext {
   /** Milliseconds by which the sandbox's clock is ahead. */
   readonly clockSkew: number;
   readonly latency?: (() => Duration | undefined) | undefined;
+  readonly wrapBackend?: WrapBackend | undefined;
 }
+
+export type WrapBackend = (backend: Backend, functionName: string) => Backend;
 
 interface SandboxBackend extends Backend {
   readonly gate: FaultGate;
@@ -51,7 +54,8 @@ interface ServiceCall<T> {
 }
 
 /** Wraps the backend for one sandbox, so that its calls pass the sandbox's gate and are subject to injected faults. */
-export function createSandboxBackend(backend: Backend, sandbox: SandboxContext): SandboxBackend {
+export function createSandboxBackend(plain: Backend, sandbox: SandboxContext): SandboxBackend {
+  const backend = sandbox.wrapBackend?.(plain, sandbox.gate.functionName) ?? plain;
   return {
     gate: sandbox.gate,
     store: wrapStore(backend.store, sandbox, backend.random),

@@ -81,9 +81,10 @@ export async function runPlanTwice<Action>(
 export async function runPlan<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
+  wrapBackend?: SimulationHooks['wrapBackend'],
 ): Promise<SimulationRun> {
   const trace = new Trace();
-  const { parts, inspector } = assembleCheckedParts(scenario, plan, trace);
+  const { parts, inspector } = assembleCheckedParts(scenario, plan, trace, wrapBackend);
   await using environment = startEnvironment<string>(parts);
   const { clock } = environment;
   const local: SimulatedEnvironment = {
@@ -112,6 +113,7 @@ function assembleCheckedParts<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
   trace: Trace,
+  wrapBackend: SimulationHooks['wrapBackend'],
 ) {
   const { seed, workers, clockSkews, batchSize } = plan;
   function observe(event: TelemetryEvent): void {
@@ -126,6 +128,7 @@ function assembleCheckedParts<Action>(
     // Sweeping less often than usual keeps runs of several days cheap.
     sweepInterval: hours(1),
     hasClientFaults: scenario.hasClientFaults ?? false,
+    wrapBackend,
     onFault: (fault) => trace.addFault(fault),
     onEffect(effect) {
       trace.addEffect(effect);

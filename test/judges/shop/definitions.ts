@@ -1,9 +1,13 @@
 // A service that does all that `uses` and `grantSubmit` allow.
 
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
+import { partSize } from '../../../lib/aws/s3-upload.ts';
 import {
   days,
+  defineConsumer,
   defineJob,
   defineQueue,
   defineTable,
@@ -16,6 +20,8 @@ const item = v.object({ id: v.string(), count: v.number() });
 export const stock = defineTable({ name: 'stock', item, partitionKey: 'id' });
 export const prices = defineTable({ name: 'prices', item, partitionKey: 'id' });
 
+const plainText = { contentType: 'text/plain' };
+
 export const label = defineJob({
   name: 'label',
   input: v.object({ order: v.string(), text: v.string() }),
@@ -25,7 +31,7 @@ export const label = defineJob({
   async run(job) {
     if (job.input.text.startsWith('wrong')) throw permanent('text-wrong', 'correct the text');
     await job.waitFor('printed', { timeout: days(1) });
-    const file = await job.writeFile('label.txt', job.input.order, { contentType: 'text/plain' });
+    const file = await job.writeFile('label.txt', job.input.order, plainText);
     return job.complete({ file });
   },
 });
@@ -61,6 +67,21 @@ export async function operate(jobs: LabelClient, key: string): Promise<void> {
   await jobs.notify(label, key, { name: 'printed', id: key, data: null });
 }
 
+const twoParts = new Uint8Array(partSize + 1);
+
+async function* breakOff() {
+  yield twoParts;
+  throw new Error('the source breaks off');
+}
+
+/** A job without a line, whose callers send its command themselves. */
+export const chore = defineJob({
+  name: 'chore',
+  input: v.null(),
+  sharedQueue: 'chores',
+  run: async () => {},
+});
+
 export const order = defineJob({
   name: 'order',
   input: v.string(),
@@ -79,6 +100,10 @@ export const order = defineJob({
       { submit: label, ...first },
     ]);
     await job.submit('spare', label, spare);
+    await job.step('upload', async () => {
+      await job.writeFile('broken.txt', breakOff(), plainText).catch(() => {});
+      await job.writeFile('large.txt', Readable.from([twoParts]), plainText);
+    });
     await job.step('operate', () => operate(job.jobs, 'of-job'));
     return job.complete({ writes: [{ update: stock, key, add: { count: 1 } }] });
   },
@@ -92,12 +117,17 @@ export const webhooks = defineQueue({
   uses: [stock, order, label],
   async handle({ body }, { jobs, tables, done }) {
     await tables.get(stock, { id: body });
+    await tables.query(stock, { id: body }).toArray();
+    await tables.scan(stock).toArray();
     for (const request of requestLabels('of-queue')) await jobs.submit(label, request);
     await operate(jobs, 'of-queue');
+    const printed = await jobs.wait(label, 'of-queue', { timeout: minutes(3) });
+    if (printed.status === 'succeeded' && printed.file) await text(printed.file.open());
     await jobs.submit(order, { key: body, input: body });
     return done({
       writes: [
         { put: stock, item: { id: 'webhook', count: 1 } },
+        { delete: stock, key: { id: 'gone' } },
         { submit: label, key: 'of-write', input: createInput('of-write', 'right') },
       ],
     });
@@ -111,3 +141,19 @@ export const report = defineJob({
   schedules: { often: { cron: '* * * * *', input: 'x'.repeat(20_000), overlap: 'queue' } },
   run: async () => {},
 });
+
+let hasFailed = false;
+
+/** Parks the group of the first message, and accepts it when it is released. */
+export const returns = defineQueue({
+  name: 'returns',
+  schema: v.string(),
+  poison: 'park',
+  async handle() {
+    if (hasFailed) return;
+    hasFailed = true;
+    throw permanent('returns-closed', 'the desk is closed');
+  },
+});
+
+export const audit = defineConsumer({ name: 'audit', events: [label], handle: async () => {} });

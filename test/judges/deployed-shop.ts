@@ -1,0 +1,135 @@
+// Deploys the folder `shop` with all built-in functions, and makes each function do all that it can.
+
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import {
+  Duration,
+  aws_events as events,
+  aws_kms as kms,
+  aws_lambda as lambda,
+  aws_lambda_nodejs as nodejs,
+  Stack,
+} from 'aws-cdk-lib';
+import { expect, vi } from 'vitest';
+import { onAws } from '../../lib/aws/index.ts';
+import { readStackResources } from '../../lib/aws/stack-outputs.ts';
+import { parseGroupId } from '../../lib/core/ids.ts';
+import { canaryKey } from '../../lib/core/table-keys.ts';
+import { type Backend, createJobs, type Job } from '../../lib/index.ts';
+import { Lanekeeper } from '../../lib/infra/index.ts';
+import { storeReleaseRequest } from '../../lib/queue/release-request.ts';
+import { createRole, env, fromSources } from '../infra/company-stacks.ts';
+import { type Account, patiently } from '../stacks/account.ts';
+import { type Call, createReplay, type Replay } from './replay.ts';
+import type { Runtime } from './runtime.ts';
+import { chore, label, order, report } from './shop/definitions.ts';
+import { ResolvedStack } from './template.ts';
+
+export async function deployShop(account: Account, runtime: Runtime): Promise<void> {
+  // Lambda provides the SDK.
+  mkdirSync(join(account.folder, 'node_modules'));
+  symlinkSync(resolve('node_modules/@aws-sdk'), join(account.folder, 'node_modules/@aws-sdk'));
+  await account.deploy(createShopStack(account), (folder) => runtime.zipForwarder(folder));
+}
+
+function createShopStack(account: Account): Stack {
+  const stack = new Stack(account.createApp(), 'Shop', { env });
+  const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
+    config: 'test/judges/shop/lanekeeper.config.ts',
+    functionDefaults: { bundling: fromSources },
+    encryptionKey: new kms.Key(stack, 'Key'),
+    eventBus: new events.EventBus(stack, 'Bus'),
+    monitoring: true,
+  });
+  const createCaller = (id: string) =>
+    new nodejs.NodejsFunction(stack, id, {
+      role: createRole(stack, `${id}Role`),
+      runtime: lambda.Runtime.NODEJS_24_X,
+      entry: 'test/judges/shop/api.ts',
+      timeout: Duration.minutes(4),
+    });
+  lanekeeper.grantSubmit(createCaller('Api'), ['label', 'chore']);
+  lanekeeper.grantSubmit(createCaller('Caller'));
+  return stack;
+}
+
+/** No job's status shows that these functions have finished. */
+const lastCalls = [
+  ['Queuereturns', /s3:DeleteObject/],
+  ['Queuewebhooks', /inbox#/],
+  ['Consumeraudit', /PutItem/],
+  ['Consumerlanekeeperbus', /PutEvents/],
+  ['Jobchores', /DeadLetters/],
+  ['CanaryWorker', /DeadLetters/],
+] as const;
+
+export async function runShop(account: Account): Promise<void> {
+  const { tables, bucket, targets } = (await readStackResources('Shop', {})).resources;
+  const backend = onAws({ tables, bucket, targets });
+  const jobs = createJobs(backend);
+  await backend.sender.send('queue-webhooks', [
+    { id: '1', groupId: parseGroupId('a'), body: '"a"' },
+  ]);
+  await Promise.all([
+    account.invoke('Api', '"of-api"'),
+    account.invoke('Caller', '"of-caller"'),
+    parkAndRelease(backend, String(targets['queue-returns'])),
+    // These become dead letters.
+    ...['commands-chore', 'commands-lanekeeper-canary'].map((target) =>
+      backend.sender.send(target, [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
+    ),
+    // The function for schedules waits for the next full minute, and submits its tick.
+    account.runSchedules(),
+  ]);
+
+  const listSucceeded = (job: Job) => jobs.list(job, { status: 'succeeded' }).toArray();
+  await vi.waitFor(async () => {
+    expect(await listSucceeded(label)).toHaveLength(4);
+    for (const job of [order, report, chore]) expect(await listSucceeded(job)).not.toEqual([]);
+    expect(await backend.store.read('messages', canaryKey)).toHaveProperty('arrivedAt');
+    for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
+    for (const [id, last] of lastCalls)
+      expect(JSON.stringify(account.listRequests(id)), id).toMatch(last);
+  }, patiently);
+}
+
+/** The message is so large that it is parked in the bucket. */
+async function parkAndRelease(backend: Backend, queueUrl: string): Promise<void> {
+  const group = { queue: queueUrl.replace(/.*\//, ''), groupId: parseGroupId('a') };
+  const body = JSON.stringify('x'.repeat(320_000));
+  await backend.sender.send('queue-returns', [{ id: '1', groupId: group.groupId, body }]);
+  const release = await vi.waitUntil(
+    () => storeReleaseRequest(backend, group, { messages: 'all' }),
+    patiently,
+  );
+  await backend.sender.send('queue-returns', [release]);
+}
+
+/** Replaces the names that CloudFormation has chosen by logical ids, as {@link ResolvedStack} has them. */
+export function replayDeployedCalls(account: Account): Replay {
+  const template = JSON.parse(account.templates['Shop.template.json'] ?? '');
+  const stack = new ResolvedStack(account.stacks[0] as Stack, template);
+  const types = [
+    'DynamoDB::Table',
+    'S3::Bucket',
+    'SQS::Queue',
+    'SNS::Topic',
+    'Events::EventBus',
+    'IAM::Role',
+    'Lambda::Function',
+    'Lambda::EventSourceMapping',
+  ];
+  const ids = new Map<string, string>(
+    types
+      .flatMap((type) => stack.list(type))
+      .map(({ id }) => [String(account.physicalIds.get(id)).replace(/.*[/:]/, ''), id]),
+  );
+  const names = new RegExp([...ids.keys()].sort((a, b) => b.length - a.length).join('|'), 'g');
+  const calls = [...account.functions].flatMap(([id, { principal }]) =>
+    account.listRequests(id).map((request): Call => [principal, request]),
+  );
+  return createReplay(
+    stack,
+    JSON.parse(JSON.stringify(calls).replace(names, (name) => ids.get(name) ?? name)),
+  );
+}

@@ -1,0 +1,172 @@
+// docs/contributing/judges.md says what these tests show, and what they can't.
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { arn } from '../infra/company-stacks.ts';
+import { Account } from '../stacks/account.ts';
+import { runCli } from '../support/cli.ts';
+import { deployShop, replayDeployedCalls, runShop } from './deployed-shop.ts';
+import { findUnneededGrants } from './grants.ts';
+import { type AccessRequest, findRefused, removeDuplicates, toRoleArn } from './iam.ts';
+import { keptGrants, racingGrants } from './kept-grants.ts';
+import { readOperatorPolicies, recordCalls } from './operator.ts';
+import { findRefusedCalls, type Replay } from './replay.ts';
+import { Runtime } from './runtime.ts';
+import { recordSimulatedCalls } from './simulated-calls.ts';
+import { replaySimulatedCalls } from './simulated-stack.ts';
+
+/** Together these make all kinds of calls that 200 seeds made. */
+const seeds = [
+  1, 3, 7, 9, 10, 20, 25, 31, 33, 35, 38, 59, 70, 71, 72, 73, 80, 84, 85, 91, 93, 95, 99, 300, 334,
+  338, 354, 360, 372, 396, 398, 400, 410, 412, 422, 434, 438, 470, 480, 484, 492, 496,
+];
+
+const account = new Account();
+const runtime = new Runtime();
+let replays: Record<'shop' | 'functions' | 'containers' | 'trustedSenders', Replay>;
+
+beforeAll(async () => {
+  const calls = await recordSimulatedCalls(seeds);
+  const simulated = {
+    functions: replaySimulatedCalls(calls, { runOn: 'lambda' }),
+    containers: replaySimulatedCalls(calls, { runOn: 'container' }),
+    trustedSenders: replaySimulatedCalls(calls, { runOn: 'lambda', trustedSenders: [] }),
+  };
+  await Promise.all([account.open(), runtime.open()]);
+  await deployShop(account, runtime);
+  await runShop(account);
+  replays = { ...simulated, shop: replayDeployedCalls(account) };
+}, 900_000);
+afterAll(async () => {
+  runtime.close();
+  await account.close();
+});
+
+describe("the bundles in AWS's runtime client", () => {
+  it('answer every invocation, also after their process was frozen', () => {
+    expect(runtime.results.filter(({ kind }) => kind === 'error')).toEqual([]);
+    expect(new Set(runtime.results.map(({ functionArn }) => functionArn)).size).toBe(
+      account.functions.size,
+    );
+    for (const name of ['Relay', 'Joblabel', 'CanaryWorker', 'Settings'])
+      expect(runtime.results).toContainEqual(
+        expect.objectContaining({ functionArn: expect.stringContaining(name), wasFrozen: true }),
+      );
+  });
+
+  it('log only JSON, with metrics at the top level, where CloudWatch looks for them', () => {
+    const metrics = runtime.lines.filter((line) => line.includes('_aws'));
+
+    expect(runtime.lines.filter((line) => !/^\{.*\}$/.test(line))).toEqual([]);
+    expect(metrics).not.toEqual([]);
+    for (const line of metrics) expect(JSON.parse(line)).toHaveProperty('_aws.CloudWatchMetrics');
+  });
+
+  it('have a doctor that finds no error, although some jobs share a queue', () => {
+    expect(runtime.lines.filter((line) => line.includes('"kind":"doctor-finding"'))).toEqual([]);
+    expect(runtime.lines).toContainEqual(expect.stringContaining('"doctor-ran","errors":0'));
+  });
+});
+
+describe('iam-simulate', { timeout: 300_000 }, () => {
+  it.each([
+    ['the fault simulation, with functions', 'functions'],
+    ['the fault simulation, with containers', 'containers'],
+    ['the fault simulation, with trustedSenders', 'trustedSenders'],
+    ['a deployed stack, with its doctor, its canary and its callers', 'shop'],
+  ] as const)('allows every call of %s', async (_, name) => {
+    expect(await findRefusedCalls(replays[name])).toEqual([]);
+  });
+
+  it('refuses a call if any one grant is missing, except for those that are kept for a reason', async () => {
+    const unneeded = await findUnneededGrants([
+      replays.shop,
+      replays.functions,
+      replays.containers,
+    ]);
+
+    const isCertain = (grant: string) => !racingGrants.includes(grant);
+    expect(unneeded.filter(isCertain)).toEqual(
+      Object.values(keptGrants).flat().filter(isCertain).sort(),
+    );
+  });
+
+  it('refuses what no uses and no grantSubmit lists', async () => {
+    const tables = JSON.parse(
+      account.functions.get('Joborder')?.variables['LANEKEEPER_TABLES'] ?? '',
+    );
+    const on = (action: string, table: string, key = 'a', index = '') => ({
+      action: `dynamodb:${action}`,
+      resource: arn('dynamodb', `table/${tables[table]}${index}`),
+      keys: [key],
+    });
+    const row = (job: string) => jobRowKey(createJobId(job, 'a')).pk;
+    const rules = [
+      [on('GetItem', 'prices'), 'Joborder'],
+      [on('PutItem', 'prices'), ''],
+      [on('UpdateItem', 'prices'), ''],
+      [on('DeleteItem', 'prices'), ''],
+      [on('PutItem', 'stock'), 'Joborder Queuewebhooks'],
+      [on('PutItem', 'jobs', row('order')), 'Caller Joborder Queuewebhooks Relay Timer'],
+      [on('PutItem', 'jobs', row('report')), 'Caller Jobreport Relay Schedules Timer'],
+      [on('Query', 'jobs', 'order#0', '/index/list'), 'Caller Joborder Queuewebhooks'],
+    ] as const;
+
+    const allowed = await account.listAllowed(rules.map(([request]) => request));
+
+    expect(allowed.map((ids) => ids.toSorted().join(' '))).toEqual(rules.map(([, ids]) => ids));
+  });
+
+  it("allows the command line what the operator's policies promise", async () => {
+    const calls = recordCalls('Shop');
+    async function record(...commands: readonly string[]): Promise<AccessRequest[]> {
+      const requests: AccessRequest[] = [];
+      for (const command of commands) {
+        const args = [...command.split(' '), '--stack', 'Shop', '--endpoint', account.endpoint];
+        const { code, stdout, stderr } = await calls.run(requests, () => runCli(args));
+        expect.soft(code, `${command}: ${stdout}${stderr}`).toBe(0);
+      }
+      return removeDuplicates(requests);
+    }
+    const config = '--config test/judges/shop/lanekeeper.config.ts';
+    const { toLook, toAct, toCheck } = readOperatorPolicies('Shop', 'Dead');
+    const principal = toRoleArn('Operator');
+    const looks = await record(
+      'jobs list label',
+      'jobs show label of-api',
+      'schedules list',
+      'queues list',
+      'groups list',
+      'dead-letters list chores',
+      'outbox backlog',
+    );
+    const checks = await record('doctor');
+    const acts = await record(
+      `jobs submit label of-cli --input {"order":"b","text":"${'x'.repeat(20_000)}"} ${config}`,
+      'jobs cancel label of-cli --force',
+      'queues send returns "b" --group b',
+      'dead-letters purge chores --all',
+      'pause returns',
+    );
+    const rare = await record(
+      'reindex',
+      'replay chore of-api',
+      'jobs erase label of-api --reason asked',
+    );
+
+    const refused = await findRefused([
+      { principal, statements: toLook, requests: looks },
+      { principal, statements: [...toLook, ...toCheck], requests: checks },
+      { principal, statements: [...toLook, ...toAct], requests: acts },
+      { principal, statements: [...toLook, ...toAct], requests: rare },
+    ]);
+
+    expect(refused.map((list) => [...new Set(list.map(({ action }) => action))].sort())).toEqual([
+      [],
+      [],
+      [],
+      // The page lists these under "What needs more".
+      ['dynamodb:Scan', 's3:DeleteObject'],
+    ]);
+  });
+});

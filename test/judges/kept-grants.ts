@@ -1,0 +1,69 @@
+const writers = [
+  'caller of all jobs',
+  'caller of some jobs',
+  'canary',
+  'handler',
+  'relay',
+  'schedules',
+  'settings',
+  'sweeper',
+  'timer',
+  'worker',
+];
+
+/** On a slow machine, the deployed canary can be so late that it needs these. */
+export const racingGrants: readonly string[] = [
+  'canary: dynamodb:GetItem on table jobs',
+  'canary: keys history# in table messages',
+  'canary: sqs:ChangeMessageVisibility on canary queue',
+  'canary: sqs:GetQueueUrl on canary queue',
+  'timer: sns:Publish on canary topic',
+  'timer: sqs:GetQueueAttributes on canary queue',
+  'timer: sqs:SendMessage on canary queue',
+];
+
+/** The grants that no replayed call needs, by the reason why they stay. */
+export const keptGrants: Readonly<Record<string, readonly string[]>> = {
+  "CDK grants these to whoever writes with a key, and DynamoDB's guide lists them. No emulator can show that they are needless":
+    [
+      ...writers.flatMap((role) => [
+        `${role}: kms:Encrypt on key`,
+        `${role}: kms:ReEncrypt* on key`,
+      ]),
+      'sweeper: kms:GenerateDataKey* on key',
+    ],
+  'The canary is a job like any other when an attempt fails or the relay misses it, but it is not in the simulation':
+    racingGrants,
+  'Whoever uploads an object looks for it if the response is lost, or if it exists already': [
+    'caller of all jobs: s3:GetObject on inputs/',
+    'caller of some jobs: s3:GetObject on inputs/',
+    'handler: s3:GetObject on inputs/',
+    'schedules: s3:GetObject on inputs/',
+    'schedules: s3:ListBucket on bucket',
+    'settings: s3:GetObject on settings/',
+    'settings: s3:ListBucket on bucket',
+  ],
+  "A tick checks the existing job if somebody has already submitted one with the tick's key": [
+    'schedules: dynamodb:ConditionCheckItem on table jobs',
+  ],
+  'The sweeper deletes the list of children when the retention of a parent with many ends': [
+    'sweeper: dynamodb:Query on table jobs',
+    'sweeper: keys children# in table jobs',
+  ],
+  'A release replaces its own message when that is about to run out of receives': [
+    'handler: sqs:SendMessage on handler queue',
+  ],
+  'The timer asks for the backlog of a queue before it sends many commands again': [
+    'timer: sqs:GetQueueAttributes on job queue',
+  ],
+  'The doctor looks for the causes of an alarm that is firing, and resets it for a new one': [
+    'doctor: cloudwatch:ListMetrics on *',
+    'doctor: cloudwatch:SetAlarmState on alarm',
+  ],
+  'One statement has all queues that the doctor reads, and a second one would cost more than it protects':
+    ['doctor: sqs:GetQueueUrl on wakeups queue'],
+  "ECS's agent makes this call with the role of the task": [
+    'handler: ecs:UpdateTaskProtection on task',
+    'worker: ecs:UpdateTaskProtection on task',
+  ],
+};

@@ -1,0 +1,15 @@
+import { text } from 'node:stream/consumers';
+import { onAws } from '../../../lib/aws/index.ts';
+import { createJobs, minutes } from '../../../lib/index.ts';
+import { chore, label, operate, requestLabels } from './definitions.ts';
+
+const jobs = createJobs(onAws());
+
+export async function handler(key: string): Promise<void> {
+  await jobs.submitMany(label, requestLabels(key));
+  await jobs.submit(chore, { key, input: null });
+  await operate(jobs, key);
+  const job = await jobs.wait(label, key, { timeout: minutes(3) });
+  if (job.status !== 'succeeded' || job.file === undefined) throw new Error(JSON.stringify(job));
+  await text(job.file.open());
+}

@@ -1,0 +1,9 @@
+import { defineConfig } from '../../../lib/index.ts';
+import * as chores from './chores.ts';
+import { audit, chore, label, order, report, returns, webhooks } from './definitions.ts';
+
+export default defineConfig({
+  jobs: [label, order, report, chore, ...Object.values(chores).filter((job) => job !== undefined)],
+  queues: [webhooks, returns],
+  consumers: [audit],
+});

@@ -1,0 +1,155 @@
+// Synthesizes a stack for the definitions of the fault simulation, and gives the simulation's calls its names.
+
+import { aws_kms as kms, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
+import * as v from 'valibot';
+import { defineQueue } from '../../lib/index.ts';
+import { type LanekeeperProps, QueueFunction } from '../../lib/infra/index.ts';
+import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
+import { createRole, env } from '../infra/company-stacks.ts';
+import { createApp, createLanekeeper, entry, toTemplate } from '../infra/stacks.ts';
+import { consumers } from '../simulation/scenario/consumers.ts';
+import { jobs, scheduledTask } from '../simulation/scenario/jobs.ts';
+import type { AccessRequest } from './iam.ts';
+import { type Call, createReplay, type Replay, toPollRequests } from './replay.ts';
+import type { SimulatedCall } from './simulated-calls.ts';
+import { ResolvedStack } from './template.ts';
+
+interface Settings extends Pick<LanekeeperProps, 'trustedSenders'> {
+  /** Where the jobs and the consumers run. */
+  readonly runOn: 'lambda' | 'container';
+}
+
+interface Actor {
+  readonly roleArn: string | undefined;
+  readonly queue?: sqs.IQueue;
+  readonly deadLetters?: sqs.IQueue;
+  readonly isContainer?: boolean;
+}
+
+/** Each makes the calls of the simulation's client. They have `grantSubmit` without and with names, and `uses`. */
+const callers = ['caller', 'api', 'orders'];
+
+export function replaySimulatedCalls(calls: readonly SimulatedCall[], settings: Settings): Replay {
+  const { stack, lanekeeper, actors } = createSimulatedStack(settings);
+  const resolved = new ResolvedStack(stack, toTemplate(stack).toJSON());
+  const { bucket, topic, deployment } = lanekeeper;
+
+  function findArn({ action, resource, by }: SimulatedCall): string | undefined {
+    if (action === 's3:ListBucket') return bucket.bucketArn;
+    if (action.startsWith('s3:')) return bucket.arnForObjects(resource);
+    if (action.startsWith('dynamodb:'))
+      return resource.replace(/^[^/]+/, (name) => String(deployment.tables[name]?.tableArn));
+    if (resource === 'events') return topic.topicArn;
+    if (resource === 'dead-letters') return actors[by]?.deadLetters?.queueArn;
+    return actors[resource.replace(/.*:|\.fifo$/g, '')]?.queue?.queueArn;
+  }
+
+  function translate(call: SimulatedCall): readonly Call[] {
+    const { by, keys, ...rest } = call;
+    const { roleArn, queue, isContainer } = actors[by] ?? {};
+    // The keys of rows and objects contain the name of the handler's queue.
+    const rename = (text = '') =>
+      resolved.resolve(text.replace(`${by}.fifo`, queue?.queueName ?? ''));
+    const request = {
+      ...rest,
+      resource: rename(findArn(call)),
+      ...(keys && { keys: keys.map(rename) }),
+    };
+    // These know only the ARN of the queue.
+    const needsUrl =
+      call.action === 'sqs:ChangeMessageVisibility' ||
+      (call.action === 'sqs:SendMessage' &&
+        call.resource !== 'dead-letters' &&
+        (isContainer || callers.includes(by)));
+    const lookUps = needsUrl ? [{ action: 'sqs:GetQueueUrl', resource: request.resource }] : [];
+    return [request, ...lookUps].map((each) => [resolved.resolve(roleArn), each]);
+  }
+
+  const ofContainers = Object.values(actors).flatMap(({ roleArn, queue, isContainer }) =>
+    (isContainer ? toPollRequests(resolved.resolve(queue?.queueArn)) : []).map(
+      (request: AccessRequest): Call => [resolved.resolve(roleArn), request],
+    ),
+  );
+  const made = calls.filter((call) => settings.trustedSenders === undefined || !isEarlySend(call));
+  const byAll = made.flatMap((call) =>
+    call.by === 'caller' ? callers.map((by) => ({ ...call, by })) : call,
+  );
+  return createReplay(resolved, [...byAll.flatMap(translate), ...ofContainers]);
+}
+
+/** With `trustedSenders`, only the relay and the timer know these targets. */
+function isEarlySend({ by, action, resource }: SimulatedCall): boolean {
+  const isSend = action === 'sqs:SendMessage' || action === 'sns:Publish';
+  return (
+    isSend && /^(commands-|events)/.test(resource) && !['relay', 'timer', 'wake-ups'].includes(by)
+  );
+}
+
+/** The simulation's jobs use stand-ins for each other, which a stack refuses. The copies use each other instead. */
+function copyJobs(runOn: Settings['runOn']) {
+  const copies = Object.values({ ...jobs, task: scheduledTask }).map((job) => ({
+    ...getDefinition(job),
+    runOn,
+  }));
+  for (const copy of copies)
+    copy.uses = copy.uses.map((used) => copies.find(({ name }) => name === used.name) ?? used);
+  return copies;
+}
+
+function createSimulatedStack({ runOn, ...props }: Settings) {
+  const stack = new Stack(createApp(), 'Simulation', { env });
+  const encryptionKey = new kms.Key(stack, 'Key');
+  const isContainer = runOn === 'container';
+  const uses = copyJobs(runOn);
+  const config = {
+    jobs: uses,
+    queues: [
+      defineQueue({ name: 'orders', schema: v.null(), uses, runOn, handle: async () => {} }),
+    ],
+    consumers: consumers.map((consumer) => ({ ...consumer, runOn })),
+  };
+  const lanekeeper = createLanekeeper(
+    { ...config, ...props, encryptionKey, monitoring: false },
+    stack,
+  );
+  const ofFunction = (name: string) => ({ roleArn: lanekeeper.function(name).role?.roleArn });
+
+  function createWorker(prefix: string, name: string): Actor {
+    const queues = { queue: lanekeeper.queue(name), deadLetters: lanekeeper.deadLetterQueue(name) };
+    if (!isContainer) return { ...ofFunction(name), ...queues };
+    const role = createRole(stack, `${prefix}${name}`, 'ecs-tasks');
+    lanekeeper.grantWork(name, role);
+    return { roleArn: role.roleArn, ...queues, isContainer };
+  }
+
+  function createHandler(name: string): Actor {
+    const tables = { app: lanekeeper.table('app') };
+    const {
+      queue,
+      deadLetters,
+      function: handler,
+    } = new QueueFunction(stack, `Queue${name}`, {
+      entry,
+      tables,
+      encryptionKey,
+      messageState: lanekeeper,
+      monitoring: false,
+    });
+    return { roleArn: handler.role?.roleArn, queue, deadLetters };
+  }
+
+  const [caller, api] = [createRole(stack, 'Caller'), createRole(stack, 'Api')];
+  lanekeeper.grantSubmit(caller);
+  lanekeeper.grantSubmit(api, Object.keys(jobs));
+  const actors: Readonly<Record<string, Actor>> = Object.fromEntries([
+    ['caller', { roleArn: caller.roleArn }],
+    ['api', { roleArn: api.roleArn }],
+    ['orders', createWorker('Queue', 'orders')],
+    ['wake-ups', { ...ofFunction('timer'), queue: lanekeeper.deployment.timer?.queue }],
+    ...['relay', 'timer', 'sweeper', 'schedules'].map((name) => [name, ofFunction(name)]),
+    ...config.jobs.map(({ name }) => [`commands-${name}`, createWorker('Job', name)]),
+    ...consumers.map(({ name }) => [name, createWorker('Consumer', name)]),
+    ...['parking', 'dead-lettering'].map((name) => [name, createHandler(name)]),
+  ]);
+  return { stack, lanekeeper, actors };
+}
