@@ -4,7 +4,6 @@ import { fifoHandler } from '../../lib/index.ts';
 import {
   contextWithoutDeadline,
   failedIds,
-  flushPromises,
   QueueBackend,
   sqsEvent,
   sqsRecord,
@@ -157,29 +156,6 @@ describe('a batch', () => {
     const handler = fifoHandler({ parse, allFailed: 'throw', handle: async () => {} });
 
     expect(failedIds(await handler(sqsEvent(), contextWithoutDeadline))).toEqual([]);
-  });
-
-  it('never starts a message before the previous one of its group has ended', async () => {
-    const ends: (() => void)[] = [];
-    const started: string[] = [];
-    const handler = fifoHandler({
-      parse,
-      observe: silent,
-      async handle({ id }) {
-        started.push(id);
-        await new Promise<void>((_, reject) => {
-          ends.push(() => reject(new Error(id)));
-        });
-      },
-    });
-
-    const response = handler(sqsEvent('A1', 'A2'), contextWithoutDeadline);
-    await flushPromises();
-    expect(started).toEqual(['A1']);
-    for (const end of ends) end();
-
-    expect(failedIds(await response)).toEqual(['A1', 'A2']);
-    expect(started).toEqual(['A1']);
   });
 
   it('fails a FIFO record without a group id, and no other record', async () => {

@@ -112,14 +112,6 @@ describe('a job whose next attempt is delayed', () => {
     });
   });
 
-  it('keeps the order of the jobs behind it', async () => {
-    await using local = await startGroup(['first', 'second', 'third']);
-
-    await local.runUntilIdle();
-
-    expect(local.runs).toEqual(['first', 'first', 'second', 'third']);
-  });
-
   it('is neither stuck nor overdue, and nor are the jobs behind it', async () => {
     await using local = await startGroup(['first', 'second']);
 

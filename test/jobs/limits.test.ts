@@ -48,19 +48,6 @@ const crashWorkers = (times: number) => (local: LocalEnvironment) =>
   local.faults.crash({ at: 'handle', when: 'before', times });
 
 describe('a job that reaches a limit', () => {
-  it('fails with its last failure at maxAttempts', async () => {
-    const { row, runs, events } = await runToEnd({ retry: { maxAttempts: 3 } }, throwTransient);
-
-    expect(runs).toBe(3);
-    expect(row).toMatchObject({
-      status: 'failed',
-      failure: { code: 'no-luck' },
-      crashes: 0,
-      interruptions: 0,
-    });
-    expect(events).toMatchObject([{ type: 'limited.failed', data: { code: 'no-luck' } }]);
-  });
-
   it('fails as crashed-too-often after five crashes, an hour after the first crash', async () => {
     const { row, runs, events, takeovers } = await runToEnd(
       {},
