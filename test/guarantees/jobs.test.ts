@@ -69,9 +69,11 @@ describe('a job whose own call to AWS is throttled', () => {
     const job = defineJob({
       name: 'call',
       input: task,
-      retry: { maxAttempts: 1 },
+      retry: { maxAttempts: 2 },
       async run({ generation }) {
-        if (generation > 12) return;
+        // 100 interruptions would fail the job, and so would this failure if it were not the first.
+        if (generation === 102) throw transient('busy', 'once');
+        if (generation === 103) return;
         throw Object.assign(new Error('slow down'), { name: 'ThrottlingException', $metadata: {} });
       },
     });
@@ -82,7 +84,7 @@ describe('a job whose own call to AWS is throttled', () => {
 
     expect(await local.jobs.get(job, first.key)).toMatchObject({
       status: 'succeeded',
-      generation: 13,
+      generation: 103,
     });
   });
 });
