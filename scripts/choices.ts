@@ -1,4 +1,4 @@
-export interface Choice {
+interface Choice {
   readonly description: string;
   /** A shell command. The arguments after the choice are appended to it. */
   readonly command: string;
