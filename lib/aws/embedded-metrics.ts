@@ -50,6 +50,16 @@ function measure(event: TelemetryEvent): readonly Measurement[] {
   if (event.kind === 'canary')
     return event.latency < slowCanary ? [] : [{ name, value: event.latency, unit: 'Milliseconds' }];
   if (event.kind === 'timer-ran') return [{ name, value: 1, unit: 'None' }];
+  if (event.kind === 'outbox-measured')
+    return [
+      { name, value: event.oldest, unit: 'Milliseconds' },
+      { name: 'outbox-holds', value: event.holds, unit: 'None' },
+    ];
+  return countEvent(event);
+}
+
+function countEvent(event: TelemetryEvent): readonly Measurement[] {
+  const { kind: name } = event;
   // The schedule has asked for this with `overlap: 'skip'`, so it must not raise an alarm.
   if (event.kind === 'ticks-skipped' && event.reason === 'overlap') return [];
   if (!metricNameSet.has(name)) return [];
@@ -68,12 +78,13 @@ function findSource(event: TelemetryEvent): string | undefined {
 /**
  * Prints a line from which CloudWatch Logs extracts metrics ("Specification: Embedded metric format").
  *
- * A metric is billed for the hours in which it gets data, so a value of 0 is left out.
+ * A metric is billed for the hours in which it gets data, so a count of 0 is left out. An age of 0 is written, because
+ * its alarm fires on silence.
  */
 export function writeMetric(measurement: Measurement, time: Instant): void {
   const { name, value, unit = 'Count', source } = measurement;
   const dimensions = readDimensions();
-  if (dimensions === undefined || value === 0) return;
+  if (dimensions === undefined || (value === 0 && unit !== 'Milliseconds')) return;
   const symptom = findSymptom(name);
   const define = (Name: string, hasSource: boolean) => ({
     Namespace: metricsNamespace,

@@ -54,6 +54,8 @@ export const thresholds = {
   waitTime: minutes(15),
   /** Half of SQS's limit (developer guide, "Avoid large message backlogs with the same message group ID"). */
   backlog: 60_000,
+  /** Of a row in the outbox of PostgreSQL. */
+  outboxAge: minutes(5),
   shareOfTimeout: 0.9,
   /** In one run of the sweeper. */
   orphans: 100,

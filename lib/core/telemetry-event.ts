@@ -245,6 +245,8 @@ export const metricNames = [
   'line-repaired',
   'group-held',
   'relay-missed',
+  'outbox-held',
+  'outbox-relay-failed',
 ] as const;
 
 /** One of the {@link metricNames}. */

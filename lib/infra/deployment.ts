@@ -34,6 +34,7 @@ import { getMonitoringSettings, isMonitored } from './monitoring/settings.ts';
 import type { HandlerTable, LanekeeperProps } from './props.ts';
 import { createFifoTopic, subscribe } from './queues/consumers.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';
+import { describeOutsideTargets } from './queues/postgres.ts';
 import { createWorker, type Worker } from './queues/workers.ts';
 import { createJobsTable, createResultBucket, createTableWithTtl } from './storage/storage.ts';
 import { provideTable } from './storage/user-tables.ts';
@@ -62,6 +63,8 @@ export class Deployment {
   /** The ids of the event source mappings, by the target name of their queue, and that of the relay. */
   readonly mappings: NameMap;
   readonly #resources: Resources;
+  /** The entries of `LANEKEEPER_JOBS` for a function. */
+  readonly #jobs: object;
 
   /** @param config - the path of the config, which errors name */
   constructor(scope: Construct, plan: Plan, props: LanekeeperProps, config: string) {
@@ -108,6 +111,8 @@ export class Deployment {
     this.mappings = listMappings(plan, (id) =>
       String(this.#resources.readers?.[id]?.mapping.eventSourceMappingId),
     );
+    const { [canaryJobName]: canaryJob, ...userJobs } = plan.deployedJobs;
+    this.#jobs = { [canaryJobName]: canaryJob, ...this.settings.store('Jobs', userJobs) };
     this.#connectWorkers();
     this.#connectBuiltIns(props);
   }
@@ -143,7 +148,7 @@ export class Deployment {
     return grantee.grantPrincipal === this.relay?.function.grantPrincipal;
   }
 
-  #listResources({ eventBus }: LanekeeperProps): Resources {
+  #listResources(props: LanekeeperProps): Resources {
     const { scope, relay, timer } = this;
     const byId = this.allWorkers.map(({ planned, construct }) => [planned.id, construct] as const);
     const functions = byId.filter(([, construct]) => construct instanceof LambdaQueue);
@@ -153,7 +158,8 @@ export class Deployment {
       queues: { ...Object.fromEntries(byId), [targets.wakeUps]: timer },
       topics: { [targets.events]: this.topic, [targets.canary]: this.canary?.topic },
       readers: { ...(Object.fromEntries(functions) as Record<string, LambdaQueue>), relay, timer },
-      busArn: eventBus?.eventBusArn,
+      outside: describeOutsideTargets(props),
+      busArn: props.eventBus?.eventBusArn,
       alarmsArn: Stack.of(scope).formatArn({
         service: 'cloudwatch',
         resource: 'alarm',
@@ -171,6 +177,7 @@ export class Deployment {
       if (topic) subscribe(construct, topic);
       if (construct instanceof LambdaQueue) {
         construct.addTargets(this.addresses.listForFunction(planned.targets, construct.function));
+        this.#addDeployedJobs(planned, construct.function);
         this.grantWork(worker, construct.function);
         this.#addSchedule(planned, construct.function);
       } else construct.addTargets(this.addresses.listForContainer(planned.targets));
@@ -179,8 +186,6 @@ export class Deployment {
 
   #connectBuiltIns(props: LanekeeperProps): void {
     const stack = Stack.of(this.scope);
-    const { [canaryJobName]: canary, ...userJobs } = this.plan.deployedJobs;
-    const jobs = { [canaryJobName]: canary, ...this.settings.store('Jobs', userJobs) };
     const mappings = this.settings.store('Mappings', this.mappings);
     this.doctor.addEnvironment(environmentVariables.mappings, stack.toJsonString(mappings));
     this.settings.grantRead(this.doctor);
@@ -189,22 +194,27 @@ export class Deployment {
 
     for (const [name, planned] of Object.entries(this.plan.builtIns)) {
       const handler = this.builtIns[name as keyof Plan['builtIns']] as lambda.Function;
-      this.#addVariables(planned, handler, jobs);
+      this.#addVariables(planned, handler);
       this.#grantBuiltIn(planned, handler);
       this.#addSchedule(planned, handler, handler === this.doctor ? doctorEvent : undefined);
     }
   }
 
-  #addVariables(planned: PlannedFunction, handler: lambda.Function, jobs: object): void {
+  #addVariables(planned: PlannedFunction, handler: lambda.Function): void {
     const values = {
       tables: this.listTableNames(planned),
       bucket: this.bucket.bucketName,
       targets: this.addresses.listForFunction(planned.targets, handler),
-      jobs: planned.needsDeployedJobs ? jobs : undefined,
     };
     const environment = formatEnvironment(values, (value) => handler.stack.toJsonString(value));
     for (const [name, value] of Object.entries(environment)) handler.addEnvironment(name, value);
-    if (planned.needsDeployedJobs && storedNames.entry in jobs) this.settings.grantRead(handler);
+    this.#addDeployedJobs(planned, handler);
+  }
+
+  #addDeployedJobs({ needsDeployedJobs }: PlannedFunction, handler: lambda.Function): void {
+    if (!needsDeployedJobs) return;
+    handler.addEnvironment(environmentVariables.jobs, handler.stack.toJsonString(this.#jobs));
+    if (storedNames.entry in this.#jobs) this.settings.grantRead(handler);
   }
 
   #grantBuiltIn({ statements }: PlannedFunction, handler: lambda.Function): void {

@@ -11,8 +11,9 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { permanent } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { environmentVariables, targets } from '../core/resources.ts';
 import type { MetricName } from '../core/telemetry-event.ts';
+import { formatEnvironment } from '../plan/environment.ts';
 import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
 import type { Project } from '../plan/project.ts';
 import {
@@ -20,6 +21,7 @@ import {
   type CallerResources,
   checkJobNames,
   grantSubmit,
+  grantWake,
   type ILanekeeper,
 } from './access/callers.ts';
 import { combineGrants, grantTaskProtection } from './access/grants.ts';
@@ -41,6 +43,7 @@ import { addResourcesOutput } from './output.ts';
 import { readConstructProject } from './project.ts';
 import type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
 import type { LambdaQueue } from './queues/lambda-queue.ts';
+import { describeOutsideTargets } from './queues/postgres.ts';
 import type { Worker } from './queues/workers.ts';
 import { restrictDeletes } from './storage/storage.ts';
 
@@ -84,6 +87,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
       canary: (props.canary ?? isMonitored(props)) !== false,
       eventBus: props.eventBus !== undefined,
       sendsEarly: this.#sendsEarly,
+      outsideTargets: describeOutsideTargets(props),
     });
     checkPropsAgainstPlan(props, plan, project.file);
     checkExistingResources(this, props, plan);
@@ -141,7 +145,8 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   /**
-   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules` or `doctor`.
+   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules`,
+   * `doctor` or `postgres`, which is the relay of your database.
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if it runs in containers
    */
   function(name: string): lambda.Function {
@@ -183,10 +188,12 @@ export class Lanekeeper extends Construct implements ILanekeeper {
    */
   workerEnvironment(name: string): Record<string, string> {
     const { planned, construct } = this.#getWorker('workerEnvironment()', name);
+    const { deployedJobs } = this.deployment.plan;
     const dimensions = formatDimensions(this, planned.id);
     return {
       ...construct.environment,
       [environmentVariables.queue]: construct.queue.queueUrl,
+      ...formatEnvironment({ jobs: planned.needsDeployedJobs ? deployedJobs : undefined }),
       ...(this.alarms.length > 0 && { [environmentVariables.metrics]: dimensions }),
     };
   }
@@ -216,7 +223,27 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   submitEnvironment(): Record<string, string> {
-    return buildSubmitEnvironment(this.#callerResources);
+    const wakeUps = this.#wakeUpQueue;
+    const others = wakeUps && { [targets.postgres]: wakeUps.queueArn };
+    if (others && !this.deployment.jobsTable) return formatEnvironment({ targets: others });
+    return buildSubmitEnvironment(this.#callerResources, others);
+  }
+
+  /**
+   * Lets a function or a role wake the relay after `postgres.send` and `postgres.submit`. Without it, their messages wait
+   * for the relay's `interval`. A definition with `uses: [postgres]` has this right already.
+   *
+   * A function of this app also gets the address of the relay's queue. For a container, `submitEnvironment` has it.
+   *
+   * @throws Failure `postgres-missing` if the config has no `postgres`, and `settings-conflict` if you have given the
+   * function its own `LANEKEEPER_TARGETS`
+   */
+  grantWake(grantee: iam.IGrantable): iam.Grant {
+    if (this.#wakeUpQueue) return grantWake(this.#wakeUpQueue, grantee);
+    throw permanent(
+      'postgres-missing',
+      `there is no relay to wake, because ${this.#config} has no postgres`,
+    );
   }
 
   /**
@@ -235,6 +262,11 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const queues = Object.fromEntries(jobs.map(({ name }) => [name, this.queue(name)]));
     const stored = { settings, commandTargets: addresses.ofCommands };
     return { jobsTable, bucket, queues, formerEncryptionKeys, stored };
+  }
+
+  get #wakeUpQueue(): sqs.IQueue | undefined {
+    return this.deployment.workers.find(({ planned }) => planned.kind === 'postgres')?.construct
+      .queue;
   }
 
   #requireJobs<Value>(value: Value | undefined, what: string): Value {

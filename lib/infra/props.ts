@@ -20,6 +20,14 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    */
   readonly tables?: Readonly<Record<string, HandlerTable>>;
   /**
+   * Where the messages of each target of `postgres` go, unless the config has a queue of that name: a queue, a FIFO topic
+   * or an event bus. Only FIFO queues and topics keep their order. A bus takes only bodies with a `type`.
+   * @default none, so every target must be a queue of the config
+   */
+  readonly targets?: Readonly<
+    Record<string, sqs.IQueue | sqs.Queue | sns.ITopic | Pick<events.IEventBus, 'eventBusArn'>>
+  >;
+  /**
    * Settings for all functions, which each can override. `environment` and `bundling` are merged by key, and
    * `NODE_OPTIONS` keeps the flags of both. The config's code sees only this `environment` at synthesis.
    * @default none
@@ -66,7 +74,8 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
    * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper`, `schedules` and `doctor`
-   * have no definition, so they take these two here. They take no settings of a queue.
+   * have no definition, so they take these two here. They take no settings of a queue. Nor does `postgres`, the
+   * relay of your database, which takes only `memorySize` of the two.
    * @default `functionDefaults`
    */
   readonly functions?: Readonly<Record<string, FunctionOptions & FunctionSize & QueueOptions>>;
@@ -140,7 +149,7 @@ export interface MonitoringProps {
 export interface FunctionSize {
   /** The visibility timeout of its queue is six times this. @default 1 minute. Built-in functions have their own */
   readonly timeout?: Duration;
-  /** In MB. @default 512, or 256 for the timer and for schedules */
+  /** In MB. @default 512, or 256 for the timer, for schedules and for `postgres` */
   readonly memorySize?: number;
 }
 

@@ -17,7 +17,7 @@ import { describeJobs, listLineNames } from '../jobs/define/deployment.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
 import { createCatalogJobs } from '../operations/catalog.ts';
-import type { ConfigDescription, WorkerDescription } from './project.ts';
+import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
 
 export interface Inspection {
   readonly description: ConfigDescription;
@@ -46,7 +46,7 @@ export function inspect(exported: unknown, modules: readonly Module[]): Inspecti
       'the default export must be the config: export default defineConfig({ jobs: [...] })',
     );
   const config = defineConfig(exported);
-  const locate = (definition: Listed): Location | undefined =>
+  const locate = (definition: object): Location | undefined =>
     modules.flatMap(([file, exports]) =>
       Object.keys(exports)
         .filter((name) => exports[name] === definition)
@@ -56,8 +56,9 @@ export function inspect(exported: unknown, modules: readonly Module[]): Inspecti
     const file = locate(definition)?.file;
     return file ? `${formatName(definition)} in ${file}` : formatName(definition);
   });
-  const locations = listDefinitions(config).map((each) => [each.name, locate(each)]);
-  const { wrap, entries = {} } = config;
+  const { postgres, wrap, entries = {} } = config;
+  const located = [...listDefinitions(config), ...(postgres ? [postgres] : [])];
+  const locations = located.map((each) => [each.name, locate(each)]);
   return { description, locations: Object.fromEntries(locations), wrap, entries };
 }
 
@@ -69,7 +70,7 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
   checkConfig(config, format);
   const { jobs = [], queues = [], consumers = [] } = config;
   const definitions = listDefinitions(config);
-  if (definitions.length === 0)
+  if (definitions.length === 0 && config.postgres === undefined)
     throw configFailure('the config needs at least one job, queue or consumer');
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
 
@@ -92,7 +93,16 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
       ...table,
       hasExpiringRows: managed.includes(table.name),
     })),
+    postgres: describePostgres(config),
   };
+}
+
+function describePostgres({ postgres, queues = [] }: Config): PostgresDescription | undefined {
+  if (postgres === undefined) return undefined;
+  const { targets, interval, runOn } = postgres;
+  const queueTargets = targets.filter((target) => queues.some(({ name }) => name === target));
+  const outsideTargets = targets.filter((target) => !queueTargets.includes(target));
+  return { interval, runOn, queueTargets, outsideTargets };
 }
 
 /**
@@ -138,6 +148,7 @@ function describeWorker(
     fifo: listed.every((each) => each.kind !== 'queue' || each.fifo),
     usedTables: Object.fromEntries(listTables(listed).map((table) => [table.name, table.access])),
     usedJobs: [...new Set(used.flatMap((each) => (each.kind === 'job' ? each.name : [])))],
+    usesPostgres: used.some((each) => each.kind === 'postgres'),
     fillsGaps: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
   };
 }

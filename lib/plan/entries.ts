@@ -2,16 +2,16 @@ import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Metafile } from 'esbuild';
 import { type Failure, permanent } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { environmentVariables, targets } from '../core/resources.ts';
 import { formatSpecifier } from './bundler.ts';
 import type { Inspection, Location } from './describe-config.ts';
 import type { ConfigSource } from './inspect-config.ts';
 import { getBuiltInEntry } from './own-files.ts';
-import type { Project, WorkerDescription } from './project.ts';
+import type { PostgresDescription, Project, WorkerDescription } from './project.ts';
 
 /**
- * Writes an entry for each worker that has no hand-written one, and one for all schedules. An entry imports the files
- * of its definitions and not the config, so its bundle has no code of other jobs.
+ * Writes an entry for each worker that has no hand-written one, one for all schedules, and one for the relay of
+ * `postgres`. An entry imports the files of its definitions and not the config, so its bundle has no code of other jobs.
  *
  * @throws Failure `config-invalid`
  */
@@ -19,7 +19,7 @@ export function writeEntries(
   source: ConfigSource,
   inspection: Inspection,
 ): Pick<Project, 'entries' | 'handWritten' | 'schedulesEntry'> {
-  const { workers, jobs } = inspection.description;
+  const { workers, jobs, postgres } = inspection.description;
   const names = workers.map(({ name }) => name);
   const unknown = Object.keys(inspection.entries).find((name) => !names.includes(name));
   if (unknown !== undefined)
@@ -28,6 +28,7 @@ export function writeEntries(
       `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry, under that name`,
     );
   const entries = workers.map((worker) => [worker.name, chooseEntry(source, inspection, worker)]);
+  if (postgres) entries.push([targets.postgres, writeRelayEntry(source, inspection, postgres)]);
   const scheduled = jobs.filter(({ hasSchedules }) => hasSchedules).map(({ name }) => name);
   return {
     entries: Object.fromEntries(entries),
@@ -54,18 +55,25 @@ function writeWorkerEntry(
   const wrap = inspection.wrap && findFile(source, 'wrap', inspection.wrap);
   const { imports, variables } = formatImports(source, inspection, definitions);
   const handler = `createHandler(${variables.length > 1 ? `[${variables.join(', ')}]` : variables[0]})`;
-  const forContainer = [
-    "import { startWorker } from 'lanekeeper/worker';",
-    `await startWorker({ queues: { [process.env.${environmentVariables.queue}]: ${handler} } });`,
-  ];
-  const forLambda = [...listPreloads(worker, inspection), `export const handler = ${handler};`];
   return writeEntry(source, name, [
     wrap
       ? `import createHandler from ${formatSpecifier(source.folder, wrap)};`
       : "import { createHandler } from 'lanekeeper/aws';",
     ...imports,
-    ...(runOn === 'container' ? forContainer : forLambda),
+    ...formatStart(runOn, handler, listPreloads(worker, inspection)),
   ]);
+}
+
+function formatStart(
+  runOn: WorkerDescription['runOn'],
+  handler: string,
+  preloads: readonly string[],
+): readonly string[] {
+  if (runOn === 'lambda') return [...preloads, `export const handler = ${handler};`];
+  return [
+    "import { startWorker } from 'lanekeeper/worker';",
+    `await startWorker({ queues: { [process.env.${environmentVariables.queue}]: ${handler} } });`,
+  ];
 }
 
 /** These are exports, because esbuild drops a bare import of the SDK when it bundles the SDK too. */
@@ -76,11 +84,26 @@ const loadSns = "export { SNSClient } from '@aws-sdk/client-sns';";
  * Loads the SDK clients through which a worker sends commands and events. Lambda gives a function a full core while it
  * initializes, and afterwards only a share that depends on its memory. The client for DynamoDB is always loaded.
  */
-function listPreloads({ name, usedJobs }: WorkerDescription, { description }: Inspection) {
-  const jobs = description.jobs.filter(({ worker }) => worker === name);
+function listPreloads(worker: WorkerDescription, { description }: Inspection) {
+  const { name, usedJobs, usesPostgres } = worker;
+  const jobs = description.jobs.filter((job) => job.worker === name);
   // A group's worker publishes the events of a job, and then passes the turn on.
   if (jobs.some(({ group }) => group !== undefined)) return [loadSqs, loadSns];
-  return usedJobs.length > 0 || jobs.some(({ limit }) => limit !== undefined) ? [loadSqs] : [];
+  const hasLimit = jobs.some(({ limit }) => limit !== undefined);
+  return usesPostgres || usedJobs.length > 0 || hasLimit ? [loadSqs] : [];
+}
+
+function writeRelayEntry(
+  source: ConfigSource,
+  inspection: Inspection,
+  { runOn }: PostgresDescription,
+): string {
+  const { imports, variables } = formatImports(source, inspection, [targets.postgres]);
+  return writeEntry(source, 'built-in.postgres', [
+    "import { postgresRelayHandler } from 'lanekeeper/postgres';",
+    ...imports,
+    ...formatStart(runOn, `postgresRelayHandler(${variables[0]})`, [loadSqs]),
+  ]);
 }
 
 function writeSchedulesEntry(

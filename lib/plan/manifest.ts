@@ -4,6 +4,7 @@ import { formatCatalogJobs } from '../aws/deployed-catalog.ts';
 import { durations, jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
+import { wakeUpGroup } from '../postgres/waker.ts';
 import { relayMapping, timerMapping } from './built-ins.ts';
 import {
   describeMonitoring,
@@ -20,6 +21,7 @@ import {
   type PlannedFunction,
   type PlannedWorker,
 } from './plan.ts';
+import { wakeUpTargets } from './postgres.ts';
 import { shareConcurrency } from './queue-access.ts';
 import { allowSends } from './statements.ts';
 
@@ -76,12 +78,15 @@ function describeKey({ name, type }: KeyAttribute) {
 }
 
 function describeQueues({ workers, builtIns }: Plan) {
-  const queues = byId(workers, ({ fifo, limits, topic }) => ({
+  const queues = byId(workers, ({ fifo, limits, topic, wakeUpInterval }) => ({
     fifo,
     visibilitySeconds: toSeconds(limits.visibility),
     retentionSeconds: toSeconds(limits.retention),
     maxReceiveCount: limits.maxReceiveCount as number | null,
     topic: topic ?? null,
+    schedule: wakeUpInterval
+      ? { minutes: wakeUpInterval / minutes(1), messageGroupId: wakeUpGroup }
+      : null,
   }));
   // The queue of wake-ups needs no dead-letter queue, because the timer also finds each job in the table.
   if (builtIns.timer)
@@ -91,6 +96,7 @@ function describeQueues({ workers, builtIns }: Plan) {
       retentionSeconds: toSeconds(durations.wakeUpRetention),
       maxReceiveCount: null,
       topic: null,
+      schedule: null,
     };
   return queues;
 }
@@ -183,14 +189,18 @@ function referToStorage(tableNames: readonly string[]) {
 
 const referToMappings = (plan: Plan) => listMappings(plan, (id) => refer('mappings', id, 'id'));
 
-/** What the user's own code needs for `createJobs(onAws())`. */
-function describeCallers({ jobs }: Plan) {
-  if (jobs.length === 0) return { environment: {}, statements: [] };
-  const queues = listCommandTargets(jobs);
-  const statements = [...allowAllCalls(), ...allowSends(queues, ['sqs:GetQueueUrl'])];
+/** What the user's own code needs for `createJobs(onAws())`, and to wake the relay of `postgres`. */
+function describeCallers({ jobs, postgres }: Plan) {
+  const hasJobs = jobs.length > 0;
+  if (!hasJobs && !postgres) return { environment: {}, statements: [] };
+  const queues = { ...listCommandTargets(jobs), ...(postgres && wakeUpTargets) };
+  const statements = [
+    ...(hasJobs ? allowAllCalls() : []),
+    ...allowSends(queues, ['sqs:GetQueueUrl']),
+  ];
   return {
     environment: formatEnvironment({
-      ...referToStorage([tables.jobs]),
+      ...(hasJobs && referToStorage([tables.jobs])),
       targets: formatAddresses(queues, 'arn'),
     }),
     statements: statements.map((statement) => formatStatement(statement)),

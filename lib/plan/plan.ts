@@ -11,6 +11,7 @@ import {
   jobRows,
   listCommandTargets,
 } from './job-access.ts';
+import { planPostgresRelay, wakeUpTargets } from './postgres.ts';
 import type { JobDescription, Project, TableDescription, WorkerDescription } from './project.ts';
 import {
   allowHandling,
@@ -39,6 +40,7 @@ export interface Plan {
   readonly catalog: Project['catalog'];
   /** The user's tables. */
   readonly tables: readonly TableDescription[];
+  readonly postgres: Project['postgres'];
   /** The logical names of the FIFO topics. */
   readonly topics: readonly string[];
   /** The functions and containers that read a queue with a dead-letter queue. */
@@ -74,13 +76,15 @@ export interface PlannedFunction {
 }
 
 export interface PlannedWorker extends PlannedFunction, Pick<WorkerDescription, 'runOn' | 'fifo'> {
-  readonly kind: WorkerDescription['kind'] | 'canary';
+  readonly kind: WorkerDescription['kind'] | 'canary' | 'postgres';
   /** The name of its definition, or the `sharedQueue`. */
   readonly name: string;
   /** The settings of its queue, and the value of `LANEKEEPER_FUNCTION`. */
   readonly limits: FunctionLimits;
   /** The topic to which its queue subscribes, with raw delivery. @default none */
   readonly topic?: string;
+  /** How often a schedule sends a message to its queue. @default never */
+  readonly wakeUpInterval?: Duration;
   /** Whether its function gets `LANEKEEPER_WORKER`. @default false */
   readonly hasHandWrittenEntry?: boolean;
 }
@@ -93,14 +97,17 @@ export interface PlanSettings {
   readonly eventBus: boolean;
   /** Whether callers and workers send commands and events themselves, instead of leaving them all to the relay. */
   readonly sendsEarly: boolean;
+  /** The service of each of the `outsideTargets` of `postgres`. @default unknown */
+  readonly outsideTargets?: Readonly<Record<string, { readonly kind: 'queue' | 'topic' | 'bus' }>>;
 }
 
 /** @throws Failure `setting-invalid` if a function's permissions don't fit into its policy */
 export function createPlan(project: Project, settings: PlanSettings): Plan {
-  const { jobs, catalog } = project;
+  const { jobs, catalog, postgres } = project;
   const hasCanary = settings.canary && jobs.length > 0;
   const workers = [
     ...project.workers.map((worker) => planWorker(worker, project, settings)),
+    ...planPostgresRelay(project, settings),
     ...planBuiltInWorkers({ ...settings, canary: hasCanary }),
   ];
   const subscribed = workers.flatMap(({ topic }) => topic ?? []);
@@ -112,12 +119,23 @@ export function createPlan(project: Project, settings: PlanSettings): Plan {
     ...project.deployedJobs,
   });
   const builtIns = { ...engine, doctor };
-  return { jobs, deployedJobs, catalog, tables: project.tables, topics, workers, builtIns };
+  return {
+    jobs,
+    deployedJobs,
+    catalog,
+    tables: project.tables,
+    postgres,
+    topics,
+    workers,
+    builtIns,
+  };
 }
 
 /** Names a worker in errors. */
-export const formatWorker = ({ kind, name }: Pick<PlannedWorker, 'kind' | 'name'>): string =>
-  kind === 'canary' ? 'the canary' : `${kind} "${name}"`;
+export function formatWorker({ kind, name }: Pick<PlannedWorker, 'kind' | 'name'>): string {
+  if (kind === 'postgres') return 'the relay of postgres';
+  return kind === 'canary' ? 'the canary' : `${kind} "${name}"`;
+}
 
 const formatId = { job: targets.commands, queue: targets.queue, consumer: targets.consumer };
 
@@ -129,7 +147,10 @@ function planWorker(
   const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
   const id = formatId[kind](name);
   const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(id, worker, jobs);
-  const earlyTargets = settings.sendsEarly ? access.targets : {};
+  const sendsTo = {
+    ...(settings.sendsEarly && access.targets),
+    ...(worker.usesPostgres && wakeUpTargets),
+  };
   const limits =
     runOn === 'container'
       ? containerLimits
@@ -148,12 +169,12 @@ function planWorker(
     allowsRecursion: kind === 'job',
     ...(kind === 'consumer' && { topic: targets.events }),
     tables: [...access.tables, ...Object.keys(usedTables)],
-    targets: earlyTargets,
+    targets: sendsTo,
     statements: [
       ...allowHandling(id),
       ...Object.entries(usedTables).map(([table, mode]) => allowUserTable(table, mode)),
       // A container has the ARNs of the queues, and looks up their URLs.
-      ...allowSends(earlyTargets, ['sqs:GetQueueUrl']),
+      ...allowSends(sendsTo, ['sqs:GetQueueUrl']),
       ...access.statements,
     ],
   };

@@ -24,6 +24,15 @@ export interface ConfigDescription {
   readonly catalog: readonly CatalogJob[];
   /** The user's tables that a definition uses. */
   readonly tables: readonly TableDescription[];
+  readonly postgres: PostgresDescription | undefined;
+}
+
+export interface PostgresDescription extends Pick<WorkerDescription, 'runOn'> {
+  readonly interval: Duration;
+  /** The names of the targets for which the config has a queue. */
+  readonly queueTargets: readonly string[];
+  /** The names of the others. Whoever deploys the config gives each its queue, topic or bus. */
+  readonly outsideTargets: readonly string[];
 }
 
 /** What reads one queue: a queue's handler, a consumer, a job, or all jobs with the same `sharedQueue`. */
@@ -40,6 +49,7 @@ export interface WorkerDescription {
   readonly fifo: boolean;
   readonly usedTables: Readonly<Record<string, 'read' | 'write'>>;
   readonly usedJobs: readonly string[];
+  readonly usesPostgres: boolean;
   /** Whether it is a consumer that reads the rows of jobs, to fill a gap in their events. */
   readonly fillsGaps: boolean;
 }

@@ -2,13 +2,14 @@
 
 /**
  * `name` is the logical name of a table or a topic. For a queue, its dead letters, a function or a mapping, it is the
- * `id` of a planned function. `alarms` are those of the deployment, and `any` is `*`.
+ * `id` of a planned function. `outside` is a target of `postgres` that the config has no queue for. `alarms` are those of
+ * the deployment, and `any` is `*`.
  */
 export type Resource =
   | { readonly kind: 'table' | 'stream'; readonly name: string }
   | { readonly kind: 'index'; readonly name: string; readonly index: string }
   | { readonly kind: 'objects'; readonly pattern: string }
-  | { readonly kind: 'queue' | 'dead-letters' | 'topic'; readonly name: string }
+  | { readonly kind: 'queue' | 'dead-letters' | 'topic' | 'outside'; readonly name: string }
   | { readonly kind: 'function' | 'mapping'; readonly name: string }
   | { readonly kind: 'bucket' | 'bus' | 'alarms' | 'any' };
 
@@ -105,10 +106,17 @@ export function allowNamed(
 
 /** The queues, topics and buses that a function sends to, by their names in `LANEKEEPER_TARGETS`. */
 export type Targets = Readonly<
-  Record<string, { readonly kind: 'queue' | 'topic'; readonly name: string } | { kind: 'bus' }>
+  Record<
+    string,
+    { readonly kind: 'queue' | 'topic' | 'outside'; readonly name: string } | { kind: 'bus' }
+  >
 >;
 
-/** @param queueActions - further actions on the queues. They share a statement, so that the policy names each queue once */
+/**
+ * Leaves out the targets of the kind `outside`, whose service it doesn't know.
+ *
+ * @param queueActions - further actions on the queues. They share a statement, so that the policy names each queue once
+ */
 export function allowSends(targets: Targets, queueActions: readonly string[] = []): Statement[] {
   const resources = Object.values(targets);
   const listNames = (kind: 'queue' | 'topic') =>

@@ -21,7 +21,7 @@ interface MetricGroup {
   readonly valuesByKind: Map<Kind, number[]>;
 }
 
-const builtInKinds: ReadonlySet<Kind> = new Set([...metricNames, 'timer-ran']);
+const builtInKinds: ReadonlySet<Kind> = new Set([...metricNames, 'timer-ran', 'outbox-measured']);
 
 /**
  * Records a metric for each kind of telemetry event, and publishes the metrics at the end of each invocation.

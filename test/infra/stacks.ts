@@ -126,7 +126,8 @@ export const importTable = (stack: Stack) =>
   dynamodb.Table.fromTableName(stack, 'Own', 'own-table') as dynamodb.Table;
 
 /** The props of the construct, and the lists of its config. */
-export type TestProps = LanekeeperProps & Pick<Config, 'jobs' | 'queues' | 'consumers'>;
+export type TestProps = LanekeeperProps &
+  Pick<Config, 'jobs' | 'queues' | 'consumers' | 'postgres'>;
 
 /** Creates the construct without synthesizing it, and without the child process that reads a config. */
 export function createLanekeeper(
@@ -134,12 +135,18 @@ export function createLanekeeper(
     jobs = [copyJob],
     consumers = [defineEmptyConsumer('audit')],
     queues = [],
+    postgres,
     ...props
   }: TestProps = {},
   stack = createStack(),
   id = 'Lanekeeper',
 ) {
-  return new Lanekeeper(stack, id, props, toProject({ jobs, queues, consumers }));
+  return new Lanekeeper(
+    stack,
+    id,
+    props,
+    toProject({ jobs, queues, consumers, ...(postgres && { postgres }) }),
+  );
 }
 
 export function toProject(config: Config, getEntry = (_: WorkerDescription) => entry): Project {
@@ -149,7 +156,7 @@ export function toProject(config: Config, getEntry = (_: WorkerDescription) => e
   return {
     ...description,
     file: 'lanekeeper.config.ts',
-    entries: Object.fromEntries(entries),
+    entries: { postgres: entry, ...Object.fromEntries(entries) },
     handWritten: [],
     schedulesEntry,
   };

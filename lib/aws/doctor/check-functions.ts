@@ -39,7 +39,8 @@ export async function checkDeployedJobs(
  * Warns if Lambda may take a chain of jobs for an endless loop, which it ends after about 16 invocations (Lambda
  * developer guide, "Use Lambda recursive loop detection to prevent infinite loops").
  *
- * A worker sends the command of its group's next job to its own queue, and the timer sends its own wake-up messages.
+ * A worker sends the command of its group's next job to its own queue, and the timer and the relay of `postgres` wake
+ * themselves.
  */
 export async function checkRecursion(
   { access }: DoctorContext,
@@ -63,5 +64,6 @@ export async function checkRecursion(
 
 function sendsToItself(queueName: string): boolean {
   if (queueName === targets.commands(canaryJobName)) return false;
-  return queueName === targets.wakeUps || queueName.startsWith(targets.commands(''));
+  const isForWakeUps = queueName === targets.wakeUps || queueName === targets.postgres;
+  return isForWakeUps || queueName.startsWith(targets.commands(''));
 }

@@ -138,7 +138,9 @@ async function readAndCheckSourceQueue(
   const env = Environment?.Variables ?? {};
   const ownTargets = env[environmentVariables.targets] ? resolveTargets({}, env) : {};
   const deadLetters = ownTargets[targets.deadLetters];
-  return checkSourceQueue(attributes, queue, Timeout, { ...readFunctionLimits(env), deadLetters });
+  // The relay of `postgres` has a short visibility timeout on purpose, so that a crash doesn't hold up its one group.
+  const timeout = name === targets.postgres ? 0 : Timeout;
+  return checkSourceQueue(attributes, queue, timeout, { ...readFunctionLimits(env), deadLetters });
 }
 
 /** A worker sets the visibility timeout with each receive, so that of its queue is never too short. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { aws_iam as iam, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
+import { aws_iam as iam, aws_lambda as lambda, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
+import { Construct } from 'constructs';
 import type { NameMap } from '../../aws/settings.ts';
 import { permanent, settingFailure } from '../../core/failure.ts';
 import { isName } from '../../core/ids.ts';
@@ -7,8 +8,9 @@ import { mapValues } from '../../core/json.ts';
 import { environmentVariables, tables, targets } from '../../core/resources.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
 import { allowAllCalls, allowCalls } from '../../plan/job-access.ts';
+import { wakeUpTargets } from '../../plan/postgres.ts';
 import type { JobDescription } from '../../plan/project.ts';
-import { allowNamed } from '../../plan/statements.ts';
+import { allowNamed, allowSends } from '../../plan/statements.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
 import { maxEntries, type Settings } from '../lambda/settings.ts';
 import type { LanekeeperAttributes } from '../props.ts';
@@ -31,7 +33,7 @@ export interface ILanekeeper {
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
    */
   grantSubmit(grantee: iam.IGrantable, jobs?: readonly string[]): iam.Grant;
-  /** Returns the environment variables that `createJobs(onAws())` reads, for a container or an imported function. */
+  /** Returns the environment variables that `createJobs(onAws())` and `postgres.wake()` read, for a container or an imported function. */
   submitEnvironment(): Record<string, string>;
 }
 
@@ -54,9 +56,8 @@ export function grantSubmit(
   jobs: readonly JobDescription[] | undefined,
 ): iam.Grant {
   const { jobsTable, bucket, queues } = resources;
-  const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
-  const handler: unknown = isQualified ? grantee.lambda : grantee;
-  if (handler instanceof lambda.Function) addSubmitEnvironment(resources, handler);
+  const handler = findFunction(grantee);
+  if (handler) addSubmitEnvironment(resources, handler);
 
   const sendsTo = Object.keys(queues).filter(
     (job) => jobs?.some(({ name }) => name === job) ?? true,
@@ -77,13 +78,40 @@ export function grantSubmit(
   return combineGrants(grants);
 }
 
+/** @param queue - the queue that wakes the relay of `postgres` */
+export function grantWake(queue: sqs.IQueue, grantee: iam.IGrantable): iam.Grant {
+  const handler = findFunction(grantee);
+  const owner = handler && findTargetsOwner(handler);
+  if (handler && !owner)
+    throw permanent(
+      'settings-conflict',
+      `${handler.node.path} already has its own ${environmentVariables.targets}, so grantWake can't add the relay's queue. Remove the variable`,
+    );
+  owner?.addTargets({ [targets.postgres]: queue.queueArn });
+  const statements = allowSends(wakeUpTargets, ['sqs:GetQueueUrl']);
+  const queues = { [targets.postgres]: { queue } };
+  return combineGrants(grantStatements(grantee, statements, { queues }));
+}
+
+/** Returns the function that the grantee is, or whose alias or version it is, unless that is imported. */
+function findFunction(grantee: iam.IGrantable): lambda.Function | undefined {
+  const isQualified = grantee instanceof lambda.QualifiedFunctionBase;
+  const handler: unknown = isQualified ? grantee.lambda : grantee;
+  return handler instanceof lambda.Function ? handler : undefined;
+}
+
 /** CDK moves what doesn't fit into managed policies only for a role that it creates. */
 function isImportedRole(principal: iam.IPrincipal): principal is iam.IRole {
   return 'roleName' in principal && !iam.Role.isRole(principal);
 }
 
-export function buildSubmitEnvironment(resources: CallerResources): Record<string, string> {
-  const addresses = formatEnvironment({ targets: listEarlyTargets(resources) ?? {} });
+export function buildSubmitEnvironment(
+  resources: CallerResources,
+  otherTargets?: NameMap,
+): Record<string, string> {
+  const addresses = formatEnvironment({
+    targets: { ...listEarlyTargets(resources), ...otherTargets },
+  });
   return { ...buildStorageEnvironment(resources), ...addresses };
 }
 
@@ -119,11 +147,28 @@ function addSubmitEnvironment(resources: CallerResources, handler: lambda.Functi
 
 /** Targets that the user has set stay as they are, because jobs also start without early sends. */
 function addEarlyTargets(resources: CallerResources, handler: lambda.Function): void {
-  const owner = findLambdaQueue(handler);
-  if (owner === undefined && environmentVariables.targets in readEnvironment(handler)) return;
-  const addresses = listEarlyTargets(resources) ?? shareStoredTargets(resources, handler);
-  if (owner !== undefined) owner.addTargets(addresses);
-  else handler.addEnvironment(environmentVariables.targets, JSON.stringify(addresses));
+  findTargetsOwner(handler)?.addTargets(
+    listEarlyTargets(resources) ?? shareStoredTargets(resources, handler),
+  );
+}
+
+/** Returns what writes a function's `LANEKEEPER_TARGETS`, or `undefined` if the user has set that variable. */
+function findTargetsOwner(handler: lambda.Function): Pick<CallerTargets, 'addTargets'> | undefined {
+  const known = handler.node.children.find((child) => child instanceof CallerTargets);
+  const owner = findLambdaQueue(handler) ?? known;
+  if (owner !== undefined || environmentVariables.targets in readEnvironment(handler)) return owner;
+  return new CallerTargets(handler, 'LanekeeperTargets');
+}
+
+/** Remembers the targets of a function of the app, so that `grantSubmit` and `grantWake` can both add to them. */
+class CallerTargets extends Construct {
+  #addresses: NameMap = {};
+
+  addTargets(addresses: NameMap): void {
+    this.#addresses = { ...addresses, ...this.#addresses };
+    const handler = this.node.scope as lambda.Function;
+    handler.addEnvironment(environmentVariables.targets, JSON.stringify(this.#addresses));
+  }
 }
 
 /**

@@ -25,10 +25,18 @@ export interface Resources {
     readonly function: lambda.Function;
     readonly mapping: lambda.EventSourceMapping;
   }>;
+  readonly outside?: ByName<OutsideTarget>;
   readonly busArn?: string | undefined;
   readonly alarmsArn?: string;
   /** The queue that the grantee reads. */
   readonly ownQueue?: sqs.IQueue;
+}
+
+/** An entry of the construct's `targets`. */
+export interface OutsideTarget {
+  readonly kind: 'queue' | 'topic' | 'bus';
+  readonly arn: string;
+  readonly key?: kms.IKey | undefined;
 }
 
 /** Grants the statements of a plan, and the use of their resources' encryption keys. */
@@ -60,7 +68,7 @@ export function getAddress(target: Resource, resources: Resources): string {
 
 export function findResource(
   resource: Resource,
-  { tables, bucket, queues, topics, readers, busArn, alarmsArn }: Resources,
+  { tables, bucket, queues, topics, readers, outside, busArn, alarmsArn }: Resources,
 ): { readonly arn: string; readonly key?: kms.IKey | undefined } {
   const ofQueue = (queue: sqs.IQueue) => ({ arn: queue.queueArn, key: queue.encryptionMasterKey });
   switch (resource.kind) {
@@ -91,6 +99,8 @@ export function findResource(
       return { arn: pick(readers, resource.name).function.functionArn };
     case 'mapping':
       return { arn: pick(readers, resource.name).mapping.eventSourceMappingArn };
+    case 'outside':
+      return pick(outside, resource.name);
     case 'bus':
       return { arn: requireResource(busArn, 'busArn') };
     case 'alarms':

@@ -50,6 +50,7 @@ const sharedNames: SettingNames<SharedProps & MonitoringProps> = {
 const lanekeeperNames: SettingNames<LanekeeperProps> = {
   ...sharedNames,
   config: true,
+  targets: true,
   tables: true,
   functionDefaults: true,
   jobsTable: true,
@@ -78,6 +79,7 @@ const namesByKind = {
   consumer: { ...functionOptionNames, ...readerNames, maxReceiveCount: true },
   queue: { ...functionOptionNames, ...queueNames },
   canary: {},
+  postgres: { ...functionOptionNames, memorySize: true },
 } as const;
 const relayNames: SettingNames<RelayProps> = { batchSize: true, parallelizationFactor: true };
 const canaryNames: SettingNames<CanaryProps> = { timeout: true };
@@ -114,6 +116,7 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
     if (!tableNames.includes(name)) throw unknownName('tables', name, config, tableNames);
   for (const [name, settings] of Object.entries(functions))
     if (settings !== undefined) checkNamedFunction(name, settings, plan, config);
+  checkTargetNames(props, plan, config);
 
   const forJobs = ['jobsTable', 'relay', 'canary', 'parameterName'] as const;
   const forEvents = ['topic', 'eventBus', 'trustedSenders'] as const;
@@ -126,6 +129,22 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
       message: `${name} has no effect, because ${config} has no jobs. Remove it`,
     })),
   );
+}
+
+function checkTargetNames({ targets = {} }: LanekeeperProps, { postgres }: Plan, config: string) {
+  const { queueTargets = [], outsideTargets = [] } = postgres ?? {};
+  for (const name of Object.keys(targets)) {
+    if (queueTargets.includes(name))
+      throw settingFailure(
+        `targets has "${name}", but its messages go to the queue of that name in ${config}. Remove it, or rename one of them`,
+      );
+    if (!outsideTargets.includes(name)) throw unknownName('targets', name, config, outsideTargets);
+  }
+  const missing = outsideTargets.find((name) => !Object.hasOwn(targets, name));
+  if (missing !== undefined)
+    throw settingFailure(
+      `postgres has the target "${missing}", but ${config} has no queue of that name. Add one, or pass a queue, a topic or a bus as targets: { '${missing}': … }`,
+    );
 }
 
 /** @param known - the names that the setting can have */
@@ -168,12 +187,13 @@ function checkWorker(
   settings: Partial<QueueFunctionSettings>,
   worker: PlannedWorker,
 ): void {
-  refuseSize(path, settings, formatWorker(worker));
-  checkFunction(
-    path,
-    settings,
-    worker.runOn === 'container' ? existingQueueNames : namesByKind[worker.kind],
-  );
+  const { kind, runOn } = worker;
+  if (kind !== 'postgres') refuseSize(path, settings, formatWorker(worker));
+  else if (runOn === 'container')
+    throw settingFailure(
+      `${path.slice(0, -1)} has no effect, because postgres has runOn: 'container'. Remove it`,
+    );
+  checkFunction(path, settings, runOn === 'container' ? existingQueueNames : namesByKind[kind]);
   checkQueueType({ ...settings, fifo: worker.fifo });
 }
 

@@ -7,6 +7,7 @@ import {
 import { Construct } from 'constructs';
 import { getMaxMessageAge, thresholds } from '../../core/metrics.ts';
 import { durations } from '../../core/resources.ts';
+import type { PostgresDescription } from '../../plan/project.ts';
 import type { Deployment } from '../deployment.ts';
 import type { MonitoringProps } from '../props.ts';
 import type { LambdaQueue } from '../queues/lambda-queue.ts';
@@ -69,6 +70,7 @@ export function createAlarms(
 /** These alarms watch totals, so their number doesn't depend on the jobs and consumers. */
 export function defineAlarms(deployment: Deployment): AlarmDefinitions {
   const { scope, topic, relay, timer, sweeper, schedules, doctor, canary } = deployment;
+  const { postgres } = deployment.plan;
   return {
     ...defineWorkerAlarms(scope, topic),
     ...defineParkingAlarm(scope),
@@ -77,6 +79,7 @@ export function defineAlarms(deployment: Deployment): AlarmDefinitions {
     ...(schedules && defineScheduleAlarm(schedules)),
     ...(sweeper && defineSweeperAlarm(sweeper)),
     ...defineDoctorAlarms(scope, doctor),
+    ...(postgres && definePostgresAlarm(scope, postgres)),
     ...(canary && defineCanaryAlarm(scope, canary)),
   };
 }
@@ -220,6 +223,24 @@ function defineDoctorAlarms(scope: Construct, doctor: lambda.Function): AlarmDef
       metric: countSuccesses(doctor),
       runbook: 'doctor',
       text: 'The doctor has not finished a run for 15 minutes, so problems of queues and workers raise no alarm.',
+    },
+  };
+}
+
+/**
+ * The alarm has a single period of three intervals. So one old row fires it at once, and so does a period without data.
+ *
+ * CloudWatch allows seven days for it, and `interval` is at most one (API reference, "PutMetricAlarm").
+ */
+function definePostgresAlarm(scope: Construct, postgres: PostgresDescription): AlarmDefinitions {
+  const period = Duration.millis(3 * postgres.interval);
+  return {
+    PostgresOutboxIsLate: {
+      metric: getTotal(scope, 'outbox-measured', { statistic: 'max', period }),
+      threshold: thresholds.outboxAge,
+      treatMissingData: cloudwatch.TreatMissingData.BREACHING,
+      runbook: 'postgresql',
+      text: `A row has waited in the outbox of PostgreSQL for 5 minutes, or the relay has not read the database for ${period.toHumanString()}.`,
     },
   };
 }

@@ -6,7 +6,7 @@ import { metricNames } from '../../core/telemetry-event.ts';
 import type { Deployment } from '../deployment.ts';
 import type { HandlerQueue } from '../queues/handler-queue.ts';
 import type { LambdaQueue } from '../queues/lambda-queue.ts';
-import { getConstructName } from './metrics.ts';
+import { getConstructName, getTotal } from './metrics.ts';
 
 /**
  * Shows the alarms, then their causes by source, then the metrics of SQS and Lambda.
@@ -31,6 +31,7 @@ export function createDashboard(
         drawBySource(scope, 'Recoveries and other events without an alarm', uncovered),
       ],
       drawOutbox(deployment),
+      drawPostgres(deployment),
     ],
   });
 }
@@ -93,6 +94,20 @@ function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloud
     ]),
     drawGraph('Timer: failures', [timer.function.metricErrors(), timer.function.metricThrottles()]),
     ...(canary ? [drawCanary(canary.worker.construct)] : []),
+  ];
+}
+
+function drawPostgres({ scope, plan }: Deployment): cloudwatch.IWidget[] {
+  if (plan.postgres === undefined) return [];
+  const oldest = getTotal(scope, 'outbox-measured', { statistic: 'max' });
+  const holds = getTotal(scope, 'outbox-holds', { statistic: 'max' });
+  return [
+    drawGraph(
+      'PostgreSQL: oldest row',
+      [oldest],
+      [{ value: thresholds.outboxAge, label: 'alarm' }],
+    ),
+    drawGraph('PostgreSQL: held groups and targets', [holds]),
   ];
 }
 

@@ -1,5 +1,6 @@
 import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import type { FunctionLimits } from '../../core/queue-limits.ts';
 import { environmentVariables } from '../../core/resources.ts';
 import { chooseBatchingWindow } from '../../plan/queue-access.ts';
 import { chooseFunctionScope, NestedFunctionScope } from '../lambda/nested-stacks.ts';
@@ -11,7 +12,10 @@ import {
   resolveQueueLimits,
 } from './queue-limits.ts';
 
-export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, QueueLimitSettings {}
+export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, QueueLimitSettings {
+  /** The limits of a built-in worker that takes no settings for them. @default they follow from the other props */
+  readonly limits?: FunctionLimits;
+}
 
 /** A queue with its dead-letter queue, a function, and the event source mapping between them. */
 export class LambdaQueue extends HandlerQueue {
@@ -19,7 +23,7 @@ export class LambdaQueue extends HandlerQueue {
   readonly mapping: lambda.EventSourceMapping;
 
   constructor(scope: Construct, id: string, props: LambdaQueueProps) {
-    super(scope, id, resolveQueueLimits(props), props);
+    super(scope, id, props.limits ?? resolveQueueLimits(props), props);
     const environment = { ...props.environment, ...this.environment };
     const functionScope = chooseFunctionScope(scope, this, props.functionCount);
     this.function = createFunction(functionScope, { ...props, environment }, this);

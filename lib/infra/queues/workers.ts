@@ -11,6 +11,7 @@ import { checkQueueSenders } from '../checks/queue-senders.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
 import { LambdaQueue } from './lambda-queue.ts';
+import { scheduleWakeUps } from './postgres.ts';
 
 /** A worker of the plan, with its queue and, unless it runs in containers, its function. */
 export interface Worker {
@@ -18,30 +19,42 @@ export interface Worker {
   readonly construct: HandlerQueue | LambdaQueue;
 }
 
-const idPrefixes = { job: 'Job', queue: 'Queue', consumer: 'Consumer', canary: 'Canary' } as const;
+const idPrefixes = {
+  job: 'Job',
+  queue: 'Queue',
+  consumer: 'Consumer',
+  canary: 'Canary',
+  postgres: 'Relay',
+} as const;
 
-/** Creates the queue and the function of a job, a queue or a consumer, without permissions or targets. */
+/** Creates the queue and the function of a worker, without permissions or targets. */
 export function createWorker(
   scope: Construct,
   planned: PlannedWorker,
   plan: Plan,
   props: LanekeeperProps & Pick<HandlerQueueProps, 'storage'>,
 ): Worker {
-  const { kind, name, runOn, fifo, limits } = planned;
+  const { kind, name, runOn, fifo, limits, wakeUpInterval } = planned;
   // The id doesn't depend on `runOn`, so that CloudFormation keeps the queue when that changes.
   const id = `${idPrefixes[kind]}-${name}`;
-  const settings = { ...props, ...props.functions?.[name], fifo };
+  const settings = {
+    ...props,
+    ...props.functions?.[name],
+    fifo,
+    ...(wakeUpInterval && { limits, contentBasedDeduplication: true }),
+  };
   const construct =
     runOn === 'container'
       ? new HandlerQueue(scope, id, limits, settings)
       : new LambdaQueue(scope, id, {
-          ...settings,
           ...toFunctionProps(planned),
+          ...settings,
           functionCount: countSharingFunctions(plan),
         });
   if (planned.hasHandWrittenEntry && construct instanceof LambdaQueue)
     construct.function.addEnvironment(environmentVariables.worker, name);
-  if (kind === 'queue') checkQueueSenders(construct, construct);
+  if (wakeUpInterval) scheduleWakeUps(construct, wakeUpInterval);
+  if (kind === 'queue' || wakeUpInterval) checkQueueSenders(construct, construct);
   return { planned, construct };
 }
 

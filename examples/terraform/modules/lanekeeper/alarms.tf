@@ -1,8 +1,10 @@
 # The alarms watch totals, so a new job or consumer needs no new alarm.
 
 locals {
+  running = concat(keys(local.manifest.functions), keys(local.manifest.containers))
+
   # Unless it says otherwise, an alarm fires when the functions report the metric of the same name.
-  # An alarm with `needs` exists only if that function does.
+  # An alarm with `needs` exists only if that function or container does.
   # The alarm of a heartbeat fires when all of its periods have no data.
   single_alarms = {
     MessagesWait = {
@@ -80,6 +82,16 @@ locals {
       period      = 600
       threshold   = 240000
     }
+    PostgresOutboxIsLate = {
+      description  = "A row has waited in the outbox of PostgreSQL for 5 minutes, or the relay has not read the database for three intervals."
+      runbook      = "postgresql"
+      needs        = "postgres"
+      metric       = "outbox-measured"
+      statistic    = "Maximum"
+      period       = 3 * 60 * try(local.scheduled.postgres.minutes, 1)
+      threshold    = 300000
+      missing_data = "breaching"
+    }
   }
 
   sum_alarms = {
@@ -120,7 +132,7 @@ locals {
 }
 
 resource "aws_cloudwatch_metric_alarm" "single" {
-  for_each = { for name, alarm in local.single_alarms : name => alarm if can(local.manifest.functions[lookup(alarm, "needs", "doctor")]) }
+  for_each = { for name, alarm in local.single_alarms : name => alarm if contains(local.running, lookup(alarm, "needs", "doctor")) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"
@@ -135,11 +147,11 @@ resource "aws_cloudwatch_metric_alarm" "single" {
   period              = lookup(each.value, "period", 300)
   evaluation_periods  = lookup(each.value, "periods", 1)
   threshold           = lookup(each.value, "threshold", 1)
-  treat_missing_data  = lookup(each.value, "heartbeat", false) ? "breaching" : "notBreaching"
+  treat_missing_data  = lookup(each.value, "heartbeat", false) ? "breaching" : lookup(each.value, "missing_data", "notBreaching")
 }
 
 resource "aws_cloudwatch_metric_alarm" "sum" {
-  for_each = { for name, alarm in local.sum_alarms : name => alarm if can(local.manifest.functions[lookup(alarm, "needs", "doctor")]) }
+  for_each = { for name, alarm in local.sum_alarms : name => alarm if contains(local.running, lookup(alarm, "needs", "doctor")) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"

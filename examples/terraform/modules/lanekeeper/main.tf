@@ -12,6 +12,7 @@ locals {
     tables      = { for id, table in aws_dynamodb_table.this : id => { arn = table.arn, name = table.name, streamArn = table.stream_arn } }
     topics      = { for id, topic in aws_sns_topic.this : id => { arn = topic.arn } }
     queues      = { for id, queue in aws_sqs_queue.this : id => { arn = queue.arn, name = queue.name, url = queue.url } }
+    targets     = { for name, arn in var.targets : name => { arn = arn } }
     deadLetters = { for id, queue in aws_sqs_queue.dead_letters : id => { arn = queue.arn, url = queue.url } }
   }
 

@@ -1,6 +1,7 @@
 locals {
   redriven   = { for id, queue in local.manifest.queues : id => queue if queue.maxReceiveCount != null }
   subscribed = { for id, queue in local.manifest.queues : id => queue.topic if queue.topic != null }
+  scheduled  = { for id, queue in local.manifest.queues : id => queue.schedule if queue.schedule != null }
 
   require_tls = { Effect = "Deny", Principal = "*", Condition = { Bool = { "aws:SecureTransport" = "false" } } }
 }
@@ -16,6 +17,9 @@ resource "aws_sqs_queue" "this" {
   max_message_size           = 1024 * 1024 # the provider's default is 256 KiB
   message_retention_seconds  = each.value.retentionSeconds
   visibility_timeout_seconds = each.value.visibilitySeconds
+
+  # A rule sets no deduplication id.
+  content_based_deduplication = each.value.schedule != null
 
   redrive_policy = each.value.maxReceiveCount == null ? null : jsonencode({
     deadLetterTargetArn = aws_sqs_queue.dead_letters[each.key].arn
@@ -58,6 +62,13 @@ resource "aws_sqs_queue_policy" "this" {
         Resource  = each.value.arn
         Condition = { ArnEquals = { "aws:SourceArn" = aws_sns_topic.this[topic].arn } }
       } if id == each.value.id],
+      [for id, rule in aws_cloudwatch_event_rule.queue : {
+        Effect    = "Allow"
+        Principal = { Service = "events.amazonaws.com" }
+        Action    = "sqs:SendMessage"
+        Resource  = each.value.arn
+        Condition = { ArnEquals = { "aws:SourceArn" = rule.arn } }
+      } if id == each.key],
     )
   })
 }

@@ -30,3 +30,22 @@ resource "aws_lambda_permission" "this" {
   principal     = "events.amazonaws.com"
   source_arn    = aws_cloudwatch_event_rule.this[each.value.minutes].arn
 }
+
+# The relay of PostgreSQL is woken through its queue, which may also be read by a container.
+resource "aws_cloudwatch_event_rule" "queue" {
+  for_each = local.scheduled
+
+  name                = "${var.name}-${each.key}"
+  schedule_expression = "rate(${lookup(local.rates, each.value.minutes, "${each.value.minutes} minutes")})"
+}
+
+resource "aws_cloudwatch_event_target" "queue" {
+  for_each = local.scheduled
+
+  rule = aws_cloudwatch_event_rule.queue[each.key].name
+  arn  = aws_sqs_queue.this[each.key].arn
+
+  sqs_target {
+    message_group_id = each.value.messageGroupId
+  }
+}

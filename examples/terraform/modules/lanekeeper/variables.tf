@@ -24,6 +24,12 @@ variable "environment" {
   default     = {}
 }
 
+variable "targets" {
+  description = "The ARN of a queue, a FIFO topic or an event bus for each target of postgres that the config has no queue for."
+  type        = map(string)
+  default     = {}
+}
+
 variable "functions" {
   description = "Additions to single functions, by an id such as commands-greet, consumer-audit or queue-orders."
   type = map(object({

@@ -1,0 +1,66 @@
+// What the relay of `lanekeeper/postgres` needs beyond a worker: its schedule, and the targets that the app provides.
+
+import { Duration, aws_events as events, aws_iam as iam, Stack } from 'aws-cdk-lib';
+import { settingFailure } from '../../core/failure.ts';
+import type { Duration as Interval } from '../../core/time.ts';
+import { wakeUpGroup } from '../../postgres/waker.ts';
+import type { OutsideTarget } from '../access/resources.ts';
+import { mayBeFifo } from '../checks/existing-resources.ts';
+import type { LanekeeperProps } from '../props.ts';
+import type { HandlerQueue } from './handler-queue.ts';
+
+/**
+ * Sends a wake-up at an interval. It goes through the queue, so that it also reaches a container, and never starts a
+ * second relay. A rule can't set a deduplication id, but the body of its message has a new id each time.
+ */
+export function scheduleWakeUps(worker: HandlerQueue, interval: Interval): void {
+  const { queue } = worker;
+  const target = { arn: queue.queueArn, sqsParameters: { messageGroupId: wakeUpGroup } };
+  const rule = new events.Rule(worker, 'Schedule', {
+    schedule: events.Schedule.rate(Duration.millis(interval)),
+    targets: [{ bind: () => target }],
+  });
+  const allowRules = (actions: string[], resource: string, conditions: iam.Conditions) =>
+    new iam.PolicyStatement({
+      principals: [new iam.ServicePrincipal('events.amazonaws.com')],
+      actions,
+      resources: [resource],
+      conditions,
+    });
+  queue.addToResourcePolicy(
+    allowRules(['sqs:SendMessage'], queue.queueArn, {
+      ArnEquals: { 'aws:SourceArn': rule.ruleArn },
+    }),
+  );
+  // The rule depends on the queue, and that on its key. So the key's policy can't name the rule.
+  queue.encryptionMasterKey?.addToResourcePolicy(
+    allowRules(['kms:Decrypt', 'kms:GenerateDataKey'], '*', {
+      StringEquals: { 'aws:SourceAccount': Stack.of(worker).account },
+    }),
+  );
+}
+
+/** @throws Failure `setting-invalid` for anything but a queue, a FIFO topic or a bus */
+export function describeOutsideTargets({
+  targets = {},
+}: LanekeeperProps): Readonly<Record<string, OutsideTarget>> {
+  const entries = Object.entries(targets).map(([name, target]) => [name, describe(name, target)]);
+  return Object.fromEntries(entries);
+}
+
+function describe(
+  name: string,
+  target: NonNullable<LanekeeperProps['targets']>[string],
+): OutsideTarget {
+  if (typeof target === 'object' && target !== null) {
+    if ('queueArn' in target)
+      return { kind: 'queue', arn: target.queueArn, key: target.encryptionMasterKey };
+    if ('eventBusArn' in target) return { kind: 'bus', arn: target.eventBusArn };
+    if ('topicArn' in target && mayBeFifo(target, target.topicName))
+      return { kind: 'topic', arn: target.topicArn, key: target.masterKey };
+  }
+  const actual = Object(target).node?.path ?? JSON.stringify(target);
+  throw settingFailure(
+    `targets.${name} must be a queue, a FIFO topic or an event bus, got ${actual}. Import an existing one with a from method of its class, such as Queue.fromQueueArn`,
+  );
+}
