@@ -70,7 +70,8 @@ function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly C
     const { kind, name } = parseTargetName(target);
     const isJob = kind === 'job' && jobs.some((job) => job.name === name);
     const known = byAddress.get(address) ?? { name, kind, address, jobs: [] };
-    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : { ...known, name });
+    const named = { ...known, name, ...(target === targets.postgres && { target }) };
+    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : named);
   }
   return [...byAddress.values()];
 }
@@ -78,7 +79,8 @@ function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly C
 /** Whether the target is a queue that a job, a consumer or a handler reads. */
 function isReadQueue(target: string, address: string): boolean {
   const others: readonly string[] = [targets.events, targets.wakeUps, targets.deadLetters];
-  return !others.includes(target) && /^(https?:|arn:[\w-]+:sqs:)/.test(address);
+  if (others.includes(target) || target.startsWith(targets.outbox(''))) return false;
+  return /^(https?:|arn:[\w-]+:sqs:)/.test(address);
 }
 
 /** The target of a `QueueFunction` has the construct's id, without a prefix. */

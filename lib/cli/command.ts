@@ -80,6 +80,12 @@ export const dryRunOption = {
   help: 'show what would happen, and change nothing',
 } as const;
 
+export const jsonOption = {
+  type: 'boolean',
+  default: false,
+  help: 'print one JSON object per line',
+} as const;
+
 export function parseInteger(
   flag: string,
   text: string,

@@ -156,6 +156,26 @@ export const commands: readonly CommandEntry[] = [
     load: async () => (await import('./outbox.ts')).outboxDrop,
   },
   {
+    name: 'postgres sql',
+    summary: 'Print the SQL that creates or upgrades the schema in PostgreSQL',
+    load: async () => (await import('./postgres.ts')).postgresSql,
+  },
+  {
+    name: 'postgres backlog',
+    summary: 'List the rows in the outbox in PostgreSQL, and why they are held',
+    load: async () => (await import('./postgres.ts')).postgresBacklog,
+  },
+  {
+    name: 'postgres retry',
+    summary: 'Let the relay try the held rows again',
+    load: async () => (await import('./postgres.ts')).postgresRetry,
+  },
+  {
+    name: 'postgres drop',
+    summary: 'Print a row of the outbox in PostgreSQL, and delete it',
+    load: async () => (await import('./postgres.ts')).postgresDrop,
+  },
+  {
     name: 'reindex',
     summary: 'Apply a changed retention, and rebuild groups and limits after a restore',
     load: async () => (await import('./reindex.ts')).reindex,

@@ -28,7 +28,7 @@ const consoleOptions = {
   config: {
     type: 'string',
     value: 'FILE',
-    help: 'run this config in a playground, or check what the page submits to a deployment',
+    help: 'run this config in a playground, or use its schemas and its postgres for a deployment',
   },
   ...serverOptions,
 } as const;

@@ -9,7 +9,7 @@ import { permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Source } from '../operations/source.ts';
 import type { Backend } from '../ports/backend.ts';
-import type { OptionValues, Shell } from './command.ts';
+import { jsonOption, type OptionValues, type Shell } from './command.ts';
 import { connectToDev, selectDev } from './dev-source.ts';
 
 /** Every command that works on a deployment has these options. */
@@ -29,7 +29,7 @@ export const deploymentOptions = {
     value: 'NAME',
     help: "the AWS region (default: AWS_REGION, or the profile's)",
   },
-  json: { type: 'boolean', default: false, help: 'print one JSON object per line' },
+  json: jsonOption,
 } as const;
 
 type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;

@@ -48,12 +48,13 @@ export function parseInput(shell: Shell, argument: string): unknown {
   );
 }
 
-/** Loads the schemas of the project's jobs. Connect first, because the project's files may call `onAws` as they load. */
+/** Loads the schemas of the project's jobs, and its database. Connect first, because the project's files may call `onAws` as they load. */
 export async function addChecks(
   deployment: Deployment,
   configPath: string | undefined,
 ): Promise<Deployment> {
   const file = findConfigFile(configPath, deployment.cwd);
-  const { jobs = [] } = await loadConfig(pathToFileURL(file));
-  return { ...deployment, source: { ...deployment.source, checks: createJobChecks(jobs) } };
+  const { jobs = [], postgres } = await loadConfig(pathToFileURL(file));
+  const fromConfig = { checks: createJobChecks(jobs), database: postgres?.['~database'] };
+  return { ...deployment, source: { ...deployment.source, ...fromConfig } };
 }

@@ -29,6 +29,9 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
   });
 });
 
+// A config that a command has loaded may keep connections open, such as the pool of its database.
+stdout.write('', () => stderr.write('', () => process.exit()));
+
 /** Resolves at the first SIGINT or SIGTERM. A second one exits immediately, which also kills all worker processes. */
 function waitForInterrupt(): Promise<void> {
   return new Promise((resolve) => {

@@ -16,6 +16,7 @@ import { search } from '../operations/jobs/search.ts';
 import { readGroup, readGroups } from '../operations/lines/groups.ts';
 import { readLimits } from '../operations/lines/limits.ts';
 import { readOverview } from '../operations/overview.ts';
+import { readPostgres } from '../operations/postgres.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
 import { listDeadLetters } from '../operations/queues/dead-letters.ts';
 import { readParkedGroupData } from '../operations/queues/parked-groups.ts';
@@ -102,6 +103,7 @@ function createQueueRoutes(consoleSource: ConsoleSource) {
       )
       .get('/schedules', (c) => answer(c, list, readSchedules))
       .get('/events', (c) => answer(c, list, readEvents))
+      .get('/postgres', (c) => answer(c, list, readPostgres))
   );
 }
 

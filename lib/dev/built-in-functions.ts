@@ -74,7 +74,7 @@ export function runSchedules(
 }
 
 /** Invokes a function at once, for what became due while nothing ran, and then at an interval. */
-async function runSchedule(
+export async function runSchedule(
   { signal, emit }: ScheduleSettings,
   name: string,
   interval: Duration,

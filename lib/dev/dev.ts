@@ -6,8 +6,9 @@ import { unavailable } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import { systemClock } from '../invocation/system-clock.ts';
+import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
-import type { CatalogQueue, JobChecks, Source } from '../operations/source.ts';
+import type { CatalogQueue, Source } from '../operations/source.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
 import type { DevEvent } from './events.ts';
 import type { DevPlan } from './plan.ts';
@@ -33,7 +34,7 @@ export interface DevSettings {
 interface LoadedCode {
   readonly plan: DevPlan;
   readonly deployment: Deployment;
-  readonly checks: JobChecks | undefined;
+  readonly calls: Pick<Source, 'checks' | 'database'>;
   readonly loadedAt: Instant;
 }
 
@@ -75,14 +76,14 @@ export class DevServer implements AsyncDisposable {
 
   /** Returns what the console and the command line read and change. */
   createSource(name: string): Source {
-    const { plan, deployment, checks } = this.loaded;
+    const { plan, deployment, calls } = this.loaded;
     const { backend, queues, resources } = deployment;
     const withArn = (queue: CatalogQueue) => ({
       ...queue,
       address: resources.queues[queue.address]?.arn ?? '',
     });
     const catalog = { ...plan.catalog, queues: plan.catalog.queues.map(withArn) };
-    return { kind: 'dev', name, backend, queues, catalog, checks, commandOptions: [] };
+    return { kind: 'dev', name, backend, queues, catalog, ...calls, commandOptions: [] };
   }
 
   getLoadState() {
@@ -189,7 +190,12 @@ export class DevServer implements AsyncDisposable {
     for (const worker of workers) this.#workers.add(worker);
     const starts = await Promise.all(workers.map(({ firstStart }) => firstStart));
     if (starts.every(Boolean)) {
-      this.#loaded = { plan, deployment, checks: workers[0]?.checks, loadedAt: systemClock.now() };
+      const [first] = workers;
+      const calls = {
+        checks: first?.checks,
+        database: hasPostgres(plan.catalog) ? first?.database : undefined,
+      };
+      this.#loaded = { plan, deployment, calls, loadedAt: systemClock.now() };
       return this.#stopWorkers(oldWorkers);
     }
     await this.#stopWorkers(workers);

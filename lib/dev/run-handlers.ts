@@ -12,11 +12,14 @@ import { DevConnection } from '../dev-client/connection.ts';
 import { createDevReceiver } from '../dev-client/ports.ts';
 import type { CatalogQueue } from '../operations/source.ts';
 import type { Receiver } from '../ports/receiver.ts';
+import { postgresRelayHandler } from '../postgres/relay.ts';
+import { Waker } from '../postgres/waker.ts';
+import { consoleObserver } from '../telemetry/log-lines.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
-import { runSchedules } from './built-in-functions.ts';
+import { runSchedule, runSchedules } from './built-in-functions.ts';
 import { type DevEvent, toStack } from './events.ts';
-import { type DevPlan, workerTimes } from './plan.ts';
+import { type DevPlan, hasHandler, workerTimes } from './plan.ts';
 import { QueueReporter } from './queue-reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
 
@@ -33,22 +36,20 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
   const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
-  for (const queue of plan.catalog.queues) {
+  for (const queue of plan.catalog.queues.filter(hasHandler)) {
     const address = resources.queues[queue.address];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
     const name = queueNameFromArn(address.arn);
     const receiver = await openQueue(address);
     try {
-      const reporter = new QueueReporter(name, emit);
-      const { handler, timeout } = prepareHandler(settings, queue, address, reporter);
-      queues.push({ receiver, handler: reporter.wrap(handler), timeout });
+      queues.push({ receiver, ...prepareHandler(settings, queue, address) });
     } catch (error) {
       emit({ kind: 'load-failed', name, reason: toStack(error) });
     }
   }
 
-  const { jobs = [] } = config;
+  const { jobs = [], postgres } = config;
   const backend = onAws();
   const worker = new Worker(backend, workerTimes);
   onAbort(signal, () => worker.stop());
@@ -56,6 +57,11 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
     Promise.all([
       worker.run(queues),
       runsSchedules && listSchedules(jobs).length > 0 && runSchedules(settings, backend, jobs),
+      runsSchedules &&
+        postgres &&
+        runSchedule(settings, postgres.name, postgres.interval, () =>
+          new Waker(() => backend).wake(),
+        ),
       // A worker whose handlers are all broken waits for the reload too.
       signal.aborted || once(signal, 'abort'),
     ]);
@@ -76,11 +82,14 @@ async function chooseReceivers(
 
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
 function prepareHandler(
-  { config, resources }: HandlerSettings,
+  { config, resources, emit }: HandlerSettings,
   queue: CatalogQueue,
-  { deadLetters }: QueueAddress,
-  reporter: QueueReporter,
+  { arn, deadLetters }: QueueAddress,
 ): Omit<WorkerQueue, 'receiver'> {
+  // The relay gets no reporter, because a line for each wake-up would only be in the way.
+  if (queue.target === targets.postgres && config.postgres)
+    return { handler: postgresRelayHandler(config.postgres, onAws({ observe: consoleObserver })) };
+  const reporter = new QueueReporter(queueNameFromArn(arn), emit);
   const ownTargets = deadLetters === undefined ? {} : { [targets.deadLetters]: deadLetters };
   const backend = onAws({
     targets: { ...resources.targets, ...ownTargets },
@@ -89,12 +98,15 @@ function prepareHandler(
   const jobs = config.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
   if (jobs.length > 0) {
     return {
-      handler: createHandler(jobs, backend),
+      handler: reporter.wrap(createHandler(jobs, backend)),
       timeout: jobs.map((job) => add(job.timeout, seconds(5))).reduce((a, b) => max(a, b)),
     };
   }
   const { queues = [], consumers = [] } = config;
   const definition = [...queues, ...consumers].find(({ name }) => name === queue.name);
   if (definition === undefined) throw new Error(`the config has no handler for "${queue.name}"`);
-  return { handler: createHandler(definition, backend), timeout: definition.timeout };
+  return {
+    handler: reporter.wrap(createHandler(definition, backend)),
+    timeout: definition.timeout,
+  };
 }

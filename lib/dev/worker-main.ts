@@ -6,11 +6,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../dev-client/encoding.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
-import type { JobChecks } from '../operations/source.ts';
 import { type DevEvent, toStack } from './events.ts';
 import { loadConfig } from './load-config.ts';
 import { createDevPlan } from './plan.ts';
-import type { ServerMessage, WorkerMessage } from './worker-process.ts';
+import type { ProjectCalls, ServerMessage, WorkerMessage } from './worker-process.ts';
 
 const [configFile = ''] = process.argv.slice(2);
 const shutdown = new AbortController();
@@ -50,7 +49,11 @@ async function load() {
   const emit = (event: DevEvent) => send({ kind: 'event', event });
   const settings = { ...JSON.parse(task || '{}'), config, plan, signal: shutdown.signal, emit };
   const runHandlers = await handlers?.prepareHandlers(settings);
-  answerChecks(createJobChecks(config.jobs ?? []));
+  const database = config.postgres?.['~database'];
+  answerChecks({
+    ...createJobChecks(config.jobs ?? []),
+    ...(database && { call: (name, request) => database.call(name, request) }),
+  });
   send({ kind: 'ready', plan });
   return runHandlers;
 }
@@ -67,11 +70,13 @@ function reportImports(): void {
   });
 }
 
-function answerChecks(checks: JobChecks): void {
+function answerChecks(checks: ProjectCalls): void {
   process.on('message', async (message: ServerMessage) => {
     if (message.kind !== 'check') return;
     const { id, method, args } = message;
-    const answer = await encodeAnswer(() => Reflect.apply(checks[method], checks, decode(args)));
+    const answer = await encodeAnswer(() =>
+      Reflect.apply(Object(checks[method]), checks, decode<[]>(args)),
+    );
     send({ kind: 'checked', id, answer });
   });
 }

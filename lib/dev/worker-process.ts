@@ -15,7 +15,7 @@ import { addDuration, type Duration, formatDuration, seconds } from '../core/tim
 import { decodeAnswer, encode } from '../dev-client/encoding.ts';
 import { systemClock } from '../invocation/system-clock.ts';
 import { formatError } from '../operations/format.ts';
-import type { JobChecks } from '../operations/source.ts';
+import type { Database, JobChecks } from '../operations/source.ts';
 import type { DevEvent } from './events.ts';
 import { type DevPlan, workerTimes } from './plan.ts';
 
@@ -53,9 +53,12 @@ export type ServerMessage =
   | {
       readonly kind: 'check';
       readonly id: string;
-      readonly method: keyof JobChecks;
+      readonly method: keyof ProjectCalls;
       readonly args: string;
     };
+
+/** What the dev server needs the project's code for: the schemas of its jobs, and the client of its database. */
+export type ProjectCalls = JobChecks & Partial<Database>;
 
 /** The extension is `.ts` in the repository and `.js` in the published package. */
 const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta.url);
@@ -98,7 +101,8 @@ export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
     checkRequest: (...args) => requestCheck(current, 'checkRequest', args),
     checkNotification: (...args) => requestCheck(current, 'checkNotification', args),
   };
-  return { firstStart, stop, checks };
+  const database: Database = { call: (...args) => requestCheck(current, 'call', args) };
+  return { firstStart, stop, checks, database };
 }
 
 /** While the code on disk is broken, every restart fails with the same error. */
@@ -147,10 +151,10 @@ function requestStop(child: ChildProcess): void {
 
 const checkTimeout = seconds(30);
 
-/** The schemas are the project's code, so a worker checks what the console submits. @throws Failure `worker-missing` */
+/** Lets a worker run one of the {@link ProjectCalls} for the console. @throws Failure `worker-missing` */
 async function requestCheck<Result>(
   child: ChildProcess | undefined,
-  method: keyof JobChecks,
+  method: keyof ProjectCalls,
   args: readonly unknown[],
 ): Promise<Result> {
   const id = randomUUID();
@@ -169,7 +173,7 @@ async function requestCheck<Result>(
   if (answer !== undefined) return decodeAnswer(answer);
   throw unavailable(
     'worker-missing',
-    'no worker has answered, so the data could not be checked. Look at the terminal of lanekeeper dev, and try again',
+    'no worker has answered, and only a worker has your code. Look at the terminal of lanekeeper dev, and try again',
   );
 }
 

@@ -57,6 +57,10 @@ export function isRemoved({ jobs }: Catalog, jobName: string): boolean {
   return jobs.length > 0 && !jobs.some(({ name }) => name === jobName);
 }
 
+export function hasPostgres({ queues }: Catalog): boolean {
+  return queues.some(({ target }) => target === targets.postgres);
+}
+
 export function listGroupNames({ jobs }: Catalog): readonly string[] {
   return [...new Set(jobs.flatMap(({ group }) => group ?? []))];
 }

@@ -7,6 +7,7 @@ import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
 import type { JobTotals, Overview } from './jobs/views.ts';
 import { describeGroupLines, findGroups } from './lines/groups.ts';
 import { readLimit } from './lines/limits.ts';
+import { checkPostgres } from './postgres.ts';
 import { checkQueues } from './queues/queues.ts';
 import type { ParkedGroupView } from './queues/views.ts';
 import { checkSchedules } from './schedules.ts';
@@ -28,6 +29,7 @@ export async function readOverview(source: Source): Promise<Overview> {
     queues,
     events,
     checkSchedules(source),
+    checkPostgres(source),
   ]);
   const all = [...findings, ...others];
   const alerts = [...all.flatMap((each) => each.alerts), ...checkCatalog(source)];

@@ -16,6 +16,13 @@ export interface Source {
   readonly commandOptions?: readonly string[] | undefined;
   /** @default nothing can be submitted, notified or corrected, because the project's config is not loaded */
   readonly checks?: JobChecks | undefined;
+  /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */
+  readonly database?: Database | undefined;
+}
+
+/** Calls a function of the schema `lanekeeper` through the user's client, which may be in another process. */
+export interface Database {
+  call<Result>(name: string, request: object): Promise<Result>;
 }
 
 /** The parts of a source that the pages and actions for one job need. */
@@ -35,6 +42,8 @@ export interface CatalogQueue {
   readonly address: string;
   /** The names of the jobs whose commands it carries. */
   readonly jobs: readonly string[];
+  /** The name under which `lanekeeper/postgres` sends to it: `postgres` for wake-ups, or `outbox-NAME`. @default unknown */
+  readonly target?: string;
 }
 
 export interface CatalogJob {

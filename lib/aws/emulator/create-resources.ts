@@ -45,6 +45,8 @@ interface QueuePlan {
   readonly kind: 'job' | 'consumer' | 'queue';
   /** The names of the jobs whose commands it receives. */
   readonly jobs?: readonly string[];
+  /** A further name for it in the targets. */
+  readonly target?: string | undefined;
 }
 
 export interface Resources {
@@ -82,10 +84,11 @@ export async function createResources(plan: ResourcePlan): Promise<Resources> {
   };
   const queues: Record<string, QueueAddress> = { [targets.wakeUps]: wakeUps };
   for (const queuePlan of plan.queues) {
-    const { name, kind, jobs = [] } = queuePlan;
+    const { name, kind, jobs = [], target } = queuePlan;
     const queue = await createQueueWithDeadLetters(sqs, prefix, queuePlan);
     queues[name] = queue;
     addresses[getTargetName(queuePlan)] = queue.url;
+    if (target !== undefined) addresses[target] = queue.url;
     for (const job of jobs) addresses[targets.commands(job)] = queue.url;
     if (kind === 'consumer') await subscribeQueue(sns, topicArn, queue.arn);
   }

@@ -1,4 +1,4 @@
-import { checkConfig } from '../../config/check-config.ts';
+import { checkConfig, configFailure } from '../../config/check-config.ts';
 import type { Config } from '../../config/config.ts';
 import type { LocalSettings } from '../../local/start-local.ts';
 import type { PlaygroundEnvironment } from './environment.ts';
@@ -41,9 +41,18 @@ interface TutorialStep {
   isDone(environment: PlaygroundEnvironment): boolean;
 }
 
-/** Creates a playground for the user's config, which has neither samples nor tutorials. */
+/**
+ * Creates a playground for the user's config, which has neither samples nor tutorials.
+ *
+ * @throws Failure `config-invalid`, also for a config with `postgres`
+ */
 export function createProjectPlayground(config: Config, name: string): Playground {
   checkConfig(config);
+  // The playground also starts if an operator forgets --stack, on a machine that may reach the production database.
+  if (config.postgres !== undefined)
+    throw configFailure(
+      'a playground runs no config with postgres, because it would move the rows of a real outbox into its memory. Run "lanekeeper dev", or pass --stack to see a deployment',
+    );
   const { jobs = [], consumers = [], queues = [] } = config;
   return { name, settings: { jobs, consumers, queues }, samples: [], tutorials: [] };
 }

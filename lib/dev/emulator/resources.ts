@@ -4,7 +4,7 @@ import { findResources } from '../../aws/emulator/find-resources.ts';
 import { resolveTargets } from '../../aws/settings.ts';
 import type { Failure } from '../../core/failure.ts';
 import { environmentVariables, needsFifo, targets } from '../../core/resources.ts';
-import { type DevPlan, workerTimes } from '../plan.ts';
+import { type DevPlan, hasHandler, workerTimes } from '../plan.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */
@@ -46,7 +46,7 @@ async function findOrCreateResources(
     maxReceiveCount,
   }));
   if (env[environmentVariables.tables] !== undefined) {
-    const queueNames = queues.map(({ name }) => name);
+    const queueNames = plan.catalog.queues.filter(hasHandler).map(({ address }) => address);
     const failures = await checkResources({ endpoint });
     throwIfAny([...failures, ...checkOwnQueues(queueNames, env)]);
     const timerQueues = plan.catalog.jobs.length > 0 ? [targets.wakeUps] : [];

@@ -149,9 +149,10 @@ export class MemoryServices implements Services, Disposable {
     this.#subscribers.length = 0;
     this.#sendTargets.clear();
     this.#sendTargets.set(targets.events, this.#topic).set(targets.wakeUps, this.#wakeUps);
-    for (const { address, kind, jobs } of plan.catalog.queues) {
+    for (const { address, kind, jobs, target } of plan.catalog.queues) {
       const { queue } = this.#getPair(address);
       if (kind === 'consumer') this.#subscribers.push(queue);
+      if (target !== undefined) this.#sendTargets.set(target, queue);
       for (const job of jobs) this.#sendTargets.set(targets.commands(job), queue);
     }
     for (const queue of this.#allQueues) this.#sendTargets.set(queue.arn, queue);

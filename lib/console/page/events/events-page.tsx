@@ -10,6 +10,7 @@ import { Title } from '../components/title.tsx';
 import { QueueButton } from '../queues/queue-button.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
+import { PostgresBacklog } from './postgres-backlog.tsx';
 
 const columns: readonly Column<UnpublishedEvent>[] = [
   {
@@ -61,6 +62,7 @@ export function EventsPage() {
           );
         }}
       </Loaded>
+      <PostgresBacklog />
     </>
   );
 }

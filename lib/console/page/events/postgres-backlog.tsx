@@ -1,0 +1,49 @@
+import { formatNumber } from '../../../operations/format.ts';
+import type { WaitingGroup } from '../../../operations/postgres.ts';
+import { api, readBody } from '../api.ts';
+import { Card } from '../components/card.tsx';
+import { Unreadable } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { NowContext, Time } from '../components/time.tsx';
+import { usePoll } from '../use-poll.ts';
+
+const columns: readonly Column<WaitingGroup>[] = [
+  { title: 'Target', render: ({ target }) => <span class="name">{target}</span> },
+  { title: 'Group', render: ({ group }) => group },
+  { title: 'First row', class: 'wide tight', render: ({ id }) => <code>{id}</code> },
+  { title: 'Last error', render: ({ hold }) => hold?.reason ?? '–' },
+  {
+    title: 'Next try',
+    class: 'wide',
+    render: ({ hold }) => hold && <Time time={hold.retryAt} as="distance" />,
+  },
+  { title: 'Rows', class: 'number', render: ({ rows }) => formatNumber(rows) },
+  {
+    title: 'Age',
+    class: 'number',
+    render: ({ committedAt }) => <Time time={committedAt} as="age" />,
+  },
+];
+
+/** It has a request of its own, so that a database that doesn't answer keeps nothing else from being shown. */
+export function PostgresBacklog() {
+  const section = usePoll('postgres', () => readBody(api.postgres.$get())).answer?.data;
+  if (section === undefined) return null;
+  if (section.kind === 'failed')
+    return <Unreadable subject="the outbox in PostgreSQL" reason={section.reason} />;
+  const { database, groups, now } = section.value;
+  return (
+    <Card title="Outbox in PostgreSQL" note={`database ${database}, oldest first`}>
+      <NowContext.Provider value={now}>
+        {groups.length > 0 && <Table rows={groups} columns={columns} getKey={({ id }) => id} />}
+      </NowContext.Provider>
+      {groups.length === 0 && <p class="note">No row waits for its target.</p>}
+      {section.kind === 'cut-off' && <p class="note">More rows wait than these.</p>}
+      {groups.some(({ hold }) => hold) && (
+        <p class="note">
+          The relay keeps trying. To give up on a row, run <code>lanekeeper postgres drop ID</code>.
+        </p>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,115 @@
+// The outbox in PostgreSQL, for the console and the command line. lib/postgres/sql/operations.ts has their SQL.
+
+import { unavailable } from '../core/failure.ts';
+import { thresholds } from '../core/metrics.ts';
+import { elapsed, formatDuration, type Instant, seconds } from '../core/time.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import { hasPostgres } from './catalog.ts';
+import { type Findings, reportUnreadable } from './findings.ts';
+import { formatAge, formatCount } from './format.ts';
+import { type Found, found, readSection, type Section } from './section.ts';
+import type { Database, Source } from './source.ts';
+import { code, say } from './text.ts';
+
+export interface PostgresBacklog {
+  /** The name of the database that was read. The operator's machine may reach another one than the deployment. */
+  readonly database: string;
+  /** The database's own time. */
+  readonly now: Instant;
+  /** Oldest first. */
+  readonly groups: readonly WaitingGroup[];
+}
+
+/** The rows of one target and group that the relay has not sent yet. */
+export interface WaitingGroup {
+  readonly target: string;
+  readonly group: string;
+  readonly rows: number;
+  /** The id of the oldest row. The others wait behind it. */
+  readonly id: string;
+  readonly committedAt: Instant;
+  /** `null` unless the last try has failed, for this group or for its whole target. */
+  readonly hold: {
+    readonly retryAt: Instant;
+    readonly attempts: number;
+    readonly reason: string;
+  } | null;
+}
+
+/** How many groups the console shows. */
+const pageLimit = 40;
+
+/** Returns `undefined` for a project without `postgres`. */
+export async function readPostgres({
+  database,
+  catalog,
+}: Source): Promise<Section<PostgresBacklog> | undefined> {
+  if (database) return readSection(() => readPostgresBacklog(database, pageLimit));
+  if (!hasPostgres(catalog)) return undefined;
+  return {
+    kind: 'failed',
+    reason: 'Only your config knows the database. Start the console with --config.',
+  };
+}
+
+export async function checkPostgres(source: Source): Promise<Findings> {
+  const backlog = await readPostgres(source);
+  if (backlog === undefined) return { alerts: [], checks: [] };
+  if (backlog.kind === 'failed')
+    return { alerts: [reportUnreadable('the outbox in PostgreSQL', backlog.reason)], checks: [] };
+  const { groups, now } = backlog.value;
+  const late = groups.find(
+    ({ hold, committedAt }) => hold || now - committedAt >= thresholds.outboxAge,
+  );
+  if (late === undefined)
+    return { alerts: [], checks: [{ name: 'PostgreSQL', detail: 'no row is late' }] };
+  const age = formatAge(elapsed(late.committedAt, now));
+  const cause = late.hold
+    ? say`The last error was ${code(late.hold.reason)}.`
+    : say`Check that the relay runs.`;
+  const alert = {
+    kind: 'events',
+    severity: 'warning',
+    title: say`Messages wait in the outbox in PostgreSQL`,
+    detail: say`The first of ${formatCount(late.rows, 'row')} of one group has waited ${age} for the target ${late.target}. ${cause}`,
+    link: { label: 'Open events', to: { kind: 'events' } },
+  } as const;
+  return { alerts: [alert], checks: [] };
+}
+
+/** Reads up to `limit` groups from the oldest 10,000 rows. It returns no bodies. */
+export async function readPostgresBacklog(
+  database: Database,
+  limit: number,
+): Promise<Found<PostgresBacklog>> {
+  const { isCutOff, ...backlog } = await callDatabase<PostgresBacklog & { isCutOff: boolean }>(
+    database,
+    'backlog',
+    { limit },
+  );
+  return found(backlog, isCutOff);
+}
+
+/** A database in a private network doesn't refuse a connection from outside. It never answers. */
+const answerTimeout = seconds(10);
+
+/** @throws Failure `database-silent` after 10 seconds, or the error of the user's client */
+export async function callDatabase<Result>(
+  database: Database,
+  name: string,
+  request: object = {},
+): Promise<Result> {
+  const answered = new AbortController();
+  const giveUp = async (): Promise<never> => {
+    await systemClock.sleep(answerTimeout, answered.signal);
+    throw unavailable(
+      'database-silent',
+      `PostgreSQL did not answer within ${formatDuration(answerTimeout)}. Check that this machine can reach it, for example through a tunnel`,
+    );
+  };
+  try {
+    return await Promise.race([database.call<Result>(name, request), giveUp()]);
+  } finally {
+    answered.abort();
+  }
+}
