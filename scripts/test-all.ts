@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/reporters';
+import { buildEnvWithoutAws } from './emulators/client-env.ts';
 
 interface Step {
   readonly command: string;
@@ -110,7 +111,11 @@ async function runStep({ command, reports = [] }: Step): Promise<StepResult> {
 async function runCommand(command: string): Promise<boolean> {
   console.log(`── started: ${command}`);
   const startedAt = performance.now();
-  const child = spawn(command, { shell: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(command, {
+    shell: true,
+    env: buildEnvWithoutAws(),
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (chunk) => output.push(chunk));

@@ -18,7 +18,7 @@ export LANEKEEPER_EMULATOR=${name}
 `);
 
 await new Promise((resolve) => {
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, resolve);
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, resolve);
   // Signal listeners don't keep Node running.
   setInterval(() => {}, 60_000);
 });

@@ -1,7 +1,6 @@
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { TempProject } from './temp-project.ts';
+import { parseSteps, TempProject } from './temp-project.ts';
 
 const page = readFileSync('docs/get-started.md', 'utf8');
 
@@ -12,22 +11,10 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
   const project = new TempProject();
   afterAll(() => project[Symbol.dispose]());
 
-  beforeAll(() => {
-    const tarball = inject('tarball');
-    copyFileSync(tarball, join(project.folder, '..', basename(tarball)));
-    // `npx cdk init` finds this version of the CDK, instead of downloading the newest.
-    const commands = join(project.folder, '../node_modules/.bin');
-    mkdirSync(commands, { recursive: true });
-    symlinkSync(resolve('node_modules/.bin/cdk'), join(commands, 'cdk'));
-  });
+  beforeAll(() => project.prepareCdkInit(inject('tarball')));
 
   async function runSession(session: string): Promise<void> {
-    for (const step of session.split(/^\$ /m).slice(1)) {
-      const [command = '', ...shownLines] = step.trim().split('\n');
-      const output = await project.shell(command);
-      for (const line of shownLines.filter((line) => line !== '…')) expect(output).toContain(line);
-      if (command.includes('cdk init')) project.copyLockFile();
-    }
+    for (const step of parseSteps(session)) await project.runStep(step);
   }
 
   it('gives the output that "Get started" shows, if a reader follows it word for word', async () => {

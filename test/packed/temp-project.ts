@@ -1,4 +1,4 @@
-import { execFile, spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   copyFileSync,
@@ -12,9 +12,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { vi } from 'vitest';
+import { expect, vi } from 'vitest';
+import { buildEnvWithoutAws } from '../../scripts/emulators/client-env.ts';
 
 /** Nothing newer is installed, so that a release elsewhere can't break these tests. Move it when you update a dependency. */
 export const publishedBefore = new Date('2026-12-25');
@@ -46,6 +47,14 @@ export class TempProject {
     copyFileSync('package-lock.json', join(this.folder, 'package-lock.json'));
   }
 
+  /** Puts the tarball beside the project, and lets `npx cdk init` find this version of the CDK instead of the newest. */
+  prepareCdkInit(tarball: string): void {
+    copyFileSync(tarball, join(this.#parent, basename(tarball)));
+    const commands = join(this.#parent, 'node_modules/.bin');
+    mkdirSync(commands, { recursive: true });
+    symlinkSync(resolve('node_modules/.bin/cdk'), join(commands, 'cdk'));
+  }
+
   /** Installs the project's dependencies and the given packages with npm. */
   async install(...packages: readonly string[]): Promise<void> {
     this.copyLockFile();
@@ -74,6 +83,14 @@ export class TempProject {
     return this.run('sh', '-c', `exec 2>&1; ${line}`);
   }
 
+  /** Runs a command of a guide, checks that it prints what the guide shows, and returns its output. */
+  async runStep({ command, shownLines }: Step): Promise<string> {
+    const output = await this.shell(command);
+    for (const line of shownLines) expect(output).toContain(line);
+    if (command.includes('cdk init')) this.copyLockFile();
+    return output;
+  }
+
   /** Starts the console with the project's config, and returns its page. */
   async fetchConsolePage(): Promise<string> {
     const args = ['console', '--no-open', '--config', 'lanekeeper.config.ts'];
@@ -92,25 +109,14 @@ export class TempProject {
       cwd: this.folder,
       env: { PATH, HOME: this.#parent },
     });
-    const exit = once(child, 'exit');
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (chunk) => {
-        output += chunk;
-      });
-    const waitForOutput = (pattern: RegExp) =>
-      vi.waitUntil(
-        () => {
-          if (child.exitCode !== null) throw new Error(`dev has ended: ${output}`);
-          return pattern.exec(output);
-        },
-        { timeout: 120_000 },
-      );
-    async function stop(): Promise<void> {
-      child.kill('SIGINT');
-      await exit;
-    }
-    return { waitForOutput, [Symbol.asyncDispose]: stop };
+    return watchProcess(child, () => child.kill('SIGINT'));
+  }
+
+  /** Starts a line that runs until it is stopped, as in a terminal of its own. */
+  startShell(line: string) {
+    const child = spawn('sh', ['-c', line], { ...this.#options, detached: true });
+    // Like Ctrl-C, this reaches the shell's children too.
+    return watchProcess(child, () => process.kill(-Number(child.pid), 'SIGINT'));
   }
 
   /** Loads each bundle in `cdk.out` as Lambda would, and returns the handlers' types. */
@@ -139,11 +145,9 @@ export class TempProject {
     const systemPaths = PATH.split(delimiter).filter((path) => !path.includes('node_modules'));
     const tools = join(this.#parent, 'tools/node_modules/.bin');
     const env = {
-      ...process.env,
+      ...buildEnvWithoutAws(),
       PATH: [tools, dirname(process.execPath), ...systemPaths].join(delimiter),
       NO_COLOR: '1',
-      AWS_EC2_METADATA_DISABLED: 'true',
-      CDK_DISABLE_CLI_TELEMETRY: 'true',
       npm_config_audit: 'false',
       npm_config_before: publishedBefore.toISOString(),
       // If a command is missing, npx must not download a package of that name.
@@ -155,6 +159,43 @@ export class TempProject {
   [Symbol.dispose](): void {
     rmSync(this.#parent, { recursive: true, force: true });
   }
+}
+
+/** A command of a guide, and the lines of its output that the guide shows. */
+export interface Step {
+  readonly command: string;
+  readonly shownLines: readonly string[];
+}
+
+/** Splits the text of a `console` block at its prompts. */
+export function parseSteps(session: string): readonly Step[] {
+  const [, ...steps] = session.split(/^\$ /m);
+  return steps.map((step) => {
+    const [command = '', ...lines] = step.trim().split('\n');
+    return { command, shownLines: lines.filter((line) => line !== '…') };
+  });
+}
+
+function watchProcess(child: ChildProcessWithoutNullStreams, interrupt: () => void) {
+  const closed = once(child, 'close');
+  let output = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk) => {
+      output += chunk;
+    });
+  const waitForOutput = (pattern: RegExp) =>
+    vi.waitUntil(
+      () => {
+        if (child.exitCode !== null) throw new Error(`the process has ended: ${output}`);
+        return pattern.exec(output);
+      },
+      { timeout: 300_000 },
+    );
+  async function stop(): Promise<void> {
+    if (child.exitCode === null) interrupt();
+    await closed;
+  }
+  return { waitForOutput, [Symbol.asyncDispose]: stop };
 }
 
 const execute = promisify(execFile);
