@@ -16,6 +16,8 @@ export async function startShop(sellerIds: readonly string[], failsFor: readonly
   return {
     ...local,
     bank: fakeBank(local, failsFor),
+    addSeller: (id: string, sellerId: string) =>
+      queue.send({ type: 'seller', id, sellerId }, { group: sellerId }),
     sell: (id: string, sellerId: string) =>
       queue.send({ type: 'sale', id, sellerId, cents: 30 }, { group: sellerId }),
     requestPayout: (id: string, sellerId: string) =>
