@@ -20,8 +20,7 @@ import { isInstalled } from '../plan/own-files.ts';
 import type { MonitoringProps } from './props.ts';
 
 const differences: Readonly<Record<Emulator, string>> = {
-  ministack:
-    'Its functions include the AWS SDK, and a custom resource makes its topics FIFO topics',
+  ministack: 'A custom resource makes its topics FIFO topics',
   localstack:
     'Its bucket stays when the stack is deleted, and long lists of names stay in variables',
 };
@@ -40,7 +39,7 @@ export function adaptToEmulator<Props extends MonitoringProps>(
     return props;
   }
   Annotations.of(scope).addInfo(
-    `Built for ${emulator}, without monitoring (alarms, metrics, the dashboard and the default canary) and without the function that empties the bucket. ${differences[emulator]}.`,
+    `Built for ${emulator}, without monitoring (alarms, metrics, the dashboard and the default canary) and without the function that empties the bucket. Its functions include the AWS SDK. ${differences[emulator]}.`,
   );
   return { ...props, monitoring: false, alarmTopic: undefined, dashboard: undefined };
 }
@@ -54,16 +53,16 @@ const otherClients: readonly string[] = [
 ];
 
 /**
- * Lambda provides the AWS SDK, but MiniStack doesn't. So there, a function's bundle includes it.
+ * Lambda provides the AWS SDK, but an emulator may not. So there, a function's bundle includes it.
  * @throws Failure `package-missing` if a client that must be bundled is not installed
  */
 export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions {
-  if (readEmulator() !== 'ministack') return bundling;
+  if (readEmulator() === undefined) return bundling;
   const missing = neededClients.filter((name) => !isInstalled(name));
   if (missing.length > 0)
     throw permanent(
       'package-missing',
-      `MiniStack has no AWS SDK, so the functions must include it. Run: npm install -D ${missing.join(' ')}`,
+      `on an emulator, the functions include the AWS SDK. Run: npm install -D ${missing.join(' ')}`,
     );
   const externalModules = [
     ...(bundling.externalModules ?? []).filter((name) => !name.startsWith('@aws-sdk/')),

@@ -55,15 +55,12 @@ describe('a stack for an emulator', () => {
     toTemplate(stack).resourceCountIs('Custom::LanekeeperSettings', 0);
   });
 
-  it.each([
-    ['ministack', ['sharp']],
-    ['localstack', ['@aws-sdk/*', 'sharp']],
-  ])('bundles the AWS SDK only if %s lacks it', (emulator, expected) => {
-    setVariables(emulator);
+  it("bundles the AWS SDK, but not the user's other external packages", () => {
+    setVariables('ministack');
 
     const { externalModules } = adaptBundling({ externalModules: ['@aws-sdk/*', 'sharp'] });
 
-    expect(externalModules).toEqual(expected);
+    expect(externalModules).toEqual(['sharp']);
   });
 
   it('is refused if it would go to AWS', () => {

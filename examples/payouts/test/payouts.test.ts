@@ -143,3 +143,16 @@ describe('a crash', () => {
     },
   );
 });
+
+describe('a seller', () => {
+  it('starts with nothing, and keeps the balance if announced again', async () => {
+    await using shop = await startShop([]);
+    await shop.addSeller('w1', 'ann');
+    await shop.sell('w2', 'ann');
+    await shop.addSeller('w3', 'ann');
+
+    await shop.runUntilIdle();
+
+    expect(await shop.getSeller('ann')).toMatchObject({ balance: 30, paid: 0 });
+  });
+});
