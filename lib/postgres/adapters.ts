@@ -11,6 +11,13 @@ export interface PostgresAdapter<Tx> {
   /** Runs `work` in a transaction. Commits if it resolves, and rolls back if it rejects. */
   transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
   /**
+   * After an SQL error that `work` has caught, PostgreSQL answers `COMMIT` with a rollback. Set this if `transaction` then
+   * rejects with the `code` 25P02. It saves the statement with which lanekeeper would find that out.
+   *
+   * @default false
+   */
+  readonly reportsRollback?: boolean;
+  /**
    * Runs `select lanekeeper.NAME($1::text)` with `request` as the parameter, and returns the text that it selects.
    * Everything is text because drivers disagree about arrays, JSON and `void`.
    */
@@ -20,7 +27,7 @@ export interface PostgresAdapter<Tx> {
 /** Adapts a `Pool` of node-postgres (`pg`). `tx` is a `PoolClient`. */
 export function fromPg<
   Tx extends {
-    query(text: string, values?: string[]): Promise<{ rows: unknown[] }>;
+    query(text: string, values?: string[]): Promise<{ command: string }>;
     release(destroy: boolean): void;
   },
 >(pool: { connect(): Promise<Tx>; connect(callback: never): void }): PostgresAdapter<Tx> {
@@ -28,14 +35,17 @@ export function fromPg<
   return {
     client: asTransaction(pool),
     call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    reportsRollback: true,
     async transaction(work) {
       const tx = await pool.connect();
       let isBroken = false;
       try {
         await tx.query('begin');
         const result = await work(tx);
-        await tx.query('commit');
-        return result;
+        if ((await tx.query('commit')).command === 'COMMIT') return result;
+        throw Object.assign(new Error('PostgreSQL has rolled the transaction back'), {
+          code: '25P02',
+        });
       } catch (error) {
         // After a failover, the connection leads to the former primary, which refuses every write with 25006.
         isBroken = await tx.query('rollback').then(
@@ -92,8 +102,16 @@ export function fromDrizzle<Query, Tx extends { execute(query: Query): PromiseLi
   surviveLostConnections(Object(db).$client);
   return {
     client: asTransaction(db),
-    call: async (tx, name, request) =>
-      readText(await tx.execute(sql`select lanekeeper.${sql.raw(name)}(${request}::text)`)),
+    async call(tx, name, request) {
+      try {
+        return readText(
+          await tx.execute(sql`select lanekeeper.${sql.raw(name)}(${request}::text)`),
+        );
+      } catch (error) {
+        // Drizzle wraps the driver's error in one that quotes the parameters, which would put a body into the log.
+        throw Object(error).params === undefined ? error : Object(error).cause;
+      }
+    },
     transaction: (work) => db.transaction(work),
   };
 }

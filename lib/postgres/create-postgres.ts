@@ -61,7 +61,7 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
       transactions.run(async (tx) => {
         const result = await transactions.runCode(tx, () => work(tx));
         // This statement fails if `work` has caught an SQL error, after which COMMIT would roll back in silence.
-        await database.callIn(tx, 'version');
+        if (!(await database.getAdapter()).reportsRollback) await database.callIn(tx, 'version');
         return result;
       }),
     send(tx: Tx, target: string, message: { group: string; body: unknown }) {

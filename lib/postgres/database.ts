@@ -48,9 +48,11 @@ export class Database<Tx = unknown> {
   transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     return this.host.run(async (killed) => {
       const adapter = await this.getAdapter();
-      return adapter.transaction((tx) =>
-        killed === undefined ? work(tx) : Promise.race([work(tx), killed]),
-      );
+      return adapter
+        .transaction((tx) => (killed === undefined ? work(tx) : Promise.race([work(tx), killed])))
+        .catch((error) => {
+          throw error?.code === '25P02' ? ignoredErrorFailure(error) : error;
+        });
     });
   }
 
@@ -117,13 +119,15 @@ function explainError(cause: unknown): Failure | undefined {
       'the role of this connection may not use the schema "lanekeeper". Run "grant usage on schema lanekeeper to ROLE; grant execute on all functions in schema lanekeeper to ROLE"',
       { cause },
     );
-  if (codes.includes('25P02'))
-    return transient(
-      'sql-error-ignored',
-      "a statement of this transaction has failed, and the code went on. PostgreSQL can't commit after that, so nothing was saved. Let the error through, or put the statement into a savepoint",
-      { cause },
-    );
-  return undefined;
+  return codes.includes('25P02') ? ignoredErrorFailure(cause) : undefined;
+}
+
+function ignoredErrorFailure(cause: unknown): Failure {
+  return transient(
+    'sql-error-ignored',
+    "a statement of this transaction has failed, and the code went on. PostgreSQL can't commit after that, so nothing was saved. Let the error through, or put the statement into a savepoint",
+    { cause },
+  );
 }
 
 export function noTransactionFailure(method: string, got: string): Failure {

@@ -11,10 +11,6 @@ import {
   ParseJSONResultsPlugin,
   PostgresDialect,
 } from 'kysely';
-import { Pool } from 'pg';
-import postgresJs from 'postgres';
-import { DataSource } from 'typeorm';
-import { onTestFinished } from 'vitest';
 import {
   fromDrizzle,
   fromKysely,
@@ -24,7 +20,11 @@ import {
   fromPrisma,
   fromTypeOrm,
   type PostgresAdapter,
-} from '../../../lib/postgres/adapters.ts';
+} from 'lanekeeper/postgres';
+import { Pool } from 'pg';
+import postgresJs from 'postgres';
+import { DataSource } from 'typeorm';
+import { onTestFinished } from 'vitest';
 import { openPool } from './database.ts';
 import { openPrisma } from './prisma.ts';
 
@@ -32,6 +32,8 @@ export interface TestClient<Tx = unknown> {
   readonly adapter: PostgresAdapter<Tx>;
   /** Runs a statement of the application's own. */
   run(tx: Tx, text: string): PromiseLike<unknown>;
+  /** Returns other objects that have the methods of a transaction, but commit each statement by itself. */
+  listLookalikes?(): Promise<readonly unknown[]>;
 }
 
 export interface PoolLimits {
@@ -44,15 +46,22 @@ type OpenClient = (url: string, limits?: PoolLimits) => Promise<TestClient>;
 
 /** The clients that connect to a server. Each is closed after the current test. */
 export const serverClients: Readonly<Record<string, OpenClient>> = {
-  pg: async (url, limits) =>
-    toClient(fromPg(openBarePool(url, limits)), (tx, text) => tx.query(text)),
+  async pg(url, limits) {
+    const pool = openBarePool(url, limits);
+    const listLookalikes = async () => [await pool.connect(), openPool(url)];
+    return { ...toClient(fromPg(pool), (tx, text) => tx.query(text)), listLookalikes };
+  },
   'Postgres.js': async (url, limits) =>
     toClient(fromPostgresJs(openPostgresJs(url, limits)), (tx, text) => tx.unsafe(text)),
   async Prisma(url, limits) {
     const prisma = openPrisma(url, { max: limits?.max });
     onTestFinished(() => prisma.$disconnect());
     const options = { timeout: 120_000, maxWait: limits?.connectionTimeoutMillis ?? 120_000 };
-    return toClient(fromPrisma(prisma, options), (tx, text) => tx.$executeRawUnsafe(text));
+    const listLookalikes = async () => [prisma.$extends({})];
+    return {
+      ...toClient(fromPrisma(prisma, options), (tx, text) => tx.$executeRawUnsafe(text)),
+      listLookalikes,
+    };
   },
   'Drizzle over pg': async (url, limits) =>
     toClient(fromDrizzle(drizzleOverPg(openBarePool(url, limits)), sql), (tx, text) =>
@@ -73,7 +82,8 @@ export const serverClients: Readonly<Record<string, OpenClient>> = {
   async TypeORM(url, limits) {
     const source = await new DataSource({ type: 'postgres', url, extra: limits }).initialize();
     onTestFinished(() => source.destroy());
-    return toClient(fromTypeOrm(source), (tx, text) => tx.query(text));
+    const listLookalikes = async () => [source.manager];
+    return { ...toClient(fromTypeOrm(source), (tx, text) => tx.query(text)), listLookalikes };
   },
 };
 

@@ -1,0 +1,346 @@
+// Each test forces one race, with several connections to a real server.
+import { defineQueue, minutes } from 'lanekeeper';
+import { startLocal } from 'lanekeeper/local';
+import { fromPg } from 'lanekeeper/postgres';
+import type { Pool, PoolClient } from 'pg';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createDatabase, openPool } from './support/database.ts';
+import { drainOutbox, drainTexts, readTexts } from './support/relay.ts';
+import { startPgBouncer } from './support/server.ts';
+import { createShop, Note, shopSchema, writeEffect } from './support/shop.ts';
+
+async function openShop() {
+  const database = await createDatabase(shopSchema);
+  return { ...database, ...connectShop(database.pool) };
+}
+
+function connectShop(pool: Pool) {
+  const shop = createShop(fromPg(pool));
+  return {
+    ...shop,
+    sendIn: (tx: PoolClient, text: string, group = 'ada') =>
+      shop.postgres.send(tx, 'notes', { group, body: { text } }),
+    async begin(mode = ''): Promise<PoolClient> {
+      const tx = await pool.connect();
+      await tx.query(`begin ${mode}`);
+      return tx;
+    },
+  };
+}
+
+/** Calls a `handleOnce` handler directly, because a FIFO queue would not deliver a message twice at the same time. */
+function createConsumer(
+  { postgres }: ReturnType<typeof connectShop>,
+  work: (tx: PoolClient, text: string) => Promise<unknown>,
+) {
+  const handle = postgres.handleOnce(
+    'notes',
+    async (text: { id: string }, { tx }) => void (await work(tx, text.id)),
+    { id: ({ id }) => id },
+  );
+  return (id: string, remaining = minutes(1)) =>
+    handle({ id }, { signal: new AbortController().signal, remaining: () => remaining } as never);
+}
+
+async function waitForBlockedSessions(pool: Pool, count: number): Promise<void> {
+  const text = `select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
+  await vi.waitUntil(async () => (await pool.query(text)).rowCount === count, { timeout: 60_000 });
+}
+
+/** Returns how many blocks of 8 KB a read of the outbox touches. Unlike a time, that doesn't depend on the machine. */
+async function countBlocksOfRead(pool: Pool): Promise<number> {
+  const read = `select lanekeeper.read('{"skip":[],"limits":{"rows":500,"rowsPerGroup":10,"bytes":1000}}')`;
+  const { rows } = await pool.query(`explain (analyze, buffers, format json) ${read}`);
+  const { Plan } = rows[0]['QUERY PLAN'][0];
+  return Plan['Shared Hit Blocks'] + Plan['Shared Read Blocks'];
+}
+
+const range = (length: number) => Array.from({ length }, (_, index) => String(index));
+
+describe('messages', () => {
+  it('are not lost if their transaction commits after a later one was relayed', async () => {
+    const { postgres, begin, send, sendIn } = await openShop();
+    const slow = await begin();
+    await sendIn(slow, 'a');
+    await send('notes', 'ada', 'b');
+
+    expect(await drainTexts(postgres)).toEqual(['b']);
+    await slow.query('commit');
+    expect(await drainTexts(postgres)).toEqual(['a']);
+  });
+
+  it('arrive in the order of their commits, not in that of their sends', async () => {
+    const { postgres, pool, begin, sendIn } = await openShop();
+    await pool.query("insert into effects (text) values ('')");
+    const [a, b] = [await begin(), await begin()];
+
+    await sendIn(a, 'a');
+    await b.query("update effects set text = 'b'");
+    await sendIn(b, 'b');
+    await b.query('commit');
+    await a.query("update effects set text = 'a'; commit");
+
+    expect(await drainTexts(postgres)).toEqual(['b', 'a']);
+  });
+
+  it('wait for a commit of their group that has taken its position, but not for one of another group', async () => {
+    const { postgres, pool, begin, send, sendIn } = await openShop();
+    const first = await begin();
+    await sendIn(first, 'first');
+    // This runs the trigger now, and so stops the commit halfway.
+    await first.query('set constraints all immediate');
+
+    await send('notes', 'bob', 'other group');
+    const second = send('notes', 'ada', 'second');
+    await waitForBlockedSessions(pool, 1);
+    expect(await drainTexts(postgres)).toEqual(['other group']);
+    await Promise.all([first.query('commit'), second]);
+
+    expect(await drainTexts(postgres)).toEqual(['first', 'second']);
+  });
+
+  it('are relayed while an older transaction that has written is still open', async () => {
+    const { postgres, begin, send } = await openShop();
+    await writeEffect(await begin(), 'open');
+
+    await send('notes', 'ada', 'a');
+
+    expect(await drainTexts(postgres)).toEqual(['a']);
+  });
+
+  it('cause no deadlock if two transactions send to two groups in opposite order', async () => {
+    const { postgres, pool, begin, sendIn } = await openShop();
+    const [blocker, a, b] = [await begin(), await begin(), await begin()];
+    for (const group of ['x', 'y']) await sendIn(a, 'a', group);
+    for (const group of ['y', 'x']) await sendIn(b, 'b', group);
+    // Both commits wait for the blocker, so that they take their locks at the same moment.
+    for (const group of ['x', 'y']) await sendIn(blocker, 'blocker', group);
+    await blocker.query('set constraints all immediate');
+
+    const commits = Promise.all([a.query('commit'), b.query('commit')]);
+    await waitForBlockedSessions(pool, 2);
+    await Promise.all([blocker.query('rollback'), commits]);
+
+    expect(['aabb', 'bbaa']).toContain((await drainTexts(postgres)).join(''));
+  });
+
+  it("don't make SERIALIZABLE transactions fail each other", async () => {
+    const { postgres, begin, sendIn } = await openShop();
+    const [a, b] = [
+      await begin('isolation level serializable'),
+      await begin('isolation level serializable'),
+    ];
+
+    for (const tx of [a, b, a, b]) await sendIn(tx, tx === a ? 'a' : 'b');
+    for (const tx of [b, a]) await tx.query('commit');
+
+    expect(await drainTexts(postgres)).toEqual(['b', 'b', 'a', 'a']);
+  });
+
+  it('follow a rollback to a savepoint, and keep their order once constraints are immediate', async () => {
+    const { postgres, begin, sendIn } = await openShop();
+    const tx = await begin();
+
+    await sendIn(tx, 'a');
+    await tx.query('savepoint before');
+    await sendIn(tx, 'rolled back');
+    await tx.query('rollback to before; set constraints all immediate');
+    await sendIn(tx, 'b');
+    await tx.query('commit');
+
+    expect(await drainTexts(postgres)).toEqual(['a', 'b']);
+  });
+});
+
+describe('a relay', () => {
+  it('neither waits for another that hangs, nor overtakes it', async () => {
+    const { postgres, send } = await openShop();
+    await send('notes', 'ada', ...range(10));
+    const arrivals: string[] = [];
+    const [hangs, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const hanging = drainOutbox(postgres, async (messages) => {
+      hangs.resolve();
+      await resumed.promise;
+      arrivals.push(...readTexts(messages));
+    });
+    await hangs.promise;
+
+    arrivals.push(...(await drainTexts(postgres)));
+    resumed.resolve();
+    await hanging;
+
+    expect(arrivals).toEqual([...range(10), ...range(10)]);
+  });
+
+  it('keeps up while an old snapshot keeps 100,000 dead rows, and reads little again after a vacuum', async () => {
+    const { postgres, pool, begin } = await openShop();
+    const snapshot = await begin('isolation level repeatable read');
+    await snapshot.query('select 1');
+    let relayed = 0;
+
+    for (const _ of range(10)) {
+      await pool.query(`insert into lanekeeper.outbox (id, position, target, group_id, body)
+        select gen_random_uuid(), nextval('lanekeeper.positions'), 'notes', n % 100, '{}' from generate_series(1, 10000) as n`);
+      relayed += (await drainTexts(postgres)).length;
+    }
+    expect(relayed).toBe(100_000);
+    const bloated = await countBlocksOfRead(pool);
+    await snapshot.query('commit');
+    await pool.query('vacuum lanekeeper.outbox');
+
+    expect(await countBlocksOfRead(pool)).toBeLessThan(bloated / 10);
+  });
+});
+
+describe('a consumer', () => {
+  it('has one effect for ten deliveries of a message at the same time', async () => {
+    const shop = await openShop();
+    const deliver = createConsumer(shop, async (tx, text) => {
+      await writeEffect(tx, text);
+      await waitForBlockedSessions(shop.pool, 9);
+    });
+
+    await Promise.all(range(10).map(() => deliver('a')));
+
+    expect(await shop.readEffects()).toEqual(['a']);
+  });
+
+  it('that is frozen loses its transaction, so that the next delivery can go on', async () => {
+    const shop = await openShop();
+    const [isFrozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const frozen = createConsumer(shop, async (tx) => {
+      await writeEffect(tx, 'frozen');
+      isFrozen.resolve();
+      await thawed.promise;
+    })('a', minutes(0));
+    await isFrozen.promise;
+
+    await createConsumer(shop, (tx) => writeEffect(tx, 'next'))('a');
+    thawed.resolve();
+
+    await expect(frozen).rejects.toThrow();
+    expect(await shop.readEffects()).toEqual(['next']);
+  });
+
+  it('ends with the newest of several snapshots that it applies at the same time', async () => {
+    const { postgres, readEffects } = await openShop();
+
+    await Promise.all(
+      [3, 9, 1, 7, 9, 2, 8].map((version) =>
+        postgres.transaction(async (tx) => {
+          if (await postgres.advanceVersion(tx, 'order', version))
+            await writeEffect(tx, String(version));
+        }),
+      ),
+    );
+
+    const applied = await readEffects();
+    expect(applied).toEqual([...new Set(applied)].sort());
+    expect(applied.at(-1)).toBe('9');
+  });
+});
+
+describe('behind PgBouncer in transaction mode', () => {
+  it('producers, three relays and a consumer keep the order, lose nothing and leave no lock', async () => {
+    const { url, name, pool, readEffects } = await openShop();
+    const bouncer = await startPgBouncer(url);
+    onTestFinished(() => bouncer.stop());
+    const shop = connectShop(openPool(new URL(name, bouncer.url).href));
+    const deliver = createConsumer(shop, writeEffect);
+    const groups = range(8);
+    const textsOf = (group: string) => range(25).map((number) => `${group}/${number}`);
+    const drain = () =>
+      drainOutbox(shop.postgres, (messages) =>
+        Promise.all(readTexts(messages).map((text) => deliver(text))),
+      );
+    let isProducing = true;
+
+    const relays = range(3).map(async () => {
+      while (isProducing) await drain();
+      await drain();
+    });
+    await Promise.all(
+      groups.map(async (group) => {
+        for (const text of textsOf(group)) await shop.send('notes', group, text);
+      }),
+    );
+    isProducing = false;
+    await Promise.all(relays);
+
+    const effects = await readEffects();
+    for (const group of groups)
+      expect(effects.filter((text) => text.startsWith(group))).toEqual(textsOf(group));
+    const locks = await pool.query(`select from pg_locks join pg_database on oid = database
+      where datname = current_database() and locktype = 'advisory'`);
+    expect(locks.rowCount).toBe(0);
+  });
+});
+
+describe('the relay and a consumer recover, and count no failure,', () => {
+  /** The app has a role of its own, with only the rights that the schema's first lines ask for. */
+  async function startApp() {
+    const admin = await openShop();
+    const role = admin.name;
+    await admin.pool.query(`create role ${role} login; grant all on effects, effects_number_seq to ${role};
+      grant usage on schema lanekeeper to ${role}; grant execute on all functions in schema lanekeeper to ${role}`);
+    const pool = openPool(admin.url.replace('postgres@', `${role}@`));
+    const { postgres } = connectShop(pool);
+    const notes = defineQueue({
+      name: 'notes',
+      schema: Note,
+      uses: [postgres],
+      retry: { maxAttempts: 1 },
+      handle: postgres.handleOnce(
+        'notes',
+        async ({ body }, { tx }) => void (await writeEffect(tx, body.text)),
+      ),
+    });
+    const local = await startLocal({ postgres, queues: [notes] });
+    onTestFinished(async () => await local[Symbol.asyncDispose]());
+    await local.queue(notes).send({ text: 'queued' }, { group: 'ada' });
+    await admin.send('notes', 'ada', 'relayed');
+
+    async function expectRecovery(): Promise<void> {
+      expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+      expect(await admin.readEffects()).toEqual(['queued', 'relayed']);
+      expect(local.telemetry('outbox-relay-failed')).not.toEqual([]);
+    }
+    return { admin, role, pool, local, expectRecovery };
+  }
+
+  it('after 5 minutes without a free connection', async () => {
+    const { admin, role, local, expectRecovery } = await startApp();
+    await admin.pool.query(`alter role ${role} connection limit 0`);
+    await admin.pool.query(
+      `select pg_terminate_backend(pid, 60000) from pg_stat_activity where usename = '${role}'`,
+    );
+
+    await local.clock.advance(minutes(5));
+    expect(await admin.readEffects()).toEqual([]);
+    await admin.pool.query(`alter role ${role} connection limit -1`);
+
+    await expectRecovery();
+  });
+
+  it('after a failover that has left the open connections read-only', async () => {
+    const { pool, expectRecovery } = await startApp();
+
+    for (const client of await Promise.all(range(10).map(() => pool.connect()))) {
+      await client.query('set default_transaction_read_only = on');
+      client.release();
+    }
+
+    await expectRecovery();
+  });
+});
+
+it('wakes the relay once for 1,000 commits in one second', async () => {
+  const { postgres, send } = await openShop();
+  await using local = await startLocal({ postgres });
+
+  await Promise.all(range(1_000).map((text) => send('audit', text, text)));
+  await local.runUntilIdle();
+
+  expect(local.sentTo('audit')).toHaveLength(1_000);
+  expect(local.telemetry('outbox-measured')).toHaveLength(1);
+});
