@@ -1,0 +1,55 @@
+// A producer or a relay of run-stress.ts. It runs until it is killed.
+import { randomInt, randomUUID } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Pool } from 'pg';
+import { classifyError } from '../../../lib/core/classify/classify-error.ts';
+import { type OutboxName, outboxes } from './outboxes.ts';
+import type { Report, Role } from './run-stress.ts';
+
+const [role, name, connectionString] = process.argv.slice(2) as [Role, OutboxName, string];
+const pool = new Pool({ connectionString, application_name: role });
+const outbox = outboxes[name].open(pool, deliver);
+const rollback = new Error('the application has changed its mind');
+const confirmations = new EventEmitter();
+let requests = 0;
+
+process.on('message', (request) => confirmations.emit(String(request)));
+process.on('disconnect', () => process.exit());
+if (role === 'producer') await Promise.all([1, 2, 3].map(() => repeat(produce)));
+else await repeat(() => outbox.relay().then(() => sleep(20)));
+
+/** Any error other than an outage ends the process, and with it the test. */
+async function repeat(work: () => Promise<unknown>): Promise<never> {
+  for (;;)
+    await work().catch(async (error) => {
+      if (error === rollback) return report({ kind: 'rolled-back' });
+      const { failure } = Object(classifyError(error));
+      if (failure?.action !== 'wait' || error.code === '40P01') throw error;
+      await sleep(100);
+    });
+}
+
+/** Sends to 1 to 3 of 20 groups in any order. Some transactions stay open for long, and some roll back. */
+function produce(): Promise<void> {
+  return outbox.transaction(async (tx) => {
+    for (let left = randomInt(1, 4); left > 0; left--) {
+      const [group, id] = [`customer-${randomInt(20)}`, randomUUID()];
+      await tx.query('insert into orders values ($1, $2)', [group, id]);
+      await outbox.send(tx, group, id);
+    }
+    await sleep(randomInt(50) === 0 ? 1_000 : randomInt(8));
+    if (randomInt(20) === 0) throw rollback;
+  });
+}
+
+/** Resolves when the queue has the messages. */
+async function deliver(ids: readonly string[]): Promise<void> {
+  await sleep(randomInt(4));
+  const request = requests++;
+  await Promise.all([once(confirmations, String(request)), report({ kind: 'sent', request, ids })]);
+}
+
+function report(message: Report): void {
+  process.send?.(message);
+}
