@@ -27,7 +27,9 @@ export interface PostgresAdapter<Tx> {
 /** Adapts a `Pool` of node-postgres (`pg`). `tx` is a `PoolClient`. */
 export function fromPg<
   Tx extends {
+    /** Runs a statement. */
     query(text: string, values?: string[]): Promise<{ command: string }>;
+    /** Returns the connection to its pool, or closes it. */
     release(destroy: boolean): void;
   },
 >(pool: { connect(): Promise<Tx>; connect(callback: never): void }): PostgresAdapter<Tx> {
@@ -62,7 +64,10 @@ export function fromPg<
 
 /** Adapts the `sql` of Postgres.js (`postgres`). `tx` is a `TransactionSql`. */
 export function fromPostgresJs<
-  Tx extends { unsafe(text: string, values: string[]): PromiseLike<unknown> },
+  Tx extends {
+    /** Runs a statement. */
+    unsafe(text: string, values: string[]): PromiseLike<unknown>;
+  },
 >(sql: {
   begin(work: (tx: Tx) => Promise<unknown>): Promise<unknown>;
   begin(options: string, work: never): unknown;
@@ -80,7 +85,10 @@ export function fromPostgresJs<
  * `options` are those of `$transaction`. Prisma ends a transaction after 5 seconds, so raise `timeout` for slower handlers.
  */
 export function fromPrisma<
-  Tx extends { $queryRawUnsafe(text: string, value: string): PromiseLike<unknown> },
+  Tx extends {
+    /** Runs a statement. */
+    $queryRawUnsafe(text: string, value: string): PromiseLike<unknown>;
+  },
   Options,
 >(
   prisma: { $transaction<T>(work: (tx: Tx) => Promise<T>, options?: Options): Promise<T> },
@@ -95,7 +103,13 @@ export function fromPrisma<
 }
 
 /** Adapts a database of Drizzle, over any driver that has transactions. `sql` is the export of `drizzle-orm`. */
-export function fromDrizzle<Query, Tx extends { execute(query: Query): PromiseLike<unknown> }>(
+export function fromDrizzle<
+  Query,
+  Tx extends {
+    /** Runs a statement. */
+    execute(query: Query): PromiseLike<unknown>;
+  },
+>(
   db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> },
   sql: { (parts: TemplateStringsArray, ...values: unknown[]): Query; raw(text: string): unknown },
 ): PostgresAdapter<Tx> {
@@ -140,7 +154,10 @@ export function fromKysely<Tx>(db: {
 
 /** Adapts an initialized `DataSource` of TypeORM. `tx` is an `EntityManager`. */
 export function fromTypeOrm<
-  Tx extends { query(text: string, values: string[]): Promise<unknown> },
+  Tx extends {
+    /** Runs a statement. */
+    query(text: string, values: string[]): Promise<unknown>;
+  },
 >(source: {
   transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
   transaction(isolationLevel: never, work: never): unknown;
@@ -154,7 +171,10 @@ export function fromTypeOrm<
 
 /** Adapts a `PGlite`, the PostgreSQL that runs inside a test's process. `tx` is its `Transaction`. */
 export function fromPglite<
-  Tx extends { query(text: string, values: string[]): Promise<unknown> },
+  Tx extends {
+    /** Runs a statement. */
+    query(text: string, values: string[]): Promise<unknown>;
+  },
 >(db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> }): PostgresAdapter<Tx> {
   return {
     client: asTransaction(db),

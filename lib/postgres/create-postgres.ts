@@ -118,7 +118,7 @@ export interface PostgresDefinition extends UsedPostgres {
   readonly targets: readonly string[];
   readonly interval: Duration;
   readonly runOn: 'lambda' | 'container';
-  /** Only for lanekeeper's own use. @hidden */
+  /** @internal */
   readonly '~database': Database;
 }
 
