@@ -96,6 +96,18 @@ describe('a monitored function', () => {
     ]);
   });
 
+  it.each([
+    [0, 0, ['outbox-measured shop 0']],
+    [301, 2, ['outbox-measured shop 301000', 'outbox-holds shop 2']],
+  ])(
+    'reports a PostgreSQL outbox whose oldest row is %i s old, since silence is an alarm too',
+    (age, holds, metrics) => {
+      expect(measure({ ...sampleEvents['outbox-measured'], oldest: seconds(age), holds })).toEqual(
+        metrics,
+      );
+    },
+  );
+
   it('gives a line the level and time that Lambda’s JSON format needs, and no field of the event', () => {
     const event = sampleEvents['group-parked'];
     measure(event);

@@ -19,7 +19,7 @@ function directive(line: Readonly<Record<string, unknown>> = {}): unknown {
   return CloudWatchMetrics[0];
 }
 
-const countedFromLogs = ['timer-ran', ...metricNames];
+const countedFromLogs = ['timer-ran', 'outbox-measured', ...metricNames];
 const all = Object.values(sampleEvents);
 
 describe('a metric', () => {

@@ -56,7 +56,7 @@ export function EventsPage() {
                 </p>
               )}
               {section.kind === 'read' && section.value.length === 0 && (
-                <p class="card note">No target is behind.</p>
+                <p class="card note">Without jobs, there are no events.</p>
               )}
             </>
           );

@@ -9,7 +9,7 @@ import { usePoll } from '../use-poll.ts';
 
 const columns: readonly Column<WaitingGroup>[] = [
   { title: 'Target', render: ({ target }) => <span class="name">{target}</span> },
-  { title: 'Group', render: ({ group }) => group },
+  { title: 'Group', render: ({ group }) => <span class="name">{group}</span> },
   { title: 'First row', class: 'wide tight', render: ({ id }) => <code>{id}</code> },
   { title: 'Last error', render: ({ hold }) => hold?.reason ?? '–' },
   {
