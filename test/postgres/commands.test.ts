@@ -1,0 +1,217 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import type { Pool } from 'pg';
+import * as v from 'valibot';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { onAws } from '../../lib/aws/index.ts';
+import { minutes } from '../../lib/index.ts';
+import { type DatabaseFacts, listDatabaseFindings } from '../../lib/operations/postgres-health.ts';
+import { Drain } from '../../lib/postgres/drain.ts';
+import { createPostgres, fromPg, postgresSchema } from '../../lib/postgres/index.ts';
+import { parseJsonLines, runCli, splitLines } from '../support/cli.ts';
+import { createDatabase } from './support/database.ts';
+import { createShop } from './support/shop-project.ts';
+
+/** The target of its relay refuses the body `poison`. */
+function openOutbox(pool: Pool) {
+  const backend = onAws({ targets: {}, observe() {} });
+  const postgres = createPostgres(
+    { connect: () => fromPg(pool), targets: { orders: v.string() } },
+    backend,
+  );
+  const arrived: string[] = [];
+  const drain = new Drain(postgres['~database'], backend, async ({ body }) => {
+    if (body === '"poison"') return { kind: 'refused', reason: 'not wanted' };
+    arrived.push(JSON.parse(body));
+    return { kind: 'sent' };
+  });
+  return {
+    arrived,
+    send: (group: string, bodies: readonly string[]) =>
+      postgres.transaction(async (tx) => {
+        for (const body of bodies) await postgres.send(tx, 'orders', { group, body });
+      }),
+    async relay() {
+      while ((await drain.runPass()).kind !== 'empty');
+      // Otherwise a slow machine would see the first hold end after a second.
+      await pool.query("update lanekeeper.holds set retry_at = now() + interval '1 hour'");
+    },
+    inspect: () => postgres['~database'].call<DatabaseFacts>('inspect'),
+  };
+}
+
+describe('lanekeeper postgres', () => {
+  it('sql prints a script that a database takes twice', async () => {
+    const { code, stdout } = await runCli(['postgres', 'sql']);
+
+    const { pool } = await createDatabase(stdout + stdout);
+
+    expect([code, stdout]).toEqual([0, postgresSchema]);
+    expect(listDatabaseFindings(await openOutbox(pool).inspect())).toEqual([]);
+  });
+
+  it('backlog shows a refused row with the 600 behind it, and after drop they arrive in order', async () => {
+    const shop = await createShop();
+    const run = (...args: string[]) => shop.start(['postgres', ...args]).result;
+    const outbox = openOutbox(shop.pool);
+    const later = Array.from({ length: 600 }, (_, n) => `later-${n}`);
+    await outbox.send('ada', ['poison', ...later]);
+    await outbox.send('bob', ['other']);
+    await outbox.relay();
+
+    const backlog = await run('backlog');
+    const [id = ''] = splitLines(backlog.stdout)[1]?.split(' ') ?? [];
+    const rehearsal = await run('drop', id, '--dry-run', '--json');
+    const drop = await run('drop', id);
+    await outbox.relay();
+
+    expect(splitLines(backlog.stdout)).toEqual([
+      expect.stringMatching(/^ID +TARGET +GROUP +ROWS +SINCE +NEXT TRY +LAST ERROR$/),
+      expect.stringMatching(/^\S{36} {2}orders +ada +601 .* ago\) .*\(in 59 min\) +not wanted$/),
+    ]);
+    expect(backlog).toMatchObject({ code: 0, stderr: `read the database "${shop.name}"\n` });
+    expect(parseJsonLines(rehearsal.stdout)).toEqual([
+      { id, target: 'orders', group: 'ada', body: '"poison"', dryRun: true },
+    ]);
+    expect(drop.stdout).toMatch(/^dropped .* the group ada from .*:\n"poison"\n$/);
+    expect(outbox.arrived).toEqual(['other', ...later]);
+    expect(await run('drop', id)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('row-unknown'),
+    });
+  });
+
+  it('retry ends the holds, and keeps their rows', async () => {
+    const shop = await createShop();
+    const outbox = openOutbox(shop.pool);
+    await outbox.send('ada', ['poison']);
+    await outbox.relay();
+
+    await shop.start(['postgres', 'retry', '--dry-run']).result;
+    const { stdout } = await shop.start(['postgres', 'retry']).result;
+
+    expect(stdout).toBe(
+      `ended 1 hold in the database "${shop.name}". The relay runs at least every 60 s\n`,
+    );
+    const backlog = await shop.start(['postgres', 'backlog', '--json']).result;
+    expect(parseJsonLines(backlog.stdout)).toMatchObject([{ group: 'ada', rows: 1, hold: null }]);
+  });
+
+  it('says that the database was not read if it lacks the schema, refuses the connection, or never answers', async () => {
+    const shop = await createShop('');
+    const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(
+      0,
+      '127.0.0.1',
+    );
+    onTestFinished(() => void silent.close());
+    await once(silent, 'listening');
+    const toUrl = (port: number) => `postgres://shop:secret@127.0.0.1:${port}/shop`;
+    const urls = [shop.url, toUrl(1), toUrl((silent.address() as AddressInfo).port)];
+
+    const results = await Promise.all(
+      urls.map((DATABASE_URL) => shop.start(['postgres', 'backlog'], { DATABASE_URL }).result),
+    );
+
+    expect(results).toEqual(
+      [/lanekeeper postgres sql/, /reach database/, /did not answer within 10 s/].map((reason) => ({
+        code: 1,
+        stdout: '',
+        stderr: expect.stringMatching(
+          new RegExp(`the database was not read: .*${reason.source}`, 's'),
+        ),
+      })),
+    );
+    expect(JSON.stringify(results)).not.toContain('secret');
+  });
+});
+
+it('lanekeeper console refuses to relay a real outbox into a playground', async () => {
+  const shop = await createShop();
+
+  const { code, stderr } = await shop.start(['console', '--no-open']).result;
+
+  expect([code, stderr]).toEqual([1, expect.stringContaining('Run "lanekeeper dev"')]);
+});
+
+describe('the doctor', () => {
+  const listCodes = (facts: DatabaseFacts) => listDatabaseFindings(facts).map(({ code }) => code);
+
+  it('finds rows that a disabled trigger or a reset sequence has damaged, and its advice repairs them', async () => {
+    const { pool } = await createDatabase(postgresSchema);
+    const outbox = openOutbox(pool);
+    await outbox.send('ada', ['first', 'second']);
+    await pool.query('alter table lanekeeper.outbox disable trigger assign_position');
+    await outbox.send('ada', ['third']);
+    await pool.query('alter sequence lanekeeper.positions restart');
+
+    const findings = listDatabaseFindings(await outbox.inspect());
+    for (const { message } of findings)
+      await pool.query(/un: (.*)/.exec(message)?.[1] ?? postgresSchema);
+
+    expect(findings.map(({ level, code }) => `${level} ${code}`)).toEqual([
+      'error postgres-trigger-off',
+      'error postgres-sequence-behind',
+      'error postgres-rows-unnumbered',
+    ]);
+    expect(listCodes(await outbox.inspect())).toEqual([]);
+    await outbox.relay();
+    expect(outbox.arrived).toEqual(['first', 'second', 'third']);
+  });
+
+  it('warns of late and held rows, and of commits that a crash can undo', async () => {
+    const { pool } = await createDatabase(postgresSchema);
+    const outbox = openOutbox(pool);
+    await outbox.send('ada', ['poison']);
+    await outbox.relay();
+    await pool.query("update lanekeeper.outbox set committed_at = now() - interval '6 minutes'");
+
+    // So far the pool has needed one connection, which therefore gets this setting.
+    await pool.query('set synchronous_commit = off');
+
+    expect(listCodes(await outbox.inspect())).toEqual([
+      'postgres-outbox-late',
+      'postgres-outbox-held',
+      'postgres-commit-asynchronous',
+    ]);
+  });
+
+  it('names the transaction whose old snapshot keeps dead rows from vacuum', async () => {
+    const { pool } = await createDatabase(postgresSchema);
+    const client = await pool.connect();
+    onTestFinished(() => client.release(true));
+    await client.query('begin isolation level repeatable read');
+    const [{ pid }] = (await client.query('select pg_backend_pid() as pid')).rows;
+    await pool.query(`
+      insert into lanekeeper.outbox select gen_random_uuid(), n, 'orders', 'ada', '' from generate_series(1, 100000) as n;
+      delete from lanekeeper.outbox`);
+    await pool.query('vacuum lanekeeper.outbox');
+
+    const facts = await openOutbox(pool).inspect();
+    const transaction = facts.transaction && { ...facts.transaction, age: minutes(11) };
+
+    expect(facts.transaction).toMatchObject({ pid, age: expect.any(Number) });
+    expect(listDatabaseFindings({ ...facts, transaction })).toMatchObject([
+      { code: 'postgres-dead-rows' },
+      { message: expect.stringContaining(`pg_terminate_backend(${pid})`) },
+    ]);
+  });
+
+  it('finds no slot of ours, and reports an idle one with its size', async () => {
+    const { pool, name } = await createDatabase(postgresSchema);
+    const outbox = openOutbox(pool);
+    await outbox.send('ada', ['first']);
+    await outbox.relay();
+    const before = await outbox.inspect();
+    await pool.query('select pg_create_physical_replication_slot($1, true, true)', [name]);
+
+    const facts = await outbox.inspect();
+    const slots = facts.slots.map((slot) => ({ ...slot, bytes: 19 * 1024 ** 3 }));
+
+    expect(before.slots).toEqual([]);
+    expect(facts.slots).toEqual([{ name, bytes: expect.any(Number) }]);
+    expect(listDatabaseFindings({ ...facts, slots })).toMatchObject([
+      { message: expect.stringContaining(`slot "${name}", which retains 19.0 GB`) },
+    ]);
+    await pool.query('select pg_drop_replication_slot($1)', [name]);
+  });
+});
