@@ -14,6 +14,7 @@ interface Batch {
   readonly target: string;
   readonly messages: OutgoingMessage[];
   readonly results: Promise<readonly SendResult[]>;
+  bytes: number;
 }
 
 /** The limits of one request to SNS. SQS allows as many messages, and more bytes. */
@@ -31,25 +32,26 @@ export function batchSends(sendRequest: SendRequest): Send {
         return sendRequest(target, messages);
       })
       .catch((error) => failAll(messages, redactMessage(error)));
-    const batch = { target, messages, results };
+    const batch = { target, messages, results, bytes: 0 };
     openBatches.add(batch);
     return batch;
   }
 
   return async (target, message) => {
-    const hasRoom = (batch: Batch) => batch.target === target && fitsInto(batch, message);
+    const bytes = countMessageBytes(message);
+    const hasRoom = (batch: Batch) => batch.target === target && fitsInto(batch, message, bytes);
     const batch = [...openBatches].find(hasRoom) ?? openBatch(target);
     const index = batch.messages.push(message) - 1;
+    batch.bytes += bytes;
+    if (batch.messages.length === batchLimits.messages) openBatches.delete(batch);
     const results = await batch.results;
     return results[index] ?? { kind: 'outage', reason: 'the response had no result for it' };
   };
 }
 
-function fitsInto({ messages }: Batch, message: OutgoingMessage): boolean {
-  if (messages.length === batchLimits.messages) return false;
-  if (messages.some(({ groupId }) => groupId === message.groupId)) return false;
-  const bytes = [...messages, message].reduce((sum, each) => sum + countMessageBytes(each), 0);
-  return bytes <= batchLimits.bytes;
+function fitsInto(batch: Batch, message: OutgoingMessage, bytes: number): boolean {
+  if (batch.messages.some(({ groupId }) => groupId === message.groupId)) return false;
+  return batch.bytes + bytes <= batchLimits.bytes;
 }
 
 export function failAll(messages: readonly OutgoingMessage[], reason: string): SendResult[] {

@@ -40,11 +40,11 @@ begin
       from ranked where rank <= max_rows_per_group
     )
     select json_build_object(
-      'rows', coalesce(json_agg(json_build_object(
-        'id', id, 'target', target, 'group', group_id, 'body', body, 'trace', trace) order by position), '[]'),
+      'rows', coalesce(json_agg(row_to_json(fields) order by position), '[]'),
       'hasMore', (select count(*) from oldest) > count(*) or count(*) = max_rows,
       'nextRetry', (select ceil(extract(epoch from min(retry_at)) * 1000) from lanekeeper.holds where retry_at > relay_time))
-    from measured where bytes_before < max_bytes
+    from measured, lateral (select id, target, group_id as "group", body, trace) as fields
+    where bytes_before < max_bytes
   );
 end $$;
 
@@ -60,7 +60,7 @@ begin
   -- A row that is locked is being deleted by another relay. Waiting for that one could end in a deadlock.
   with deleted as (
     delete from lanekeeper.outbox
-    where id = any (array(select id from lanekeeper.outbox where id = any (sent) for update skip locked))
+    where ctid = any (array(select ctid from lanekeeper.outbox where id = any (sent) for update skip locked))
     returning target, group_id
   )
   delete from lanekeeper.holds using deleted
