@@ -119,11 +119,8 @@ async function runServer(
 }
 
 function findProgram(name: string): string {
-  const folders = [
-    '/usr/lib/postgresql/*/bin',
-    '/usr/sbin',
-    ...(process.env['PATH'] ?? '').split(delimiter),
-  ];
+  const onPath = (process.env['PATH'] ?? '').split(delimiter);
+  const folders = [...onPath, '/usr/lib/postgresql/*/bin', '/usr/sbin'];
   const find = () => folders.flatMap((folder) => globSync(join(folder, name)))[0];
   if (find() === undefined) installDebianPackages('postgresql', 'pgbouncer');
   const path = find();
