@@ -186,9 +186,10 @@ describe('a relay', () => {
     expect(relayed).toBe(100_000);
     const bloated = await countBlocksOfRead(pool);
     await snapshot.query('commit');
-    await pool.query('vacuum lanekeeper.outbox');
 
-    expect(await countBlocksOfRead(pool)).toBeLessThan(bloated / 10);
+    // The server's own ANALYZE may hold a snapshot for a moment.
+    const vacuum = () => pool.query('vacuum lanekeeper.outbox').then(() => countBlocksOfRead(pool));
+    await expect.poll(vacuum, { timeout: 60_000 }).toBeLessThan(bloated / 10);
   });
 });
 
@@ -209,16 +210,16 @@ describe('a consumer', () => {
     const shop = await openShop();
     const [isFrozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const frozen = createConsumer(shop, async (tx) => {
-      await writeEffect(tx, 'frozen');
-      isFrozen.resolve();
+      await writeEffect(tx, 'frozen').finally(isFrozen.resolve);
       await thawed.promise;
     })('a', minutes(0));
+    const failure = expect(frozen).rejects.toThrow();
     await isFrozen.promise;
 
     await createConsumer(shop, (tx) => writeEffect(tx, 'next'))('a');
     thawed.resolve();
 
-    await expect(frozen).rejects.toThrow();
+    await failure;
     expect(await shop.readEffects()).toEqual(['next']);
   });
 
