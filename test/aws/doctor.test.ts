@@ -159,6 +159,17 @@ describe('the doctor', () => {
     );
   });
 
+  it('doesn’t take the name of a shared queue for that of a job', async () => {
+    const { targets: known = {}, mappings: { 'commands-count': id = '', ...others } = {} } =
+      deployment.settings;
+    const targets = { ...known, 'commands-shared': known['commands-count'] ?? '' };
+    const mappings = { ...others, 'commands-shared': id };
+
+    expect(await findCodes({ ...deployment.settings, targets, mappings })).not.toContain(
+      'error jobs-unlisted',
+    );
+  });
+
   it('warns if Lambda may stop the function of a job as a recursive loop', async () => {
     const FunctionName = uniqueName();
     await createFunction(FunctionName);

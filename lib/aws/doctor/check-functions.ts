@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-lambda';
 import { tryParseJson } from '../../core/json.ts';
 import { canaryJobName, environmentVariables, targets } from '../../core/resources.ts';
-import { isNameMap } from '../settings.ts';
+import { isNameMap, resolveMappings, resolveTargets } from '../settings.ts';
 import { type DoctorContext, listJobNames, loadAllNames } from './context.ts';
 import {
   type Finding,
@@ -29,10 +29,19 @@ export async function checkDeployedJobs(
   const variable = environmentVariables.jobs;
   const entries = tryParseJson(Environment?.Variables?.[variable] ?? '');
   const listed = isNameMap(entries) ? await loadAllNames(context, entries) : {};
-  const missing = listJobNames(context).filter((name) => !Object.hasOwn(listed, name));
+  const missing = listJobNames(context).filter(
+    (name) => !Object.hasOwn(listed, name) && !isSharedQueue(context, name),
+  );
   if (missing.length === 0) return [];
   const problem = `lacks "${missing.join('", "')}" in ${variable}, so such jobs may never be woken, sent again or deleted. Deploy again, or add an entry such as {"${missing[0]}":"defaults"}`;
   return [toFinding('error', resourceFailure(handler, 'jobs-unlisted', problem))];
+}
+
+/** A `sharedQueue` has a target like a job. But it also has the mapping, and its jobs have the same address. */
+function isSharedQueue({ settings }: DoctorContext, name: string): boolean {
+  const target = targets.commands(name);
+  const { [target]: address, ...others } = resolveTargets(settings);
+  return target in resolveMappings(settings) && Object.values(others).includes(address ?? '');
 }
 
 /**
