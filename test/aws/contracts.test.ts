@@ -1,11 +1,13 @@
 import { beforeAll, describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
+import { seconds } from '../../lib/index.ts';
 import { bucketContract } from '../contract/bucket.contract.ts';
 import { limitsContract } from '../contract/limits.contract.ts';
 import { projectionContract } from '../contract/projection.contract.ts';
 import { queryContract } from '../contract/query.contract.ts';
 import { randomContract } from '../contract/random.contract.ts';
 import { storeContract } from '../contract/store.contract.ts';
+import { pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
 /** MiniStack 1.5.33 fails these cases (see docs/contributing/emulators.md). Without Docker, LocalStack uses it for DynamoDB. */
@@ -23,6 +25,13 @@ describe('the adapters of lanekeeper/aws', () => {
   let resources: TestResources;
   beforeAll(async () => {
     resources = await createTestResources();
+    // An index is eventually consistent, and the suites query one right after their writes.
+    const { store } = resources.backend;
+    const query = store.query.bind(store);
+    store.query = async function* (table, request) {
+      if (request.index !== undefined) await pauseOnAws(seconds(2));
+      yield* query(table, request);
+    };
   });
 
   storeContract('DynamoDB', async () => ({ store: resources.backend.store, prefix: 'store' }));

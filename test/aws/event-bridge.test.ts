@@ -7,6 +7,7 @@ import {
 import { describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { sizeLimits } from '../../lib/core/resources.ts';
+import { seconds } from '../../lib/index.ts';
 import { busContract } from '../contract/bus.contract.ts';
 import {
   allowService,
@@ -15,6 +16,7 @@ import {
   uniqueName,
   waitForMessages,
 } from './support/queues.ts';
+import { pauseOnAws } from './support/real-aws.ts';
 
 const events = new EventBridgeClient({});
 
@@ -38,6 +40,8 @@ async function createBusWithQueue() {
       Targets: [{ Id: 'queue', Arn: await readQueueArn(url) }],
     }),
   );
+  // A new rule misses the first events (API reference, PutRule).
+  await pauseOnAws(seconds(20));
   return { bus: EventBusArn, url };
 }
 

@@ -2,6 +2,7 @@ import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client
 import { describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { sizeLimits } from '../../lib/core/resources.ts';
+import { seconds } from '../../lib/index.ts';
 import { senderContract } from '../contract/sender.contract.ts';
 import {
   allowService,
@@ -11,6 +12,7 @@ import {
   uniqueName,
   waitForMessages,
 } from './support/queues.ts';
+import { pauseOnAws } from './support/real-aws.ts';
 
 const sns = new SNSClient({});
 
@@ -36,6 +38,8 @@ async function createTopicWithQueue() {
       Attributes: { RawMessageDelivery: 'true' },
     }),
   );
+  // The queue's policy and the subscription take effect a little later.
+  await pauseOnAws(seconds(10));
   return { topic: TopicArn, url };
 }
 

@@ -83,11 +83,15 @@ describe('the adapters of lanekeeper/aws', () => {
               }),
             );
         },
-        receive: async () =>
-          (await receiveMessages(url)).map(({ Body = '', ReceiptHandle = '' }) => ({
+        async receive() {
+          const first = await receiveMessages(url);
+          // On AWS, one receive may bring only one of two groups.
+          const messages = first.length === 0 ? [] : [...first, ...(await receiveMessages(url))];
+          return messages.map(({ Body = '', ReceiptHandle = '' }) => ({
             body: Body,
             handle: ReceiptHandle,
-          })),
+          }));
+        },
         delete: async (handle) => void (await deleteMessage(url, handle)),
       };
     },

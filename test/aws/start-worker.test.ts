@@ -14,6 +14,7 @@ import { receiverContract } from '../contract/receiver.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { startProxy } from './support/proxy.ts';
 import { countMessages, createFifoQueue, receiveMessages } from './support/queues.ts';
+import { shortestPollSeconds } from './support/real-aws.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';
 
 const sqs = createReceiverClient();
@@ -47,10 +48,12 @@ afterEach(() => void vi.unstubAllEnvs());
 
 receiverContract(
   'SQS',
-  async (bodies) => ({
-    receiver: await openReceiver(sqs, await createQueueWith(...bodies)),
-    pass: sleep,
-  }),
+  async (bodies) => {
+    const receiver = await openReceiver(sqs, await createQueueWith(...bodies));
+    const receive = receiver.receive.bind(receiver);
+    receiver.receive = (request) => receive({ ...request, waitTime: seconds(shortestPollSeconds) });
+    return { receiver, pass: sleep };
+  },
   deviations[process.env['TEST_EMULATOR'] ?? ''],
 );
 

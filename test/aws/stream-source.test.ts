@@ -1,6 +1,8 @@
 import { beforeAll, describe } from 'vitest';
 import { StreamSource } from '../../lib/aws/emulator/stream-source.ts';
+import { seconds } from '../../lib/index.ts';
 import { streamContract } from '../contract/stream.contract.ts';
+import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 import { readAllRecords } from './support/stream-records.ts';
 
@@ -9,15 +11,17 @@ describe('the adapters of lanekeeper/aws', () => {
   let source: StreamSource;
   beforeAll(async () => {
     resources = await createTestResources();
-    const { AWS_ENDPOINT_URL = '' } = process.env;
-    source = new StreamSource(AWS_ENDPOINT_URL, resources.settings.tables?.['jobs'] ?? '');
+    source = new StreamSource(endpoint, resources.settings.tables?.['jobs'] ?? '');
     return () => source.close();
   });
 
   streamContract('DynamoDB Streams', async () => ({
     store: resources.backend.store,
     prefix: 'stream',
-    records: async (pk) =>
-      (await readAllRecords(source)).filter(({ dynamodb }) => dynamodb?.Keys?.['pk']?.S === pk),
+    records: async (pk) => {
+      await pauseOnAws(seconds(10));
+      const records = await readAllRecords(source);
+      return records.filter(({ dynamodb }) => dynamodb?.Keys?.['pk']?.S === pk);
+    },
   }));
 });

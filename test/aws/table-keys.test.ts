@@ -9,6 +9,7 @@ import type { TableReference } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { tablesContract } from '../contract/tables.contract.ts';
 import { uniqueName } from './support/queues.ts';
+import { endpoint } from './support/real-aws.ts';
 
 const orders = defineTable({
   name: 'orders',
@@ -18,7 +19,6 @@ const orders = defineTable({
 
 /** Creates the tables as `lanekeeper dev` does. */
 async function createBackend(tables: readonly TableReference[], prefix = uniqueName()) {
-  const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   const resources = await createResources({ endpoint, prefix, tables, queues: [] });
   return onAws({ tables: resources.tables });
 }

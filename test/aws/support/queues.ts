@@ -7,14 +7,22 @@ import {
   SetQueueAttributesCommand,
   SQSClient,
 } from '@aws-sdk/client-sqs';
+import { seconds } from '../../../lib/index.ts';
+import { pauseOnAws, shortestPollSeconds } from './real-aws.ts';
 
 const sqs = new SQSClient({});
 
+/** A new queue can't be used before this (API reference, CreateQueue). */
+const readyAfter = seconds(1);
+
+/** `npm run test:aws` sets the prefix, and later deletes all that has it. */
 export const uniqueName = (): string =>
-  `lanekeeper-${process.pid}-${performance.now().toFixed(3).replace('.', '-')}`;
+  `${process.env['TEST_RESOURCE_PREFIX'] ?? 'lanekeeper'}-${process.pid}-${performance.now().toFixed(3).replace('.', '-')}`;
 
 /** Returns the URL of the new queue. */
-export async function createFifoQueue(): Promise<string> {
+export async function createFifoQueue(
+  attributes: { RedrivePolicy?: string } = {},
+): Promise<string> {
   const { QueueUrl = '' } = await sqs.send(
     new CreateQueueCommand({
       QueueName: `${uniqueName()}.fifo`,
@@ -23,15 +31,18 @@ export async function createFifoQueue(): Promise<string> {
         DeduplicationScope: 'messageGroup',
         FifoThroughputLimit: 'perMessageGroupId',
         VisibilityTimeout: '360',
+        ...attributes,
       },
     }),
   );
+  await pauseOnAws(readyAfter);
   return QueueUrl;
 }
 
 /** Returns the URL of the new queue. */
 export async function createStandardQueue(): Promise<string> {
   const { QueueUrl = '' } = await sqs.send(new CreateQueueCommand({ QueueName: uniqueName() }));
+  await pauseOnAws(readyAfter);
   return QueueUrl;
 }
 
@@ -76,7 +87,7 @@ export async function receiveMessages(
     new ReceiveMessageCommand({
       QueueUrl,
       MaxNumberOfMessages: 10,
-      WaitTimeSeconds: waitSeconds,
+      WaitTimeSeconds: Math.max(waitSeconds, shortestPollSeconds),
       AttributeNames: ['All'],
       MessageAttributeNames: ['All'],
     }),

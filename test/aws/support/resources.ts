@@ -2,6 +2,7 @@ import {
   CreateTableCommand,
   DynamoDBClient,
   UpdateTimeToLiveCommand,
+  waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
@@ -12,6 +13,7 @@ import {
 import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
 import type { Backend } from '../../../lib/index.ts';
 import { uniqueName } from './queues.ts';
+import { endpoint } from './real-aws.ts';
 
 export interface TestResources {
   readonly settings: AwsSettings;
@@ -20,7 +22,7 @@ export interface TestResources {
   connectVia(endpoint: string, overrides?: AwsSettings): Backend;
 }
 
-/** Creates tables, a bucket and a queue in the emulator. Their names are unique, so suites don't affect each other. */
+/** Creates tables, a bucket and a queue. Their names are unique, so suites don't affect each other. */
 export async function createTestResources(): Promise<TestResources> {
   const name = uniqueName();
   const dynamo = new DynamoDBClient({});
@@ -29,12 +31,16 @@ export async function createTestResources(): Promise<TestResources> {
     tables[table] = `${name}-${table}`;
     const buildInput = table === 'jobs' ? buildJobsTableInput : buildTableInput;
     await dynamo.send(new CreateTableCommand(buildInput(tables[table])));
+    const waiter = { client: dynamo, minDelay: 1, maxDelay: 2, maxWaitTime: 300 };
+    await waitUntilTableExists(waiter, { TableName: tables[table] });
     const TimeToLiveSpecification = { AttributeName: 'ttl', Enabled: true };
     await dynamo.send(
       new UpdateTimeToLiveCommand({ TableName: tables[table], TimeToLiveSpecification }),
     );
   }
-  await new S3Client({ forcePathStyle: true }).send(new CreateBucketCommand({ Bucket: name }));
+  await new S3Client({ forcePathStyle: Boolean(endpoint) }).send(
+    new CreateBucketCommand({ Bucket: name }),
+  );
   const { QueueUrl = '' } = await new SQSClient({}).send(
     new CreateQueueCommand({
       QueueName: `${name}.fifo`,
@@ -50,6 +56,6 @@ export async function createTestResources(): Promise<TestResources> {
   return {
     settings,
     backend: onAws(settings),
-    connectVia: (endpoint, overrides) => onAws({ ...settings, ...overrides, endpoint }),
+    connectVia: (url, overrides) => onAws({ ...settings, ...overrides, endpoint: url }),
   };
 }
