@@ -24,12 +24,7 @@ export function runAdapterTests(
   emulator: 'localstack' | 'ministack',
   excludedFiles: readonly string[] = [],
 ): Promise<number> {
-  // test/localstack needs event source mappings that retry from the failed record, which MiniStack lacks.
-  const folders = emulator === 'localstack' ? ['test/aws', 'test/localstack'] : ['test/aws'];
-  const files = globSync(
-    folders.map((folder) => `${folder}/**/*.test.ts`),
-    { exclude: excludedFiles },
-  );
+  const files = globSync('test/aws/**/*.test.ts', { exclude: excludedFiles });
   const child = spawn(
     process.execPath,
     [...vitest, '--project=localstack', '--outputFile=reports/localstack.json', ...files],

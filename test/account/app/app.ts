@@ -1,0 +1,91 @@
+// The throwaway stack. The context has its `name`, and the `release` of its code.
+
+import { join } from 'node:path';
+import {
+  App,
+  CfnOutput,
+  Duration,
+  aws_iam as iam,
+  aws_kms as kms,
+  type aws_lambda as lambda,
+  RemovalPolicy,
+  Stack,
+  aws_sns as sns,
+  aws_sqs as sqs,
+  aws_sns_subscriptions as subscriptions,
+} from 'aws-cdk-lib';
+import { Lanekeeper } from '../../../lib/infra/index.ts';
+import { createAlarms, defineParkingAlarm } from '../../../lib/infra/monitoring/alarms.ts';
+import type { Outputs } from '../stack.ts';
+
+const app = new App();
+const stack = new Stack(app, app.node.getContext('name'));
+const removalPolicy = RemovalPolicy.DESTROY;
+
+const key = new kms.Key(stack, 'AlarmKey', { removalPolicy, pendingWindow: Duration.days(7) });
+// `enforceSSL` gives the topic a policy, which replaces the default one that admits CloudWatch.
+const alarmTopic = new sns.Topic(stack, 'AlarmTopic', { masterKey: key, enforceSSL: true });
+const alarmQueue = new sqs.Queue(stack, 'AlarmQueue');
+alarmTopic.addSubscription(
+  new subscriptions.SqsSubscription(alarmQueue, { rawMessageDelivery: true }),
+);
+
+const small = { maxConcurrency: 5 };
+const lanekeeper = new Lanekeeper(stack, 'Jobs', {
+  config: join(import.meta.dirname, 'lanekeeper.config.ts'),
+  removalPolicy,
+  alarmTopic,
+  functionDefaults: {
+    bundling: {
+      // For an emulator the construct would bundle the SDK. Ours provide it, as Lambda does.
+      esbuildArgs: { '--conditions': 'lanekeeper-source', '--external:@aws-sdk/*': true },
+      define: { 'process.env.RELEASE': JSON.stringify(app.node.getContext('release')) },
+    },
+  },
+  functions: {
+    task: small,
+    // A crash then takes no other job with it.
+    fragile: { ...small, batchSize: 1 },
+    family: small,
+    orders: small,
+    parking: small,
+    listener: small,
+  },
+});
+
+// On an emulator the construct leaves out its alarms. This one lets the checks of alarms run there too.
+if (lanekeeper.alarms.length === 0)
+  createAlarms(lanekeeper, defineParkingAlarm(lanekeeper), { alarmTopic });
+
+(lanekeeper.function('fragile').node.defaultChild as lambda.CfnFunction).recursiveLoop =
+  'Terminate';
+
+// The checks of permissions make their requests with a worker's own role.
+const worker = lanekeeper.function('task');
+const role = worker.role as iam.Role;
+role.assumeRolePolicy?.addStatements(
+  new iam.PolicyStatement({
+    actions: ['sts:AssumeRole'],
+    principals: [new iam.AccountRootPrincipal()],
+  }),
+);
+
+// This statement goes into the policy that the queue `orders` shares with its dead-letter queue.
+const deadLetters = lanekeeper.deadLetterQueue('orders');
+deadLetters.addToResourcePolicy(
+  new iam.PolicyStatement({
+    actions: ['sqs:GetQueueAttributes'],
+    principals: [new iam.ArnPrincipal(role.roleArn)],
+    resources: [deadLetters.queueArn],
+  }),
+);
+
+const outputs: Outputs = {
+  AlarmQueueUrl: alarmQueue.queueUrl,
+  DeadLettersUrl: deadLetters.queueUrl,
+  LogTable: lanekeeper.table('log').tableName,
+  WorkerFunction: worker.functionName,
+  WorkerRole: role.roleArn,
+};
+for (const [id, value] of Object.entries(outputs)) new CfnOutput(stack, id, { value });
+app.synth();

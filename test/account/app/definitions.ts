@@ -1,0 +1,129 @@
+// The jobs and queues of the throwaway stack. They do what their input says, and note it in the table `log`.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { onAws } from '../../../lib/aws/index.ts';
+import {
+  type Duration,
+  defineConsumer,
+  defineJob,
+  defineQueue,
+  defineTable,
+  hours,
+  permanent,
+  seconds,
+} from '../../../lib/index.ts';
+import { mebibytes, multipartSize } from '../../aws/support/fixtures.ts';
+
+export const log = defineTable({
+  name: 'log',
+  item: v.object({ id: v.string(), entries: v.optional(v.array(v.string())) }),
+  partitionKey: 'id',
+});
+
+const note = (id: string, entry: string) =>
+  ({ update: log, key: { id }, append: { entries: [entry] as string[] } }) as const;
+
+const acts = ['nothing', 'crash', 'overrun', 'hang', 'nap', 'sleep', 'wait', 'upload'] as const;
+export type Act = (typeof acts)[number];
+
+/** A nap is too long to keep its worker, and a sleep too long for a wake-up message alone. */
+const sleeps = { nap: seconds(12), sleep: seconds(70) };
+
+/** The bundler replaces this, so an update of the stack changes the code. */
+const release = process.env['RELEASE'] ?? '';
+
+function defineTask<const Name extends string>(name: Name, timeout: Duration) {
+  return defineJob({
+    name,
+    input: v.object({ group: v.string(), act: v.picklist(acts) }),
+    group: ({ group }) => group,
+    notifications: { go: v.null() },
+    timeout,
+    uses: [log],
+    async run(job) {
+      const { group, act } = job.input;
+      if (job.generation === 1) await misbehave(act, group, timeout);
+      if (act === 'nap' || act === 'sleep') await job.sleep(act, sleeps[act]);
+      const firstRelease = await job.step('release', () => release);
+      if (act === 'wait') await job.waitFor('go', { timeout: hours(1) });
+      const output = { at: Date.now(), firstRelease, release };
+      const writes = [note(group, job.key)] as const;
+      if (act !== 'upload') return job.complete({ output, writes });
+      const contentType = 'application/octet-stream';
+      const file = await job.writeFile('large', mebibytes(multipartSize), { contentType });
+      return job.complete({ output, writes, file });
+    },
+  });
+}
+
+async function misbehave(act: Act, group: string, timeout: Duration): Promise<void> {
+  if (act === 'crash') process.kill(process.pid, 'SIGKILL');
+  if (act === 'overrun') await sleep(timeout);
+  if (act !== 'hang') return;
+  // This blocks the thread, so only Lambda can end the invocation. The write bypasses lanekeeper's own protection.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, timeout + 5_000);
+  const key = { id: `${group}-survived` };
+  await onAws().store.commit([{ kind: 'put', table: log.name, key, fields: {}, when: [] }]);
+}
+
+export const task = defineTask('task', seconds(30));
+
+/** Its commands return soon after a crash. app.ts also leaves Lambda's loop detection on for it. */
+export const fragile = defineTask('fragile', seconds(8));
+
+export const childLimit = 3;
+
+export const child = defineJob({
+  name: 'child',
+  input: v.number(),
+  limit: { concurrency: childLimit },
+  sharedQueue: 'family',
+  async run() {
+    const from = Date.now();
+    await sleep(300);
+    return { from, to: Date.now() };
+  },
+});
+
+export const parent = defineJob({
+  name: 'parent',
+  input: v.number(),
+  uses: [child],
+  sharedQueue: 'family',
+  async run(job) {
+    if (job.input === 0) return [];
+    const requests = Array.from({ length: job.input }, (_, input) => ({ input }));
+    const children = await (await job.all('children', child, requests)).results().toArray();
+    return children.flatMap((view) => (view.status === 'succeeded' ? [view.output] : []));
+  },
+});
+
+export const listener = defineConsumer({
+  name: 'listener',
+  events: [task, fragile, parent],
+  uses: [log],
+  handle: async ({ job }, { done }) => done({ writes: [note(`${job.groupId}-events`, job.key)] }),
+});
+
+const behaviours = ['fine', 'fails once', 'fails until fixed'] as const;
+export type Behaviour = (typeof behaviours)[number];
+
+function defineOrders(name: string, poison: 'dead-letter' | 'park') {
+  return defineQueue({
+    name,
+    schema: v.object({ group: v.string(), entry: v.string(), behaviour: v.picklist(behaviours) }),
+    poison,
+    retry: { baseDelay: seconds(1) },
+    uses: [log],
+    async handle({ body: { group, entry, behaviour }, attempt }, { tables, done }) {
+      if (behaviour === 'fails once' && attempt === 1) throw new Error('a planned failure');
+      if (behaviour === 'fails until fixed' && !(await tables.get(log, { id: `${group}-fixed` })))
+        throw permanent('not-fixed', 'a planned failure');
+      return done({ writes: [note(group, entry)] });
+    },
+  });
+}
+
+export const orders = defineOrders('orders', 'dead-letter');
+export const parking = defineOrders('parking', 'park');

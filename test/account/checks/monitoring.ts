@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import {
+  DescribeAlarmsCommand,
+  GetMetricDataCommand,
+  SetAlarmStateCommand,
+} from '@aws-sdk/client-cloudwatch';
+import { metricsNamespace } from '../../../lib/core/metrics.ts';
+import { minutes, seconds } from '../../../lib/index.ts';
+import { receiveMessages } from '../../aws/support/queues.ts';
+import { type Assumption, formatSeconds, NotChecked, waitFor } from '../assumption.ts';
+import { isOnEmulator } from '../clients.ts';
+import type { Context } from '../context.ts';
+import { sendOrders } from './queues.ts';
+
+const symptom = 'GroupsAreParked';
+
+export const monitoring: readonly Assumption[] = [
+  {
+    id: 'alarm-topic',
+    claim:
+      'With the statements that the construct adds, an alarm reaches a topic that has a key and a policy',
+    source: 'SNS developer guide, "Managing Amazon SNS encryption keys and costs"',
+    code: 'lib/infra/monitoring/alarm-topic.ts',
+    method: "Sets an alarm's state, and waits for the notification in a subscribed queue",
+    // The alarm must be back to OK before other checks park a group.
+    phase: 'first',
+    async check(context) {
+      const alarm = { AlarmName: getAlarmName(context), StateReason: 'set by the test' };
+      for (const StateValue of ['ALARM', 'OK'] as const)
+        await context.clients.cloudWatch.send(new SetAlarmStateCommand({ ...alarm, StateValue }));
+      await waitFor(context.signal, {
+        what: 'the notification',
+        read: async () =>
+          (await receiveMessages(context.outputs.AlarmQueueUrl, 1)).map(({ Body }) => Body),
+        until: (bodies) => bodies.some((body) => body?.includes(alarm.StateReason)),
+        timeout: getPatience(),
+      });
+      return 'The notification arrived.';
+    },
+  },
+  {
+    id: 'metric-line',
+    claim: "A line in the embedded format becomes a metric, with each of the line's definitions",
+    source: 'CloudWatch user guide, "Specification: Embedded metric format"',
+    code: 'lib/aws/embedded-metrics.ts',
+    method: 'Parks a group, and reads the metrics of that event and of its symptom',
+    async check(context) {
+      const start = Date.now();
+      await sendOrders(context, 'parking', 'measured', ['fails until fixed']);
+      await waitForMetric(context, 'group-parked');
+      await waitForMetric(context, symptom);
+      return `Both had data after ${formatSeconds(Date.now() - start)}.`;
+    },
+  },
+  {
+    id: 'alarm-fires',
+    claim: 'The alarm of a symptom watches that metric, and fires',
+    source: 'CloudWatch user guide, "Using Amazon CloudWatch alarms"',
+    code: 'lib/infra/monitoring/alarms.ts',
+    method: 'Waits for the alarm of the parked group',
+    async check(context) {
+      await requireMetric(context);
+      const start = Date.now();
+      const command = new DescribeAlarmsCommand({ AlarmNames: [getAlarmName(context)] });
+      await waitFor(context.signal, {
+        what: 'the state ALARM',
+        read: async () =>
+          (await context.clients.cloudWatch.send(command)).MetricAlarms?.[0]?.StateValue,
+        until: (state) => state === 'ALARM',
+        timeout: getPatience(),
+      });
+      return `It fired ${formatSeconds(Date.now() - start)} after the metric had data.`;
+    },
+  },
+  {
+    id: 'metric-math',
+    claim: 'In metric math, a missing value counts as 0',
+    source: 'CloudWatch user guide, "Using metric math"',
+    code: 'lib/infra/monitoring/alarms.ts',
+    method: 'Adds that metric to one that has no data',
+    async check(context) {
+      await requireMetric(context);
+      const sum = await addMetrics(context, symptom, 'never-written');
+      assert.ok(sum > 0, 'The sum has no value.');
+      return `The sum is ${sum}.`;
+    },
+  },
+];
+
+const getConstruct = ({ name, resources }: Context) => `${name}/${resources.construct}`;
+const getAlarmName = (context: Context) => `${getConstruct(context)}/${symptom}`;
+
+/** What an emulator's CloudWatch does at all, it does at once. */
+const getPatience = () => (isOnEmulator() ? seconds(20) : minutes(8));
+
+function waitForMetric(context: Context, name: string): Promise<number> {
+  return waitFor(context.signal, {
+    what: `data in the metric ${name}`,
+    read: () => addMetrics(context, name),
+    until: (sum) => sum > 0,
+    timeout: getPatience(),
+  });
+}
+
+async function requireMetric(context: Context): Promise<void> {
+  await waitForMetric(context, symptom).catch((error) => {
+    throw error instanceof assert.AssertionError
+      ? new NotChecked('The metric has no data.')
+      : error;
+  });
+}
+
+/** Returns the total of the last hour. Several metrics are added by CloudWatch, period by period. */
+async function addMetrics(context: Context, ...names: string[]): Promise<number> {
+  const Dimensions = [{ Name: 'construct', Value: getConstruct(context) }];
+  const isSingle = names.length === 1;
+  const metrics = names.map((MetricName, index) => ({
+    Id: `m${index}`,
+    MetricStat: {
+      Metric: { Namespace: metricsNamespace, MetricName, Dimensions },
+      Period: 60,
+      Stat: 'Sum',
+    },
+    ReturnData: isSingle,
+  }));
+  const sum = { Id: 'total', Expression: metrics.map(({ Id }) => Id).join(' + ') };
+  const { MetricDataResults = [] } = await context.clients.cloudWatch.send(
+    new GetMetricDataCommand({
+      MetricDataQueries: isSingle ? metrics : [...metrics, sum],
+      StartTime: new Date(Date.now() - minutes(60)),
+      EndTime: new Date(Date.now() + minutes(5)),
+    }),
+  );
+  return (MetricDataResults[0]?.Values ?? []).reduce((total, value) => total + value, 0);
+}

@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  ReceiveMessageCommand,
+  SendMessageBatchCommand,
+  SendMessageCommand,
+} from '@aws-sdk/client-sqs';
+import { targets } from '../../../lib/core/resources.ts';
+import { createFifoQueue, readQueueArn, waitForMessages } from '../../aws/support/queues.ts';
+import { type Behaviour, log } from '../app/definitions.ts';
+import { type Assumption, NotChecked, waitFor } from '../assumption.ts';
+import { isOnEmulator } from '../clients.ts';
+import { type Context, expectLog, runCli } from '../context.ts';
+
+export const queues: readonly Assumption[] = [
+  {
+    id: 'partial-batch',
+    claim:
+      'Lambda keeps the messages that a handler reports as failed, and delivers each group in order',
+    source: 'Lambda developer guide, "Handling errors for an SQS event source"',
+    code: 'lib/batch/run-batch.ts',
+    method: 'Sends ten messages to each of three groups, of which one fails once',
+    async check(context) {
+      const runGroup = async (failing: number) => {
+        const behaviours = Array<Behaviour>(10).fill('fine').with(failing, 'fails once');
+        const group = `batch-${failing}`;
+        await expectLog(context, group, await sendOrders(context, 'orders', group, behaviours));
+      };
+      await Promise.all([0, 4, 9].map(runGroup));
+      return 'All 30 were handled in order.';
+    },
+  },
+  {
+    id: 'parked-group',
+    claim:
+      'A request to release a parked group reaches its handler, in line with the messages of that group',
+    source: 'SQS developer guide, "FIFO queue delivery logic"',
+    code: 'lib/queue/release-group.ts',
+    method: 'Parks a group, and runs `lanekeeper groups release`',
+    async check(context) {
+      const entries = await sendOrders(context, 'parking', 'parked', [
+        'fine',
+        'fails until fixed',
+        'fine',
+      ]);
+      await waitForOutput(
+        context,
+        ['groups', 'list', '--queue', 'parking'],
+        /^parking +parked +2 /m,
+      );
+      await fix(context, 'parked');
+      await runCli(context, 'groups', 'release', 'parking', 'parked');
+      await expectLog(context, 'parked', entries);
+      return 'Two messages were parked, and ran in order after the release.';
+    },
+  },
+  {
+    id: 'redrive',
+    claim:
+      'A dead letter that goes back with a new deduplication id is delivered, also within 5 minutes',
+    source: 'SQS developer guide, "Using the message deduplication ID"',
+    code: 'lib/operations/queues/redrive.ts',
+    method: 'Makes a dead letter, and runs `lanekeeper dead-letters redrive`',
+    async check(context) {
+      const [dead = '', next = ''] = await sendOrders(context, 'orders', 'dead', [
+        'fails until fixed',
+        'fine',
+      ]);
+      await expectLog(context, 'dead', [next]);
+      await fix(context, 'dead');
+      await waitForOutput(context, ['dead-letters', 'redrive', 'orders'], /sent back 1 /);
+      await expectLog(context, 'dead', [next, dead]);
+      return 'The group went on without the dead letter, which ran after the redrive.';
+    },
+  },
+  {
+    id: 'receive-limit',
+    claim:
+      'SQS moves a message that was received too often to the dead-letter queue, and its group goes on',
+    source: 'SQS developer guide, "Using dead-letter queues"',
+    code: 'lib/queue/dead-letter.ts',
+    method: 'Receives a message once more than its queue allows',
+    async check(context) {
+      const deadLetters = await createFifoQueue();
+      const deadLetterTargetArn = await readQueueArn(deadLetters);
+      const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1 });
+      const QueueUrl = await createFifoQueue({ RedrivePolicy });
+      for (const body of ['first', 'second']) await send(context, QueueUrl, body);
+      const receive = new ReceiveMessageCommand({
+        QueueUrl,
+        VisibilityTimeout: 1,
+        WaitTimeSeconds: 2,
+      });
+      await waitFor(context.signal, {
+        what: 'the second message of the group',
+        read: async () => (await context.clients.sqs.send(receive)).Messages?.[0]?.Body,
+        until: (body) => body === 'second',
+      });
+      const [moved] = await waitForMessages(deadLetters, 1);
+      assert.equal(moved?.Body, 'first', `The dead-letter queue has ${moved?.Body}.`);
+      return 'The first message moved, and the second was delivered.';
+    },
+  },
+  {
+    id: 'deduplication-ends',
+    claim:
+      'SQS forgets a deduplication id after 5 minutes, although copies arrive meanwhile. So the timer can resend a lost command',
+    source: 'API reference of SendMessage, which does not say whether a copy extends the time',
+    code: 'lib/jobs/follow-up/messages.ts',
+    method: 'Sends the same message every 30 seconds, until it is delivered again',
+    async check(context) {
+      if (isOnEmulator()) throw new NotChecked('It takes over 5 minutes, so it runs only on AWS.');
+      const url = await createFifoQueue();
+      await send(context, url, 'same');
+      assert.equal((await waitForMessages(url, 1)).length, 1, 'The message was not delivered.');
+      for (let waited = 30; waited <= 420; waited += 30) {
+        await sleep(30_000, undefined, { signal: context.signal });
+        await send(context, url, 'same');
+        if ((await waitForMessages(url, 0)).length > 0)
+          return `The copy after about ${waited} s was delivered.`;
+      }
+      assert.fail('SQS still drops the copies after 7 minutes.');
+    },
+  },
+];
+
+/** Sends up to ten messages of one group, and returns the entries that they will write to its log. */
+export async function sendOrders(
+  { clients, resources }: Context,
+  queue: 'orders' | 'parking',
+  group: string,
+  behaviours: readonly Behaviour[],
+): Promise<string[]> {
+  const Entries = behaviours.map((behaviour, index) => ({
+    Id: `${group}-${index}`,
+    MessageBody: JSON.stringify({ group, entry: `${group}-${index}`, behaviour }),
+    MessageGroupId: group,
+    MessageDeduplicationId: `${group}-${index}`,
+  }));
+  const QueueUrl = resources.targets[targets.queue(queue)];
+  const { Failed = [] } = await clients.sqs.send(
+    new SendMessageBatchCommand({ QueueUrl, Entries }),
+  );
+  if (Failed.length > 0) throw new Error(`SQS refused a message: ${JSON.stringify(Failed)}`);
+  return Entries.map(({ Id }) => Id);
+}
+
+function send({ clients }: Context, QueueUrl: string, body: string) {
+  const ids = { MessageGroupId: 'A', MessageDeduplicationId: body };
+  return clients.sqs.send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
+}
+
+function fix({ backend }: Context, group: string) {
+  const key = { id: `${group}-fixed` };
+  return backend.store.commit([{ kind: 'put', table: log.name, key, fields: {}, when: [] }]);
+}
+
+function waitForOutput(context: Context, args: readonly string[], expected: RegExp) {
+  return waitFor(context.signal, {
+    what: `lanekeeper ${args.join(' ')} to print ${expected}`,
+    read: () => runCli(context, ...args),
+    until: (output) => expected.test(output),
+  });
+}
