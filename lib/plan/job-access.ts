@@ -59,6 +59,15 @@ export function allowAllCalls(): Statement[] {
   ];
 }
 
+/** Allows submitting any job. A submission reads the job's group or limit, to take a free turn or slot at once. */
+export function allowAllSubmissions(): Statement[] {
+  return [
+    allowTable(tables.jobs, ['read', 'put', 'update', 'check'], [...jobRows, ...lineRows]),
+    allowTable(tables.jobs, ['query'], lineRows),
+    ...allowObjects(['inputs/*'], ['read', 'put']),
+  ];
+}
+
 /**
  * Allows all that `createJobs` can do with these jobs.
  * @throws Failure `setting-invalid` if the jobs are too many

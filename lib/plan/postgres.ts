@@ -2,7 +2,7 @@
 
 import { durations, postgresRelayLimits, tables, targets } from '../core/resources.ts';
 import { add } from '../core/time.ts';
-import { allowAllCalls, listCommandTargets } from './job-access.ts';
+import { allowAllSubmissions, listCommandTargets } from './job-access.ts';
 import type { PlannedWorker, PlanSettings } from './plan.ts';
 import type { PostgresDescription, Project } from './project.ts';
 import { allowHandling, buildFunctionLimits, containerLimits } from './queue-access.ts';
@@ -46,7 +46,7 @@ export function planPostgresRelay(project: Project, settings: PlanSettings): Pla
       ...allowHandling(id),
       ...allowSends(sendsTo, ['sqs:GetQueueUrl']),
       ...postgres.outsideTargets.map((name) => allowOutsideSends(name, settings)),
-      ...(jobs.length > 0 ? allowAllCalls() : []),
+      ...(jobs.length > 0 ? allowAllSubmissions() : []),
     ],
   };
   return [relay];

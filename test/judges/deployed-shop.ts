@@ -9,6 +9,8 @@ import {
   aws_lambda as lambda,
   aws_lambda_nodejs as nodejs,
   Stack,
+  aws_sns as sns,
+  aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { expect, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
@@ -25,20 +27,27 @@ import type { Runtime } from './runtime.ts';
 import { chore, label, order, report } from './shop/definitions.ts';
 import { ResolvedStack } from './template.ts';
 
-export async function deployShop(account: Account, runtime: Runtime): Promise<void> {
+export async function deployShop(account: Account, runtime: Runtime, databaseUrl: string): Promise<void> {
   // Lambda provides the SDK.
   mkdirSync(join(account.folder, 'node_modules'));
   symlinkSync(resolve('node_modules/@aws-sdk'), join(account.folder, 'node_modules/@aws-sdk'));
-  await account.deploy(createShopStack(account), (folder) => runtime.zipForwarder(folder));
+  await account.deploy(createShopStack(account, databaseUrl), (folder) => runtime.zipForwarder(folder));
 }
 
-function createShopStack(account: Account): Stack {
+function createShopStack(account: Account, DATABASE_URL: string): Stack {
   const stack = new Stack(account.createApp(), 'Shop', { env });
+  const [key, bus] = [new kms.Key(stack, 'Key'), new events.EventBus(stack, 'Bus')];
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
     config: 'test/judges/shop/lanekeeper.config.ts',
     functionDefaults: { bundling: fromSources },
-    encryptionKey: new kms.Key(stack, 'Key'),
-    eventBus: new events.EventBus(stack, 'Bus'),
+    encryptionKey: key,
+    eventBus: bus,
+    functions: { postgres: { environment: { DATABASE_URL } } },
+    targets: {
+      queue: new sqs.Queue(stack, 'Outside', { fifo: true, encryptionMasterKey: key }),
+      topic: new sns.Topic(stack, 'OutsideTopic', { fifo: true, masterKey: key }),
+      bus,
+    },
     monitoring: true,
   });
   const createCaller = (id: string) =>
@@ -48,8 +57,10 @@ function createShopStack(account: Account): Stack {
       entry: 'test/judges/shop/api.ts',
       timeout: Duration.minutes(4),
     });
-  lanekeeper.grantSubmit(createCaller('Api'), ['label', 'chore']);
-  lanekeeper.grantSubmit(createCaller('Caller'));
+  const [api, caller] = [createCaller('Api'), createCaller('Caller')];
+  lanekeeper.grantSubmit(api, ['label', 'chore']);
+  lanekeeper.grantSubmit(caller);
+  lanekeeper.grantWake(api);
   return stack;
 }
 
@@ -59,6 +70,7 @@ const lastCalls = [
   ['Queuewebhooks', /inbox#/],
   ['Consumeraudit', /PutItem/],
   ['Consumerlanekeeperbus', /PutEvents/],
+  ['Relaypostgres', /^(?=.*PutEvents)(?=.*sns:Publish)(?=.*Jobchores)(?=.*s3:PutObject)/],
   ['Jobchores', /DeadLetters/],
   ['CanaryWorker', /DeadLetters/],
 ] as const;

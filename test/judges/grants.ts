@@ -88,6 +88,7 @@ type Kinds = readonly (readonly [pattern: RegExp, name: string])[];
 const roleKinds: Kinds = [
   [/role\/(Lanekeeper)?Job/, 'worker'],
   [/role\/(Lanekeeper)?(Queue|Consumer)/, 'handler'],
+  [/role\/LanekeeperRelaypostgres/, 'postgres'],
   [/role\/Api/, 'caller of some jobs'],
   [/role\/Caller/, 'caller of all jobs'],
   [/role\/(?:Lanekeeper)?([A-Z][a-z]+)/, '$1'],
@@ -100,6 +101,8 @@ const resourceKinds: Kinds = [
   [/table\/Lanekeeper/, "a user's table"],
   [/:s3:::[^/]+\/(\w+)/, '$1/'],
   [/:sqs:.*Dead/, 'dead letters'],
+  [/:(sqs|sns):.*:Outside/, 'a target in $1'],
+  [/:sqs:.*:LanekeeperRelaypostgres/, 'postgres queue'],
   [/:sqs:.*:Lanekeeper(Job|Canary|WakeUps)/, '$1 queue'],
   [/:sqs:.*:(Lanekeeper)?(Queue|Consumer)/, 'handler queue'],
   [/:sns:.*:Lanekeeper(Canary|Events)/, '$1 topic'],

@@ -10,6 +10,7 @@ import { findUnneededGrants } from './grants.ts';
 import { type AccessRequest, findRefused, removeDuplicates, toRoleArn } from './iam.ts';
 import { keptGrants, racingGrants } from './kept-grants.ts';
 import { readOperatorPolicies, recordCalls } from './operator.ts';
+import { serveOutbox } from './outbox.ts';
 import { findRefusedCalls, type Replay } from './replay.ts';
 import { Runtime } from './runtime.ts';
 import { recordSimulatedCalls } from './simulated-calls.ts';
@@ -23,6 +24,7 @@ const seeds = [
 
 const account = new Account();
 const runtime = new Runtime();
+let outbox: Awaited<ReturnType<typeof serveOutbox>>;
 let replays: Record<'shop' | 'functions' | 'containers' | 'trustedSenders', Replay>;
 
 beforeAll(async () => {
@@ -33,13 +35,14 @@ beforeAll(async () => {
     trustedSenders: replaySimulatedCalls(calls, { runOn: 'lambda', trustedSenders: [] }),
   };
   await Promise.all([account.open(), runtime.open()]);
-  await deployShop(account, runtime);
+  outbox = await serveOutbox();
+  await deployShop(account, runtime, outbox.url);
   await runShop(account);
   replays = { ...simulated, shop: replayDeployedCalls(account) };
 }, 900_000);
 afterAll(async () => {
   runtime.close();
-  await account.close();
+  await Promise.all([account.close(), outbox?.stop()]);
 });
 
 describe("the bundles in AWS's runtime client", () => {
@@ -107,8 +110,8 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       [on('UpdateItem', 'prices'), ''],
       [on('DeleteItem', 'prices'), ''],
       [on('PutItem', 'stock'), 'Joborder Queuewebhooks'],
-      [on('PutItem', 'jobs', row('order')), 'Caller Joborder Queuewebhooks Relay Timer'],
-      [on('PutItem', 'jobs', row('report')), 'Caller Jobreport Relay Schedules Timer'],
+      [on('PutItem', 'jobs', row('order')), 'Caller Joborder Queuewebhooks Relay Relaypostgres Timer'],
+      [on('PutItem', 'jobs', row('report')), 'Caller Jobreport Relay Relaypostgres Schedules Timer'],
       [on('Query', 'jobs', 'order#0', '/index/list'), 'Caller Joborder Queuewebhooks'],
     ] as const;
 

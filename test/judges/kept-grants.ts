@@ -3,6 +3,7 @@ const writers = [
   'caller of some jobs',
   'canary',
   'handler',
+  'postgres',
   'relay',
   'schedules',
   'settings',
@@ -11,8 +12,7 @@ const writers = [
   'worker',
 ];
 
-/** On a slow machine, the deployed canary can be so late that it needs these. */
-export const racingGrants: readonly string[] = [
+const ofLateCanary = [
   'canary: dynamodb:GetItem on table jobs',
   'canary: keys history# in table messages',
   'canary: sqs:ChangeMessageVisibility on canary queue',
@@ -21,6 +21,11 @@ export const racingGrants: readonly string[] = [
   'timer: sqs:GetQueueAttributes on canary queue',
   'timer: sqs:SendMessage on canary queue',
 ];
+
+const ofBusyOutbox = ['postgres: sqs:SendMessage on postgres queue'];
+
+/** On a slow machine, the deployed stack can be so late that it needs these. */
+export const racingGrants: readonly string[] = [...ofLateCanary, ...ofBusyOutbox];
 
 /** The grants that no replayed call needs, by the reason why they stay. */
 export const keptGrants: Readonly<Record<string, readonly string[]>> = {
@@ -33,11 +38,23 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
       'sweeper: kms:GenerateDataKey* on key',
     ],
   'The canary is a job like any other when an attempt fails or the relay misses it, but it is not in the simulation':
-    racingGrants,
+    ofLateCanary,
+  'The relay of PostgreSQL wakes itself if its time ends before the outbox is empty': ofBusyOutbox,
+  'A container knows only the ARNs of queues and extends the visibility of its messages, and it gets the grants of a function': [
+    'handler: sqs:GetQueueUrl on postgres queue',
+    'postgres: sqs:ChangeMessageVisibility on postgres queue',
+    'postgres: sqs:GetQueueUrl on handler queue',
+    'postgres: sqs:GetQueueUrl on job queue',
+    'postgres: sqs:GetQueueUrl on postgres queue',
+    'worker: sqs:GetQueueUrl on postgres queue',
+  ],
+  'Every reader of a queue gets the same grants for it, although this one never fails a message': ['postgres: sqs:SendMessage on dead letters'],
+  'A refused write returns the row to whoever may update it, so withholding this would protect nothing': ['postgres: dynamodb:GetItem on table jobs'],
   'Whoever uploads an object looks for it if the response is lost, or if it exists already': [
     'caller of all jobs: s3:GetObject on inputs/',
     'caller of some jobs: s3:GetObject on inputs/',
     'handler: s3:GetObject on inputs/',
+    'postgres: s3:GetObject on inputs/',
     'schedules: s3:GetObject on inputs/',
     'schedules: s3:ListBucket on bucket',
     'settings: s3:GetObject on settings/',

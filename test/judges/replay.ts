@@ -1,5 +1,6 @@
 // Adds to the calls of our code what AWS itself asks of IAM because of them. This part is our reading of AWS's guides.
 
+import { env } from '../infra/company-stacks.ts';
 import {
   type AccessRequest,
   findRefused,
@@ -22,7 +23,7 @@ export type Call = readonly [principal: string, request: AccessRequest];
 export function createReplay(stack: ResolvedStack, ownCalls: readonly Call[]): Replay {
   const [key] = stack.list('KMS::Key');
   const calls = [...ownCalls, ...listLambdaCalls(stack), ...listDeliveries(stack)];
-  const principals = [...stack.list('IAM::Role').map(({ arn }) => arn), sns];
+  const principals = [...stack.list('IAM::Role').map(({ arn }) => arn), sns, eventBridge];
   const trials = principals.map((principal) => ({
     principal,
     statements: stack.listStatements(principal),
@@ -75,31 +76,32 @@ const toStreamRequests = (streamArn: string): AccessRequest[] => [
   ...toRequests('dynamodb', 'ListStreams', '*'),
 ];
 
-const sns = 'sns.amazonaws.com';
+const [sns, eventBridge] = ['sns.amazonaws.com', 'events.amazonaws.com'];
 
-/** SNS sends each event to the subscribed queue, or else to the subscription's dead-letter queue. */
+/** SNS sends each event to the subscribed queue or to its dead-letter queue, and a rule sends to its target. */
 function listDeliveries(stack: ResolvedStack): readonly Call[] {
-  return stack
-    .list('SNS::Subscription')
-    .flatMap(({ TopicArn, Endpoint, RedrivePolicy }) =>
-      [Endpoint, RedrivePolicy.deadLetterTargetArn].map(
-        (resource): Call => [
-          sns,
-          { action: 'sqs:SendMessage', resource, context: { 'aws:SourceArn': TopicArn } },
-        ],
-      ),
-    );
+  const deliver = (service: string, source: string, queues: readonly string[]) =>
+    queues.map((resource): Call => {
+      const context = { 'aws:SourceArn': source, 'aws:SourceAccount': env.account };
+      return [service, { action: 'sqs:SendMessage', resource, context }];
+    });
+  const ofTopics = stack.list('SNS::Subscription').flatMap(({ TopicArn, Endpoint, RedrivePolicy }) =>
+    deliver(sns, TopicArn, [Endpoint, RedrivePolicy.deadLetterTargetArn]),
+  );
+  const ofRules = stack.list('Events::Rule').flatMap(({ arn, Targets }) => {
+    const targets: string[] = Targets.map(({ Arn }: { Arn: string }) => Arn);
+    return deliver(eventBridge, arn, targets.filter((target) => target.includes(':sqs:')));
+  });
+  return [...ofTopics, ...ofRules];
 }
 
 function listImpliedRequests(
   { action, resource, context }: AccessRequest,
   keyArn: string,
 ): AccessRequest[] {
-  const source = context?.['aws:SourceArn'];
-  const useKey = (names: string) =>
-    toRequests('kms', names, keyArn).map(
-      (request) => (source ? { ...request, context } : request) as AccessRequest,
-    );
+  // A service tells KMS on whose behalf it asks.
+  const source = context?.['aws:SourceArn'] && { context };
+  const useKey = (names: string) => toRequests('kms', names, keyArn).map((request) => ({ ...request, ...source }));
   // S3 reports a missing object as such only to those who may list the bucket.
   if (action === 's3:GetObject')
     return [...useKey('Decrypt'), ...toRequests('s3', 'ListBucket', resource.replace(/\/.*/, ''))];

@@ -11,7 +11,7 @@ import type { AccessRequest } from './iam.ts';
 
 /** Its `resource` is a logical name: that of a table, an index, a target or a queue, or the key of an object. */
 export interface SimulatedCall extends AccessRequest {
-  /** The name of a function in `startLocal`, or `caller`. */
+  /** The name of a function in `startLocal`, `caller` or `postgres`. */
   readonly by: string;
 }
 
@@ -31,21 +31,20 @@ export async function recordSimulatedCalls(
   seeds: readonly number[],
 ): Promise<readonly SimulatedCall[]> {
   const calls = new Map<string, SimulatedCall>();
-  const currentAction = new AsyncLocalStorage<string>();
+  const currentAction = new AsyncLocalStorage<Action>();
   const watched: Scenario<Action> = {
     ...scenario,
     start(local) {
       const instance = scenario.start(local);
       const perform = instance.perform.bind(instance);
-      instance.perform = (action) => currentAction.run(action.kind, perform, action);
+      instance.perform = (action) => currentAction.run(action, perform, action);
       return instance;
     },
   };
   const wrapBackend = (backend: Backend, name: string) =>
     recordRequests(backend, (request) => {
-      if (name === 'outside' && !actionsOfCallers.includes(currentAction.getStore() ?? '')) return;
-      const call = { ...request, by: name === 'outside' ? 'caller' : name };
-      calls.set(toKind(call), call);
+      for (const by of name === 'outside' ? listCallers(currentAction.getStore()) : [name])
+        calls.set(toKind({ ...request, by }), { ...request, by });
     });
 
   for (const seed of seeds) {
@@ -53,6 +52,12 @@ export async function recordSimulatedCalls(
     if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
   }
   return [...calls.values()];
+}
+
+/** A submission without an early send takes the same path as one from the outbox of PostgreSQL. */
+function listCallers(action: Action | undefined): readonly string[] {
+  if (action?.kind === 'submit' && !action.sendsEarly) return ['caller', 'postgres'];
+  return actionsOfCallers.includes(action?.kind ?? '') ? ['caller'] : [];
 }
 
 function toKind({ by, action, resource, keys = [] }: SimulatedCall): string {

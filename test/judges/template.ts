@@ -77,6 +77,7 @@ export class ResolvedStack {
     const byType: Readonly<Record<string, string>> = {
       'AWS::DynamoDB::Table': arn('dynamodb', `table/${id}`),
       'AWS::Events::EventBus': arn('events', `event-bus/${id}`),
+      'AWS::Events::Rule': arn('events', `rule/${id}`),
       'AWS::IAM::Role': toRoleArn(id),
       'AWS::KMS::Key': arn('kms', `key/${id}`),
       'AWS::Lambda::EventSourceMapping': arn('lambda', `event-source-mapping:${id}`),

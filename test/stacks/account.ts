@@ -156,13 +156,14 @@ export class Account {
     this.functions.set(id, await readFunction(functionName));
   }
 
-  /** Invokes the targets of all rules that have a schedule. */
+  /** Invokes the functions of all rules that have a schedule. */
   async runSchedules(): Promise<void> {
     const client = new EventBridgeClient();
     const { Rules = [] } = await client.send(new ListRulesCommand());
     for (const { Name } of Rules.filter((rule) => rule.ScheduleExpression)) {
       const { Targets = [] } = await client.send(new ListTargetsByRuleCommand({ Rule: Name }));
-      for (const { Arn = '', Input } of Targets) await this.invoke(Arn, Input);
+      for (const { Arn = '', Input } of Targets)
+        if (Arn.includes(':lambda:')) await this.invoke(Arn, Input);
     }
   }
 

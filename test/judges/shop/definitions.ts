@@ -15,6 +15,7 @@ import {
   minutes,
   permanent,
 } from '../../../lib/index.ts';
+import { postgres } from './database.ts';
 
 const item = v.object({ id: v.string(), count: v.number() });
 export const stock = defineTable({ name: 'stock', item, partitionKey: 'id' });
@@ -86,7 +87,7 @@ export const order = defineJob({
   name: 'order',
   input: v.string(),
   timeout: minutes(4),
-  uses: [stock, prices.readOnly, label],
+  uses: [stock, prices.readOnly, label, postgres],
   async run(job) {
     const key = { id: job.input };
     await job.tables.get(prices, key);
@@ -99,6 +100,7 @@ export const order = defineJob({
       { delete: stock, key: { id: 'old' } },
       { submit: label, ...first },
     ]);
+    await postgres.wake();
     await job.submit('spare', label, spare);
     await job.step('upload', async () => {
       await job.writeFile('broken.txt', breakOff(), plainText).catch(() => {});
@@ -114,11 +116,12 @@ export const webhooks = defineQueue({
   schema: v.string(),
   inbox: true,
   timeout: minutes(4),
-  uses: [stock, order, label],
+  uses: [stock, order, label, postgres],
   async handle({ body }, { jobs, tables, done }) {
     await tables.get(stock, { id: body });
     await tables.query(stock, { id: body }).toArray();
     await tables.scan(stock).toArray();
+    await postgres.wake();
     for (const request of requestLabels('of-queue')) await jobs.submit(label, request);
     await operate(jobs, 'of-queue');
     const printed = await jobs.wait(label, 'of-queue', { timeout: minutes(3) });
@@ -144,13 +147,13 @@ export const report = defineJob({
 
 let hasFailed = false;
 
-/** Parks the group of the first message, and accepts it when it is released. */
+/** Parks the group of the first large message, and accepts it when it is released. */
 export const returns = defineQueue({
   name: 'returns',
   schema: v.string(),
   poison: 'park',
-  async handle() {
-    if (hasFailed) return;
+  async handle({ body }) {
+    if (hasFailed || body === 'small') return;
     hasFailed = true;
     throw permanent('returns-closed', 'the desk is closed');
   },
