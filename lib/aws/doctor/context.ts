@@ -9,7 +9,6 @@ import {
   type DoctorSettings,
   type NameMap,
   resolveBucket,
-  resolveMappings,
   resolveTables,
   resolveTargets,
 } from '../settings.ts';
@@ -77,15 +76,7 @@ export function getTable({ settings }: DoctorContext, name: string): Resource {
 /** Returns the names of the jobs that have a queue. */
 export function listJobNames({ settings }: DoctorContext): readonly string[] {
   const prefix = targets.commands('');
-  const commands = Object.entries(resolveTargets(settings)).filter(([name]) =>
-    name.startsWith(prefix),
-  );
-  const mappings = resolveMappings(settings);
-  // A `sharedQueue` is listed under the name of each of its jobs, and under its own, which its mapping has too.
-  const isSharedQueue = (name: string, address: string) =>
-    name in mappings &&
-    commands.some(([other, otherAddress]) => other !== name && otherAddress === address);
-  return commands
-    .filter(([name, address]) => !isSharedQueue(name, address))
-    .map(([name]) => name.slice(prefix.length));
+  return Object.keys(resolveTargets(settings))
+    .filter((name) => name.startsWith(prefix))
+    .map((name) => name.slice(prefix.length));
 }
