@@ -27,11 +27,17 @@ import type { Runtime } from './runtime.ts';
 import { chore, label, order, report } from './shop/definitions.ts';
 import { ResolvedStack } from './template.ts';
 
-export async function deployShop(account: Account, runtime: Runtime, databaseUrl: string): Promise<void> {
+export async function deployShop(
+  account: Account,
+  runtime: Runtime,
+  databaseUrl: string,
+): Promise<void> {
   // Lambda provides the SDK.
   mkdirSync(join(account.folder, 'node_modules'));
   symlinkSync(resolve('node_modules/@aws-sdk'), join(account.folder, 'node_modules/@aws-sdk'));
-  await account.deploy(createShopStack(account, databaseUrl), (folder) => runtime.zipForwarder(folder));
+  await account.deploy(createShopStack(account, databaseUrl), (folder) =>
+    runtime.zipForwarder(folder),
+  );
 }
 
 function createShopStack(account: Account, DATABASE_URL: string): Stack {

@@ -110,8 +110,14 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       [on('UpdateItem', 'prices'), ''],
       [on('DeleteItem', 'prices'), ''],
       [on('PutItem', 'stock'), 'Joborder Queuewebhooks'],
-      [on('PutItem', 'jobs', row('order')), 'Caller Joborder Queuewebhooks Relay Relaypostgres Timer'],
-      [on('PutItem', 'jobs', row('report')), 'Caller Jobreport Relay Relaypostgres Schedules Timer'],
+      [
+        on('PutItem', 'jobs', row('order')),
+        'Caller Joborder Queuewebhooks Relay Relaypostgres Timer',
+      ],
+      [
+        on('PutItem', 'jobs', row('report')),
+        'Caller Jobreport Relay Relaypostgres Schedules Timer',
+      ],
       [on('Query', 'jobs', 'order#0', '/index/list'), 'Caller Joborder Queuewebhooks'],
     ] as const;
 

@@ -40,16 +40,20 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
   'The canary is a job like any other when an attempt fails or the relay misses it, but it is not in the simulation':
     ofLateCanary,
   'The relay of PostgreSQL wakes itself if its time ends before the outbox is empty': ofBusyOutbox,
-  'A container knows only the ARNs of queues and extends the visibility of its messages, and it gets the grants of a function': [
-    'handler: sqs:GetQueueUrl on postgres queue',
-    'postgres: sqs:ChangeMessageVisibility on postgres queue',
-    'postgres: sqs:GetQueueUrl on handler queue',
-    'postgres: sqs:GetQueueUrl on job queue',
-    'postgres: sqs:GetQueueUrl on postgres queue',
-    'worker: sqs:GetQueueUrl on postgres queue',
+  'A container knows only the ARNs of queues and extends the visibility of its messages, and it gets the grants of a function':
+    [
+      'handler: sqs:GetQueueUrl on postgres queue',
+      'postgres: sqs:ChangeMessageVisibility on postgres queue',
+      'postgres: sqs:GetQueueUrl on handler queue',
+      'postgres: sqs:GetQueueUrl on job queue',
+      'postgres: sqs:GetQueueUrl on postgres queue',
+      'worker: sqs:GetQueueUrl on postgres queue',
+    ],
+  'Every reader of a queue gets the same grants for it, although this one never fails a message': [
+    'postgres: sqs:SendMessage on dead letters',
   ],
-  'Every reader of a queue gets the same grants for it, although this one never fails a message': ['postgres: sqs:SendMessage on dead letters'],
-  'A refused write returns the row to whoever may update it, so withholding this would protect nothing': ['postgres: dynamodb:GetItem on table jobs'],
+  'A refused write returns the row to whoever may update it, so withholding this would protect nothing':
+    ['postgres: dynamodb:GetItem on table jobs'],
   'Whoever uploads an object looks for it if the response is lost, or if it exists already': [
     'caller of all jobs: s3:GetObject on inputs/',
     'caller of some jobs: s3:GetObject on inputs/',

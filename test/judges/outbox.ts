@@ -9,7 +9,10 @@ import { chore, label, requestLabels } from './shop/definitions.ts';
 export async function serveOutbox() {
   const db = await PGlite.create();
   await db.exec(postgresSchema);
-  const postgres = createPostgres({ connect: () => fromPglite(db), targets }, onAws({ targets: {} }));
+  const postgres = createPostgres(
+    { connect: () => fromPglite(db), targets },
+    onAws({ targets: {} }),
+  );
   await postgres.transaction(async (tx) => {
     await postgres.send(tx, 'returns', { group: 'b', body: 'small' });
     for (const target of ['queue', 'topic', 'bus'] as const)

@@ -85,12 +85,18 @@ function listDeliveries(stack: ResolvedStack): readonly Call[] {
       const context = { 'aws:SourceArn': source, 'aws:SourceAccount': env.account };
       return [service, { action: 'sqs:SendMessage', resource, context }];
     });
-  const ofTopics = stack.list('SNS::Subscription').flatMap(({ TopicArn, Endpoint, RedrivePolicy }) =>
-    deliver(sns, TopicArn, [Endpoint, RedrivePolicy.deadLetterTargetArn]),
-  );
+  const ofTopics = stack
+    .list('SNS::Subscription')
+    .flatMap(({ TopicArn, Endpoint, RedrivePolicy }) =>
+      deliver(sns, TopicArn, [Endpoint, RedrivePolicy.deadLetterTargetArn]),
+    );
   const ofRules = stack.list('Events::Rule').flatMap(({ arn, Targets }) => {
     const targets: string[] = Targets.map(({ Arn }: { Arn: string }) => Arn);
-    return deliver(eventBridge, arn, targets.filter((target) => target.includes(':sqs:')));
+    return deliver(
+      eventBridge,
+      arn,
+      targets.filter((target) => target.includes(':sqs:')),
+    );
   });
   return [...ofTopics, ...ofRules];
 }
@@ -101,7 +107,8 @@ function listImpliedRequests(
 ): AccessRequest[] {
   // A service tells KMS on whose behalf it asks.
   const source = context?.['aws:SourceArn'] && { context };
-  const useKey = (names: string) => toRequests('kms', names, keyArn).map((request) => ({ ...request, ...source }));
+  const useKey = (names: string) =>
+    toRequests('kms', names, keyArn).map((request) => ({ ...request, ...source }));
   // S3 reports a missing object as such only to those who may list the bucket.
   if (action === 's3:GetObject')
     return [...useKey('Decrypt'), ...toRequests('s3', 'ListBucket', resource.replace(/\/.*/, ''))];

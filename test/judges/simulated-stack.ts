@@ -3,10 +3,10 @@
 import { aws_kms as kms, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { onAws } from '../../lib/aws/index.ts';
-import { createPostgres } from '../../lib/postgres/index.ts';
 import { defineQueue } from '../../lib/index.ts';
 import { type LanekeeperProps, QueueFunction } from '../../lib/infra/index.ts';
 import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
+import { createPostgres } from '../../lib/postgres/index.ts';
 import { createRole, env } from '../infra/company-stacks.ts';
 import { createApp, createLanekeeper, entry, toTemplate } from '../infra/stacks.ts';
 import { consumers } from '../simulation/scenario/consumers.ts';
@@ -149,7 +149,10 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     ['api', { roleArn: api.roleArn }],
     ['orders', createWorker('Queue', 'orders')],
     ['wake-ups', { ...ofFunction('timer'), queue: lanekeeper.deployment.timer?.queue }],
-    ...['relay', 'timer', 'sweeper', 'schedules', 'postgres'].map((name) => [name, ofFunction(name)]),
+    ...['relay', 'timer', 'sweeper', 'schedules', 'postgres'].map((name) => [
+      name,
+      ofFunction(name),
+    ]),
     ...config.jobs.map(({ name }) => [`commands-${name}`, createWorker('Job', name)]),
     ...consumers.map(({ name }) => [name, createWorker('Consumer', name)]),
     ...['parking', 'dead-lettering'].map((name) => [name, createHandler(name)]),

@@ -3,7 +3,8 @@ import * as chores from './chores.ts';
 import { postgres } from './database.ts';
 import { audit, chore, label, order, report, returns, webhooks } from './definitions.ts';
 
-export default defineConfig({ postgres,
+export default defineConfig({
+  postgres,
   jobs: [label, order, report, chore, ...Object.values(chores).filter((job) => job !== undefined)],
   queues: [webhooks, returns],
   consumers: [audit],
