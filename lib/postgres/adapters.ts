@@ -1,5 +1,6 @@
 // No adapter imports its driver. Each names the methods that it calls, and TypeScript infers `Tx` from the user's client.
 import { listErrors } from '../core/error-chain.ts';
+import { permanent } from '../core/failure.ts';
 
 /**
  * Connects lanekeeper to a PostgreSQL client whose transactions have the type `Tx`. Write one yourself if your client has
@@ -43,7 +44,7 @@ export function fromPg<
       let isBroken = false;
       try {
         await tx.query('begin');
-        const result = await work(tx);
+        const result = await guardTx(work)(tx);
         if ((await tx.query('commit')).command === 'COMMIT') return result;
         throw Object.assign(new Error('PostgreSQL has rolled the transaction back'), {
           code: '25P02',
@@ -126,7 +127,7 @@ export function fromDrizzle<
         throw Object(error).params === undefined ? error : Object(error).cause;
       }
     },
-    transaction: (work) => db.transaction(work),
+    transaction: (work) => db.transaction(guardTx(work)),
   };
 }
 
@@ -148,7 +149,7 @@ export function fromKysely<Tx>(db: {
         .selectNoFrom(({ fn, val }) => fn(`lanekeeper.${name}`, [val(request)]).as('result'));
       return readText(await query.execute());
     },
-    transaction: (work) => db.transaction().execute(work),
+    transaction: (work) => db.transaction().execute(guardTx(work)),
   };
 }
 
@@ -165,7 +166,7 @@ export function fromTypeOrm<
   return {
     client: asTransaction(source),
     call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
-    transaction: (work) => source.transaction(work),
+    transaction: (work) => source.transaction(guardTx(work)),
   };
 }
 
@@ -191,6 +192,34 @@ interface KyselyMethods {
       val(value: string): unknown;
     }) => unknown,
   ): { execute(): Promise<unknown> };
+}
+
+/**
+ * Gives `work` a `tx` whose methods throw once `work` has ended. `pg` and the clients on top of it would accept this:
+ * 1. One branch of a `Promise.all` fails, and the transaction rolls back.
+ * 2. Another branch runs its next statement, which commits by itself, or lands in the connection's next transaction.
+ * 3. The message is retried, and that statement has its effect twice.
+ */
+function guardTx<Tx, T>(work: (tx: Tx) => Promise<T>): (tx: Tx) => Promise<T> {
+  return async (tx) => {
+    let hasEnded = false;
+    function apply(method: () => unknown, _: unknown, args: unknown[]): unknown {
+      if (!hasEnded) return Reflect.apply(method, tx, args);
+      throw permanent(
+        'transaction-ended',
+        'tx was used after its transaction had ended. Await every statement before you return',
+      );
+    }
+    function get(target: object, name: string | symbol): unknown {
+      const field = Reflect.get(target, name);
+      return typeof field === 'function' ? new Proxy(field, { apply }) : field;
+    }
+    try {
+      return await work(new Proxy(tx as object, { get }) as Tx);
+    } finally {
+      hasEnded = true;
+    }
+  };
 }
 
 /**
