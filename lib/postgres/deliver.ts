@@ -60,9 +60,9 @@ function createHold(
 function mergeOutages(holds: readonly Hold[], sent: readonly OutboxRow[]): readonly Hold[] {
   return [...new Set(holds.map(({ target }) => target))].flatMap((target) => {
     const own = holds.filter((hold) => hold.target === target);
-    const [first, second] = own.filter(({ kind }) => kind === 'outage');
-    const isDown = first && second && !sent.some((row) => row.target === target);
-    return isDown ? [{ ...first, group: '' }] : own;
+    const outages = own.filter(({ kind }) => kind === 'outage');
+    const isDown = outages.length > 1 && !sent.some((row) => row.target === target);
+    return isDown ? [{ ...(outages[0] as Hold), group: '' }] : own;
   });
 }
 

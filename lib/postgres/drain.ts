@@ -49,10 +49,12 @@ export class Drain {
     const read = await this.#database.call<Read>('read', { now: this.#formatNow(), skip, limits });
     const groups = groupRows(read.rows);
     const busy = [...groups].filter(([, rows]) => rows.length === limits.rowsPerGroup);
+    // The list grows while other rows wait behind busy groups. After that, all groups get their turn again.
     const skipsMore = read.hasMore && busy.length > 0 && skip.length < maxSkippedGroups;
     this.#skipped = skipsMore ? [...skip, ...busy.map(([key]) => key)] : [];
 
     if (groups.size > 0) await this.#deliver(groups.values());
+    // A read that has skipped groups doesn't show that the outbox is empty.
     if (groups.size > 0 || skip.length > 0) return { kind: 'busy' };
     return { kind: 'empty', nextRetry: read.nextRetry ?? undefined };
   }

@@ -1,3 +1,4 @@
+import type { Context, SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { parseSqsEvent } from '../batch/sqs-messages.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
@@ -74,26 +75,34 @@ function createRelay(database: Database, backend: Backend): SqsHandler {
   const openSends = prepareSends(backend);
   const waker = new Waker(() => backend);
   return traceInvocation(observe, async (event, lambdaContext) => {
+    // In a container, one run then stands for all wake-ups that have arrived, as it does on Lambda.
     findWorkerLink(lambdaContext)?.requestWholeGroups();
-    const start = clock.now();
-    const sendTimes = parseSqsEvent(event).map(({ sentAt }) => Math.min(sentAt || start, start));
-    const lingerUntil = (Math.max(...sendTimes) + timing.linger) as Instant;
-    const remaining = getRemainingTime(lambdaContext) ?? Number.POSITIVE_INFINITY;
-    // It responds a second before the timeout. In a container it takes no longer, so that it reports its backlog as often.
-    const end = (start + Math.min(postgresRelayLimits.timeout, remaining) - seconds(1)) as Instant;
-    // However short the function's timeout is, it gets half of it for its work.
-    const deadline = Math.max(end - timing.margin, (start + end) / 2) as Instant;
-
+    const { lingerUntil, deadline, end } = planRun(clock.now(), event, lambdaContext);
     const scope: InvocationScope = { isOpen: () => clock.now() < end };
     const drain = new Drain(database, { clock, observe }, openSends(scope));
     const run = { database, drain, clock, observe, lingerUntil, deadline };
-    if ((await stopAt(run, end, relay(run))) === 'busy') await waker.wake();
+    const state = await stopAt(run, end, drainWithRetries(run));
+    if (state === 'busy') await waker.wake();
     return { batchItemFailures: [] };
   });
 }
 
+/** Returns the times of a {@link RelayRun}, and the `end` at which the invocation responds in any case. */
+function planRun(start: Instant, event: SQSEvent, lambdaContext: Context) {
+  // SQS's clock may be ahead of ours.
+  const sendTimes = parseSqsEvent(event).map(({ sentAt }) => Math.min(sentAt || start, start));
+  const lingerUntil = (Math.max(...sendTimes) + timing.linger) as Instant;
+  // A container has no timeout, but takes no longer than a function, so that it reports its backlog as often.
+  const remaining = getRemainingTime(lambdaContext) ?? Number.POSITIVE_INFINITY;
+  const timeout = Math.min(postgresRelayLimits.timeout, remaining);
+  const end = (start + timeout - seconds(1)) as Instant;
+  // However short the function's timeout is, it gets half of it for its work.
+  const deadline = Math.max(end - timing.margin, (start + end) / 2) as Instant;
+  return { lingerUntil, deadline, end };
+}
+
 /** Returns `busy` if the outbox may still have rows that can be sent. */
-async function relay(run: RelayRun): Promise<'busy' | 'done'> {
+async function drainWithRetries(run: RelayRun): Promise<'busy' | 'done'> {
   const { database, clock, observe, deadline } = run;
   for (let pause = seconds(1); ; pause = multiply(pause, 2)) {
     try {
@@ -113,6 +122,7 @@ async function relay(run: RelayRun): Promise<'busy' | 'done'> {
 async function drainUntilEmpty(run: RelayRun): Promise<'busy' | 'done'> {
   const { drain, clock, lingerUntil, deadline } = run;
   do {
+    // This is noted before the read, because only a read that begins after `lingerUntil` sees all commits.
     const isLingering = clock.now() < lingerUntil;
     const pass = await drain.runPass();
     if (pass.kind === 'busy') continue;

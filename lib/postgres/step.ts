@@ -1,4 +1,5 @@
 import { settingFailure } from '../core/failure.ts';
+import type { Json } from '../core/json.ts';
 import type { Attempt } from '../jobs/define/define-job.ts';
 import { formatStepValue, parseStepValue } from '../jobs/steps/step-json.ts';
 import { findPermissions, requireUse, usedPostgres } from '../tables/uses.ts';
@@ -31,6 +32,6 @@ export function runSqlStep<Tx>(
       const value = await work(tx);
       return value === undefined ? undefined : formatStepValue(name, value);
     });
-    return (json && parseStepValue(json)) as null;
+    return (json === undefined ? undefined : parseStepValue(json)) as Json;
   });
 }

@@ -7,6 +7,13 @@ import type { Backend } from '../ports/backend.ts';
 /** All wake-ups have one group, so that SQS starts one relay at a time, which needs one connection. */
 export const wakeUpGroup = 'relay' as GroupId;
 
+interface Sender {
+  readonly send: Send;
+  /** The latest wake-up. Further calls in its second wait for it, and send none of their own. */
+  id?: string;
+  sending?: Promise<unknown>;
+}
+
 /**
  * Tells the relay that the outbox has new rows.
  *
@@ -15,10 +22,8 @@ export const wakeUpGroup = 'relay' as GroupId;
  */
 export class Waker {
   readonly #getBackend: () => Backend;
-  readonly #senders = new WeakMap<
-    Backend,
-    { send: Send; id?: string; sending?: Promise<unknown> }
-  >();
+  /** By backend, because `startLocal` replaces that. */
+  readonly #senders = new WeakMap<Backend, Sender>();
 
   constructor(getBackend: () => Backend) {
     this.#getBackend = getBackend;
