@@ -1,4 +1,5 @@
 // PostgreSQL is the one part of a local environment that is not in memory: the user's own client runs its statements.
+import { randomUUID } from 'node:crypto';
 import { targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { addDuration, seconds } from '../core/time.ts';
@@ -36,6 +37,9 @@ export class LocalPostgres implements DatabaseWatch {
     this.#formerHost = database.host;
     this.#host = {
       backend: parts.backend,
+      // Every environment with the same seed makes the same ids for its messages and jobs. Without a prefix, those of
+      // the second test on a database would pass for duplicates.
+      keyPrefix: `${randomUUID()}/`,
       run: (work) => this.#run(work),
       onSend: () => this.#noteBacklog('a message was sent'),
     };
@@ -48,6 +52,13 @@ export class LocalPostgres implements DatabaseWatch {
     const { sendTargets, random } = this.#parts;
     const wakeUp = { body: '{}', group: wakeUpGroup, dedupId: random.ulid() };
     sendTargets.get(targets.postgres)?.send(wakeUp);
+  }
+
+  /** Asks the database, because the user's own transaction may have committed after the relay's last read. */
+  async confirmEmptyOutbox(): Promise<boolean> {
+    const { oldest } = await this.#postgres['~database'].call<{ oldest: number }>('measure');
+    if (oldest > 0) this.#noteBacklog('a transaction has not woken the relay');
+    return oldest === 0;
   }
 
   *findPendingWork(): Generator<string> {
@@ -109,9 +120,9 @@ export class LocalPostgres implements DatabaseWatch {
     this.#isScheduled = true;
     this.#alarms.add(addDuration(this.#parts.clock.now(), this.#postgres.interval), () => {
       this.#isScheduled = false;
-      if (this.#backlog === undefined) return;
+      // The relay may have found the outbox empty only because the transaction of a send was still open.
       this.wakeRelay();
-      this.#noteBacklog(this.#backlog);
+      if (this.#backlog !== undefined) this.#noteBacklog(this.#backlog);
     });
   }
 }

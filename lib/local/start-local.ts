@@ -155,8 +155,9 @@ export async function startLocal<
 >(settings: LocalSettings<Queues, ClockKind>): Promise<LocalEnvironment<Queues, ClockKind>> {
   checkSettingNames<object>('startLocal', settings, settingNames);
   const parts = assembleParts(settings);
-  // Without this check, the relay would wait for a missing database until `runUntilIdle` gives up.
-  await settings.postgres?.['~database'].call('measure');
+  // The holds of an earlier test go by its clock, which may be days ahead. This statement also fails at once for a missing
+  // database, for which the relay would wait until `runUntilIdle` gives up.
+  await settings.postgres?.['~database'].call('end_holds', { dryRun: false });
   return startEnvironment(parts);
 }
 
@@ -246,13 +247,17 @@ async function runUntilIdle(
   postgres?.wakeRelay();
   for (;;) {
     await driver?.waitForHandlers();
-    if (!hasPendingRecords(parts) && findPendingWork(parts, postgres).next().done)
-      return { kind: 'idle' };
+    if (await isIdle(parts, postgres)) return { kind: 'idle' };
 
     if (driver === undefined) await clock.sleep(milliseconds(5));
     const hasTimeLeft = driver ? await driver.advanceToNextAlarm(deadline) : clock.now() < deadline;
     if (!hasTimeLeft) return { kind: 'stuck', waiting: [...findPendingWork(parts, postgres)] };
   }
+}
+
+function isIdle(parts: LocalParts, postgres?: LocalPostgres): boolean | Promise<boolean> {
+  if (hasPendingRecords(parts) || !findPendingWork(parts, postgres).next().done) return false;
+  return postgres?.confirmEmptyOutbox() ?? true;
 }
 
 function hasPendingRecords({ queueWorkers, streamMapping, store }: LocalParts): boolean {

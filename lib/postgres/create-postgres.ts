@@ -41,7 +41,7 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
 
   /** Inserts a row in a span, so that its message or job carries the caller's trace. */
   function insertRow(tx: Tx, method: string, work: TracedWork, creating: Promise<object>) {
-    return instrument(
+    const inserting = instrument(
       database.host.backend.observe,
       () => work,
       (trace) => {
@@ -49,6 +49,7 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
         return transactions.call<string>(tx, method, 'send', request);
       },
     );
+    return transactions.track(tx, inserting);
   }
 
   const postgres: Record<keyof Postgres, unknown> = {
@@ -75,8 +76,9 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
     wake: () => waker.wake(),
     handleOnce: createOnceHandler.bind(undefined, inbox as Inbox<unknown>),
     advanceVersion(tx: Tx, key: string, version: number) {
-      const request = checkVersion(key, version);
-      return transactions.call(tx, 'postgres.advanceVersion', 'advance_version', request);
+      const request = createVersionRequest(database.host.keyPrefix, key, version);
+      const call = transactions.call(tx, 'postgres.advanceVersion', 'advance_version', request);
+      return transactions.track(tx, call);
     },
     step: (job: Attempt<unknown>, name: string, work: (tx: Tx) => unknown) =>
       runSqlStep(inbox, job, name, work),
@@ -172,7 +174,8 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Creates a `handle` for a queue or a consumer, whose SQL in `tx` commits once for each message, however often that
    * arrives. An error or `retryLater` rolls it back. List `postgres` in `uses`.
    *
-   * @param consumer - the name under which the inbox keeps the processed ids, for 36 days. Don't change it
+   * @param consumer - the name under which the inbox keeps the processed ids, for 36 days. Give each handler its
+   * own, and don't change it
    * @throws Failure `setting-invalid`. A message fails with `sql-error-ignored` if `handle` has caught an SQL error
    */
   handleOnce<Item, Context extends HandlerContext>(
@@ -190,6 +193,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Returns whether `version` is higher than any before it for this key, and locks the key until the commit. Use it to
    * ignore a snapshot that arrives late, even after its row was deleted. It is wrong for increments, which all count.
    *
+   * @param key - names your copy of the data, as in `search/order-7`. All consumers of the database share these keys
    * @throws Failure `transaction-missing`, `key-invalid` or `version-invalid`
    */
   advanceVersion(tx: Tx, key: string, version: number): Promise<boolean>;
@@ -246,9 +250,9 @@ function checkTarget(name: string, schema: unknown): void {
     );
 }
 
-async function checkVersion(key: string, version: number): Promise<object> {
+async function createVersionRequest(prefix: string, key: string, version: number): Promise<object> {
   checkKeyText(key, 'key-invalid', 'the key of postgres.advanceVersion');
-  if (Number.isSafeInteger(version)) return { key: toSqlKey(key), version };
+  if (Number.isSafeInteger(version)) return { key: prefix + toSqlKey(key), version };
   throw permanent(
     'version-invalid',
     `the version of postgres.advanceVersion must be an integer, got the ${typeof version} ${String(version)}`,

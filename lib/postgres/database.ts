@@ -13,6 +13,8 @@ export interface Host {
    * the server does when a real process dies.
    */
   readonly run: <T>(work: (killed?: Promise<never>) => Promise<T>) => Promise<T>;
+  /** Begins each key of the tables `inbox` and `versions`. It is empty outside of tests. */
+  readonly keyPrefix: string;
   readonly onSend?: () => void;
 }
 
@@ -25,7 +27,7 @@ export class Database<Tx = unknown> {
 
   constructor(connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>, backend: Backend) {
     this.#connect = connect;
-    this.host = { backend, run: (work) => work() };
+    this.host = { backend, keyPrefix: '', run: (work) => work() };
   }
 
   /**

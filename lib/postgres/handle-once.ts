@@ -1,4 +1,4 @@
-import { type RetryLaterSettings, requireAnswer } from '../batch/answers.ts';
+import { requireAnswer } from '../batch/answers.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
@@ -7,8 +7,8 @@ import { checkSettingNames } from '../core/setting-names.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
 import { inboxIdOfEvent } from '../queue/inbox.ts';
 import { checkConsumerName } from '../queue/options.ts';
-import type { QueueContext } from '../queue/queue-context.ts';
-import { findPermissions, requireUse, usedPostgres } from '../tables/uses.ts';
+import { finishHandler, type QueueContext } from '../queue/queue-context.ts';
+import { findPermissions, type Permissions, requireUse, usedPostgres } from '../tables/uses.ts';
 import type { Inbox } from './inbox.ts';
 import { outboxIdAttribute } from './outbox-rows.ts';
 
@@ -29,22 +29,28 @@ export function createOnceHandler<Tx>(
   if (typeof handle !== 'function')
     throw settingFailure(`postgres.handleOnce needs a function to call, got ${typeof handle}`);
 
-  return async (item, context) => {
+  function identify(item: Item, permissions: Permissions | undefined): string {
     if (Array.isArray(item))
       throw permanent('setting-invalid', 'postgres.handleOnce is for handle, not for handleBatch');
+    if (settings.id)
+      return checkKeyText(settings.id(item), 'inbox-id-invalid', 'the id of postgres.handleOnce');
+    if (permissions?.name !== undefined) inbox.claimName(consumer, permissions.name);
+    return findId(item, permissions?.name ?? consumer);
+  }
+
+  return async (item, context) => {
     const permissions = findPermissions(context);
     requireUse(permissions, usedPostgres);
-    const id = settings.id
-      ? checkKeyText(settings.id(item), 'inbox-id-invalid', 'the id of postgres.handleOnce')
-      : findId(item, permissions?.name ?? consumer);
+    const id = identify(item, permissions);
+    // The handler gets no `done`, because writes to DynamoDB can't be part of the transaction.
+    const { done: _, ...rest } = context;
 
     let answer: unknown;
     try {
       await inbox.runOnce({ consumer, id }, context, async (tx) => {
-        const { own, hasAskedForRetry } = createContext(context, tx);
-        answer = await handle(item, own);
-        requireAnswer(answer);
-        if (hasAskedForRetry()) throw new Rollback();
+        answer = await handle(item, { ...rest, tx });
+        await finishHandler(context, answer);
+        if (requireAnswer(answer).kind === 'retry-later') throw new Rollback();
         return undefined;
       });
     } catch (error) {
@@ -56,30 +62,25 @@ export function createOnceHandler<Tx>(
 
 /** @param consumer - the name by which a replay asks for an event to be processed again */
 function findId(item: Item, consumer: string): string {
-  if (!('record' in item)) return inboxIdOfEvent(item, consumer);
-  const { messageAttributes, body } = item.record;
-  return messageAttributes?.[outboxIdAttribute]?.stringValue ?? findIdInSnsBody(body) ?? item.id;
+  const { id, record, job }: Partial<Message<unknown> & JobEvent> = Object(item);
+  if (job?.incarnation !== undefined) return inboxIdOfEvent(item, consumer);
+  if (id !== undefined && record !== undefined)
+    return (
+      record.messageAttributes?.[outboxIdAttribute]?.stringValue ??
+      findIdInSnsBody(record.body) ??
+      id
+    );
+  // The field `id` of any other value may be that of an order, and all its later messages would pass for duplicates.
+  throw permanent(
+    'inbox-id-invalid',
+    'postgres.handleOnce got neither a message nor an event. Pass it the whole message, or set its option id',
+  );
 }
 
-/** Without raw delivery, SNS moves the attributes into the body. */
-function findIdInSnsBody(body: string): string | undefined {
-  const { Type, MessageAttributes } = Object(
-    body.includes(outboxIdAttribute) && tryParseJson(body),
-  );
+/** Without raw delivery, SNS moves the attributes into the body. The record of a stream has no `body`. */
+function findIdInSnsBody(body = ''): string | undefined {
+  if (!body.includes(outboxIdAttribute)) return undefined;
+  const { Type, MessageAttributes } = Object(tryParseJson(body));
   const id: unknown = MessageAttributes?.[outboxIdAttribute]?.Value;
   return Type === 'Notification' && typeof id === 'string' ? id : undefined;
-}
-
-/** The context has no `done`, because writes to DynamoDB can't be part of the transaction. */
-function createContext<Tx>(context: QueueContext, tx: Tx) {
-  const { signal, remaining, jobs, tables } = context;
-  let hasAsked = false;
-  function retryLater(settings: RetryLaterSettings) {
-    hasAsked = true;
-    return context.retryLater(settings);
-  }
-  // A handler without a backend has none of these three.
-  const withBackend = jobs && { jobs, tables, retryLater };
-  const own = { signal, remaining, context: context.context, ...withBackend, tx };
-  return { own, hasAskedForRetry: () => hasAsked };
 }

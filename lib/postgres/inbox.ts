@@ -1,4 +1,4 @@
-import { Failure, permanent } from '../core/failure.ts';
+import { Failure, permanent, settingFailure } from '../core/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
@@ -32,11 +32,26 @@ export const toSqlKey: (text: string) => string = toMessageGroupId;
 export class Inbox<Tx> {
   readonly #database: Database<Tx>;
   readonly #transactions: Transactions<Tx>;
+  /** The consumer of events that uses each name of the inbox. */
+  readonly #owners = new Map<string, string>();
   #count = 0;
 
   constructor(database: Database<Tx>, transactions: Transactions<Tx>) {
     this.#database = database;
     this.#transactions = transactions;
+  }
+
+  /**
+   * Refuses a name that another consumer of events has used in this process, as happens in a test or under `dev`. Both
+   * get events with the same ids, so the second would skip each as a duplicate.
+   */
+  claimName(name: string, consumer: string): void {
+    const owner = this.#owners.get(name) ?? consumer;
+    this.#owners.set(name, owner);
+    if (owner !== consumer)
+      throw settingFailure(
+        `the consumers "${owner}" and "${consumer}" both pass "${name}" to postgres.handleOnce, so only one of them would process each event. Give each its own name`,
+      );
   }
 
   /**
@@ -51,7 +66,7 @@ export class Inbox<Tx> {
     code: (tx: Tx) => Promise<string | undefined>,
   ): Promise<string | undefined> {
     const database = this.#database;
-    const key = { consumer, id: toSqlKey(id) };
+    const key = { consumer: database.host.keyPrefix + consumer, id: toSqlKey(id) };
     const result = await this.#transactions.run(async (tx) => {
       const timeout = Math.ceil(Math.min(context.remaining() + durations.gracePeriod, maxIdleTime));
       const entered = await database.callIn<Entered>(tx, 'enter', { ...key, generation, timeout });

@@ -45,6 +45,13 @@ export class Transactions<Tx> {
     }
   }
 
+  /** Returns the promise that the user's code gets for a call. Nothing else may await it, or it would look handled. */
+  track<Result>(tx: Tx, call: Promise<Result>): Promise<Result> {
+    const requests = this.#open.get(tx);
+    // In the user's own transaction, only Node.js can report the error of a call that is not awaited.
+    return requests ? requests.add(call) : call.then((result) => result);
+  }
+
   /**
    * Calls an SQL function once `request` is ready, and after all earlier calls in this transaction. So messages keep the
    * order of their calls, however long their schemas take.
@@ -52,21 +59,19 @@ export class Transactions<Tx> {
    * @param method - the subject of an error's message
    */
   call<Result>(tx: Tx, method: string, name: string, request: Promise<object>): Promise<Result> {
+    // It may reject while it waits for its turn, which Node.js would report as unhandled.
     request.catch(() => {});
-    if (Object(tx) !== tx) return Promise.reject(noTransactionFailure(method, String(typeof tx)));
-    const requests = this.#open.get(tx);
-    const earlier = this.#lastCalls.get(tx as object);
-    const result = (async () => {
-      await earlier;
+    if (Object(tx) !== tx) return Promise.reject(noTransactionFailure(method, typeof tx));
+    const earlier = this.#lastCalls.get(tx as object) ?? Promise.resolve();
+    const result = earlier.then(async () => {
       const fields = await request;
       if (name === 'send') this.#noteSend();
-      return requests
+      return this.#open.has(tx)
         ? this.#database.callIn<Result>(tx, name, fields)
         : this.#callInUsersTransaction<Result>(tx, method, name, fields);
-    })();
+    });
     this.#lastCalls.set(tx as object, Promise.allSettled([result]));
-    // `then` makes a promise that nothing has handled, so Node.js reports the error of a call that is not awaited.
-    return requests?.add(result) ?? result.then();
+    return result;
   }
 
   #noteSend(): void {

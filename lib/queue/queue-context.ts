@@ -105,8 +105,15 @@ export function bindCode<Item, Used>(
   async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
     const answers = new AnswerTracker();
     const requests = new Requests();
+    async function finish(returned: unknown): Promise<void> {
+      // A call inside `forEach(async …)` counts as awaited, although the handler hasn't waited for it.
+      await requests.waitForAll();
+      requests.throwDroppedError();
+      answers.requireReturned(returned);
+    }
     const returned = await call({
       ...carryPermissions(permissions),
+      ...{ [finishField]: finish },
       signal: parent.signal,
       remaining: parent.remaining,
       context: parent.context,
@@ -115,10 +122,7 @@ export function bindCode<Item, Used>(
       done: (settings) => answers.track('done({ writes })', done(copyArgument(settings))),
       retryLater: (settings) => answers.track('retryLater(…)', retryLater(settings)),
     });
-    // A call inside `forEach(async …)` counts as awaited, although the handler hasn't waited for it.
-    await requests.waitForAll();
-    requests.throwDroppedError();
-    answers.requireReturned(returned);
+    await finish(returned);
     return returned;
   }
   if (code.handleBatch)
@@ -130,6 +134,16 @@ export function bindCode<Item, Used>(
     handle: async (message, parent) =>
       requireAnswer(await run(parent, (context) => code.handle(toItem(message), context))),
   };
+}
+
+const finishField = Symbol.for('lanekeeper.finish');
+
+/**
+ * Waits for the calls of `jobs` that a handler has not awaited, and checks that it has returned its answers. This happens
+ * after every handler. `postgres.handleOnce` does it before its commit too, since the handler won't run again after that.
+ */
+export async function finishHandler(context: HandlerContext, returned: unknown): Promise<void> {
+  await Object(context)[finishField]?.(returned);
 }
 
 /** Lets `requests` know the calls that change a job. Once the message is deleted, nothing would repeat one that is lost. */

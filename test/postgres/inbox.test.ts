@@ -91,6 +91,59 @@ describe('handleOnce', () => {
     expect(await shop.readEffects()).toEqual([]);
   });
 
+  it('rolls back if a job that it has not awaited can not be submitted', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const mail = defineJob({ name: 'mail', input: z.null(), run: async () => {} });
+    const notes = defineQueue({
+      name: 'notes',
+      schema: Note,
+      uses: [postgres, mail],
+      handle: postgres.handleOnce('notes', async ({ body }, { tx, jobs }) => {
+        await writeEffect(tx, body.text);
+        void jobs.submit(mail, { key: 'a', input: null });
+      }),
+    });
+    await using local = await startLocal({ postgres, jobs: [mail], queues: [notes] });
+    local.faults.outage('dynamodb', minutes(5));
+
+    await shop.send('notes', 'ada', 'a');
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(mail, 'a')).toMatchObject({ status: 'succeeded' });
+    expect(await shop.readEffects()).toEqual(['a']);
+  });
+
+  it("refuses a message's body in place of the message, whose id would hide later messages", async () => {
+    const { postgres } = createShop(adapter);
+    const handle = postgres.handleOnce('notes', async () => {});
+
+    await expect(handle({ id: 'order-7' }, {} as never)).rejects.toMatchObject({
+      code: 'inbox-id-invalid',
+    });
+  });
+
+  it('refuses two consumers with one name, of which only one would process each event', async () => {
+    const { postgres } = createShop(adapter);
+    const pay = defineJob({ name: 'pay', input: z.null(), run: async () => {} });
+    const consumers = ['books', 'mails'].map((name) =>
+      defineConsumer({
+        name,
+        events: pay,
+        uses: [postgres],
+        handle: postgres.handleOnce('books', async () => {}),
+      }),
+    );
+    await using local = await startLocal({ postgres, jobs: [pay], consumers });
+
+    await local.jobs.submit(pay, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(consumers.flatMap((consumer) => local.queue(consumer).deadLetters())).toContainEqual(
+      expect.objectContaining({ reason: expect.stringContaining('both pass "books"') }),
+    );
+  });
+
   it('takes any text as an id, and works in a fifoHandler without a backend', async () => {
     const shop = createShop(adapter);
     const { postgres } = shop;
@@ -168,4 +221,29 @@ it('advanceVersion accepts only a version above all earlier ones of its key', as
   expect(results).toEqual([true, false, false, true]);
   expect(await advance('order 8', 0)).toBe(true);
   await expect(advance('order 8', 1.5)).rejects.toMatchObject({ code: 'version-invalid' });
+});
+
+it('processes the messages, steps and snapshots of a second test, which have the same ids', async () => {
+  const shop = createShop(adapter);
+  const { postgres } = shop;
+  const notes = defineNotes(shop);
+  const book = defineJob({
+    name: 'book',
+    input: z.null(),
+    uses: [postgres],
+    run: (job) =>
+      postgres.step(job, 'book', async (tx) => {
+        if (await postgres.advanceVersion(tx, 'order-7', 1)) await writeEffect(tx, 'step');
+      }),
+  });
+
+  for (const _ of [1, 2]) {
+    await using local = await startLocal({ postgres, queues: [notes], jobs: [book] });
+    await local.queue(notes).send({ text: 'message' }, { group: 'ada' });
+    await local.runUntilIdle();
+    await local.jobs.submit(book, { key: 'a', input: null });
+    await local.runUntilIdle();
+  }
+
+  expect(await shop.readEffects()).toEqual(['message', 'step', 'message', 'step']);
 });

@@ -1,6 +1,7 @@
-import { defineJob, defineQueue, hours, minutes, seconds } from 'lanekeeper';
+import { defineJob, defineQueue, hours, minutes, type Observer, seconds } from 'lanekeeper';
+import { onAws } from 'lanekeeper/aws';
 import { startLocal } from 'lanekeeper/local';
-import { postgresSchema } from 'lanekeeper/postgres';
+import { createPostgres, postgresSchema } from 'lanekeeper/postgres';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
@@ -40,8 +41,11 @@ describe('send', () => {
     expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b', 'c']);
   });
 
-  it('rolls the transaction back if a call that was not awaited fails', async () => {
-    const { postgres, readEffects } = createShop(adapter);
+  it('rolls the transaction back if a call that was not awaited fails, also in a span', async () => {
+    const instrument: Observer['instrument'] = async (_, run) => await run();
+    const backend = { ...onAws(), observe: Object.assign(() => {}, { instrument }) };
+    const postgres = createPostgres({ connect: () => adapter, targets: { audit: Note } }, backend);
+    const { readEffects } = createShop(adapter);
 
     const saving = postgres.transaction(async (tx) => {
       void postgres.send(tx, 'audit', { group: '', body: { text: 'a' } });
@@ -201,6 +205,17 @@ describe('the relay', () => {
     expect(textsOf(sent).indexOf('quiet')).toBeLessThanOrEqual(30);
     const numbers = textsOf(sent.filter(({ group }) => group === 'busy-1')).map(Number);
     expect(numbers).toEqual(Array.from({ length: 600 }, (_, index) => 600 + index));
+  });
+
+  it('ignores the holds of an earlier test, whose clock was ahead', async () => {
+    const shop = createShop(adapter);
+    await db.exec("insert into lanekeeper.holds values ('audit', '', '2026-02-01', 9, 'outage')");
+    await using local = await startLocal({ postgres: shop.postgres });
+
+    await shop.send('audit', 'ada', 'a');
+    await local.clock.advance(seconds(1));
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a']);
   });
 
   it('runs in a container too', async () => {
