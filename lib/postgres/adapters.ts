@@ -207,7 +207,7 @@ function guardTx<Tx, T>(work: (tx: Tx) => Promise<T>): (tx: Tx) => Promise<T> {
       if (!hasEnded) return Reflect.apply(method, tx, args);
       throw permanent(
         'transaction-ended',
-        'tx was used after its transaction had ended. Await every statement before you return',
+        'the transaction of this tx has ended. Await every statement before you return',
       );
     }
     function get(target: object, name: string | symbol): unknown {

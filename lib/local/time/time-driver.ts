@@ -59,7 +59,9 @@ export class TimeDriver {
     this.#database = database;
     this.#clock = clock;
     this.#activity = activity;
-    this.#isBusy = () => isBusy(countFilesAndSockets() > this.#unrelatedResources);
+    // A pool keeps its sockets open. With a database, a new one therefore doesn't show that a handler waits for it.
+    this.#isBusy = () =>
+      isBusy(database === undefined && countFilesAndSockets() > this.#unrelatedResources);
   }
 
   async advance(duration: Duration): Promise<void> {
