@@ -1,4 +1,3 @@
-import type { Context, SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { parseSqsEvent } from '../batch/sqs-messages.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
@@ -88,7 +87,7 @@ function createRelay(database: Database, backend: Backend): SqsHandler {
 }
 
 /** Returns the times of a {@link RelayRun}, and the `end` at which the invocation responds in any case. */
-function planRun(start: Instant, event: SQSEvent, lambdaContext: Context) {
+function planRun(start: Instant, ...[event, lambdaContext]: Parameters<SqsHandler>) {
   // SQS's clock may be ahead of ours.
   const sendTimes = parseSqsEvent(event).map(({ sentAt }) => Math.min(sentAt || start, start));
   const lingerUntil = (Math.max(...sendTimes) + timing.linger) as Instant;
