@@ -23,7 +23,9 @@ export function synthesizeFacts(config: string): Fact[] {
     entries,
     schedulesEntry,
   });
-  lanekeeper.grantSubmit(createFunction(new Construct(stack, 'Submit'), { entry }));
+  const submit = createFunction(new Construct(stack, 'Submit'), { entry });
+  lanekeeper.grantSubmit(submit);
+  if (project.postgres) lanekeeper.grantWake(submit);
   return listCdkFacts(toTemplate(stack).toJSON());
 }
 
@@ -53,6 +55,8 @@ function toSamId(path: string): string {
     )
     .replace(/^(Table|Alarm)s(\w+)/, '$2$1')
     .replace(/^OrdersAlarms(\w+)/, '$1Alarm')
+    .replace(/^Relaypostgres/, 'Postgres')
+    .replace(/^PostgresSchedule$/, 'PostgresRule')
     .replace(/^Events$/, 'EventsTopic')
     .replace(/^CanaryEvents$/, 'CanaryTopic')
     .replace(/^WakeUps$/, 'WakeUpsQueue');

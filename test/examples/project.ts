@@ -32,15 +32,18 @@ export async function buildProject(folder = copyExamples()): Promise<string> {
   return folder;
 }
 
-/** Gives the config two more jobs and a queue, with each setting that has an effect on the deployment. */
+/** Gives the config two more jobs, a queue and PostgreSQL, with each setting that has an effect on the deployment. */
 export function extendConfig(folder: string): void {
   const definitions = `
     import { defineJob, defineQueue, defineTable, hours, minutes } from 'lanekeeper';
+    import { onAws } from 'lanekeeper/aws';
+    import { createPostgres } from 'lanekeeper/postgres';
     import * as z from 'zod';
     import { greet } from './greet.ts';
 
     const item = z.object({ id: z.number() });
     const accounts = defineTable({ name: 'accounts', item, partitionKey: { name: 'id', type: 'number' } });
+    export const postgres = createPostgres({ connect() {}, targets: { sales: item } }, onAws());
     export const invoice = defineJob({
       name: 'invoice',
       input: z.null(),
@@ -53,12 +56,12 @@ export function extendConfig(folder: string): void {
       run: (job) => job.commit('open', [{ put: accounts, item: { id: 7 } }]),
     });
     export const archive = defineJob({ name: 'archive', input: z.null(), timeout: hours(2), runOn: 'container', async run() {} });
-    export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice], async handle() {} });`;
+    export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice, postgres], async handle() {} });`;
   const config = `
     import { audit } from './audit.ts';
     import { greet } from './greet.ts';
-    import { archive, invoice, sales } from './more.ts';
-    export default { jobs: [greet, invoice, archive], queues: [sales], consumers: [audit] };`;
+    import { archive, invoice, postgres, sales } from './more.ts';
+    export default { postgres, jobs: [greet, invoice, archive], queues: [sales], consumers: [audit] };`;
   writeFileSync(join(folder, 'more.ts'), definitions);
   writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
 }

@@ -124,7 +124,10 @@ const converters: Readonly<Record<string, Converter>> = {
   ],
   aws_cloudwatch_event_target: [
     'Events::Rule',
-    (target, { Targets = [] }) => ({ Targets: [...Targets, pick(target, 'arn input')] }),
+    (target, { Targets = [] }) => {
+      const SqsParameters = pickBlock(target.sqs_target, 'message_group_id');
+      return { Targets: [...Targets, { ...pick(target, 'arn input'), SqsParameters }] };
+    },
   ],
   aws_cloudwatch_log_group: ['Logs::LogGroup', (group) => pick(group, 'retention_in_days')],
   aws_cloudwatch_metric_alarm: ['CloudWatch::Alarm', convertAlarm],

@@ -35,7 +35,7 @@ resource "aws_lambda_permission" "this" {
 resource "aws_cloudwatch_event_rule" "queue" {
   for_each = local.scheduled
 
-  name                = "${var.name}-${each.key}"
+  name                = "${var.name}-wake-${each.key}"
   schedule_expression = "rate(${lookup(local.rates, each.value.minutes, "${each.value.minutes} minutes")})"
 }
 
