@@ -11,10 +11,14 @@ import { runCli, spawnCli, splitLines } from '../support/cli.ts';
 describe('help', () => {
   it.each(commands.map(({ name }) => name))('describes the options of %s', async (name) => {
     const { code, stdout, stderr } = await runCli([...name.split(' '), '--help']);
-    const changesDeployment = !/^(init|build|console|dev|doctor)$| (list|show|backlog)$/.test(name);
+    const changesDeployment = !/^(init|build|console|dev|doctor)$| (list|show|backlog|sql)$/.test(
+      name,
+    );
 
     expect(stdout).toMatch(new RegExp(`^lanekeeper ${name}: .+\n\n`));
-    expect(stdout.includes('--json')).toBe(!['init', 'build', 'console'].includes(name));
+    expect(stdout.includes('--json')).toBe(
+      !['init', 'build', 'console', 'postgres sql'].includes(name),
+    );
     expect(stdout.includes('--dry-run')).toBe(changesDeployment);
     expect([code, stderr]).toEqual([0, '']);
   });
