@@ -46,7 +46,7 @@ export async function findRefusedCalls({
   );
 }
 
-export const toRequests = (service: string, names: string, resource: string): AccessRequest[] =>
+const toRequests = (service: string, names: string, resource: string): AccessRequest[] =>
   names.split(' ').map((name) => ({ action: `${service}:${name}`, resource }));
 
 /** What Lambda needs to read a queue ("Configuring a queue to use with Lambda"), and a worker in a container too. */
