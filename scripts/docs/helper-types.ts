@@ -40,6 +40,7 @@ function addHelperTypes(context: Context): void {
   // A helper type can mention further ones.
   for (let count = -1; count < added.size; ) {
     count = added.size;
+    removeInternals(project);
     for (const reference of listBrokenReferences(project)) {
       const symbol = findSymbol(program, reference);
       if (symbol === undefined || added.has(symbol)) continue;
@@ -48,6 +49,12 @@ function addHelperTypes(context: Context): void {
     }
   }
   context.setActiveProgram(undefined);
+}
+
+/** TypeDoc has done this before we added the helper types, which can have internal fields too. */
+function removeInternals(project: ProjectReflection): void {
+  for (const reflection of Object.values(project.reflections))
+    if (reflection.comment?.hasModifier('@internal')) project.removeReflection(reflection);
 }
 
 function listBrokenReferences(project: ProjectReflection): readonly ReferenceType[] {
