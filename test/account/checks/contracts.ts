@@ -66,8 +66,7 @@ function useSuites(
   const files = names.map((name) => `test/aws/${name}.test.ts`);
   return {
     method: `Runs the suites in ${files.map((file) => `\`${file}\``).join(' and ')}`,
-    // An emulator that is busy with the other checks would let some of a suite's parallel writes time out.
-    ...(isOnEmulator() && pattern.includes('DynamoDB') && { phase: 'last' }),
+    ...(mustRunAlone(pattern) && { phase: 'last' }),
     async check(context) {
       const report = await runVitest(context, files, pattern);
       const tests = report.testResults
@@ -87,6 +86,12 @@ function useSuites(
       return `All ${tests.length} tests pass.`;
     },
   };
+}
+
+/** Beside the other checks, requests time out: any on LocalStack, and DynamoDB's many parallel writes on either emulator. */
+function mustRunAlone(pattern: string): boolean {
+  const isSlow = process.env['LANEKEEPER_EMULATOR'] === 'localstack';
+  return isSlow || (isOnEmulator() && pattern.includes('DynamoDB'));
 }
 
 async function runVitest({ name, signal }: Context, files: readonly string[], pattern: string) {
