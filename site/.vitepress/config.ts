@@ -3,7 +3,7 @@ import { slug } from 'github-slugger';
 import { defineConfig, type MarkdownRenderer } from 'vitepress';
 import manifest from '../../package.json' with { type: 'json' };
 import { findGitHubRepository } from '../../scripts/release/problems.ts';
-import { accessibleSearch } from './accessible-search.ts';
+import { accessibleTheme } from './accessible-theme.ts';
 import { linkToRepository } from './repository-links.ts';
 import { buildApiSidebar, buildSidebar } from './sidebar.ts';
 
@@ -57,7 +57,7 @@ export default defineConfig({
     // The search index is one large chunk, which loads only when the search opens.
     build: { chunkSizeWarningLimit: 2_000 },
     plugins: [
-      accessibleSearch,
+      accessibleTheme,
       {
         // Vite would look for Vue above docs/. Node finds it in this folder when it renders the pages.
         name: 'external-vue',
