@@ -2,8 +2,11 @@
 
 import {
   Annotations,
+  Aws,
+  CfnRule,
   CustomResource,
   Duration,
+  Fn,
   aws_lambda as lambda,
   type aws_lambda_nodejs as nodejs,
   type aws_sns as sns,
@@ -11,6 +14,7 @@ import {
 import type { Construct } from 'constructs';
 import {
   type Emulator,
+  emulatorAccount,
   emulators,
   hasCustomEndpoint,
   readEmulator,
@@ -41,7 +45,19 @@ export function adaptToEmulator<Props extends MonitoringProps>(
   Annotations.of(scope).addInfo(
     `Built for ${emulator}, without monitoring (alarms, metrics, the dashboard and the default canary) and without the function that empties the bucket. Its functions include the AWS SDK. ${differences[emulator]}.`,
   );
+  keepOffAws(scope, emulator);
   return { ...props, monitoring: false, alarmTopic: undefined, dashboard: undefined };
+}
+
+/**
+ * The template can reach AWS although `AWS_ENDPOINT_URL` was set, for example by a later `cdk deploy --app cdk.out`.
+ * It would delete the alarms there, so a rule makes CloudFormation refuse it.
+ */
+function keepOffAws(scope: Construct, emulator: Emulator): void {
+  new CfnRule(scope, 'OnlyOnEmulator').addAssertion(
+    Fn.conditionEquals(Aws.ACCOUNT_ID, emulatorAccount),
+    `This template was built for ${emulator} and has no alarms, so only the account ${emulatorAccount} takes it. For AWS, synthesize it again without LANEKEEPER_EMULATOR`,
+  );
 }
 
 /** The relay and the doctor load these. The others are needed only for monitoring, an event bus or the command line. */

@@ -69,6 +69,14 @@ describe('a stack for an emulator', () => {
     expect(() => createLanekeeper()).toThrow(/but AWS_ENDPOINT_URL is not set/);
   });
 
+  it("has a rule by which CloudFormation refuses it outside the emulator's account", () => {
+    setVariables('localstack');
+
+    const { Rules } = toTemplate(Stack.of(createLanekeeper())).toJSON();
+
+    expect(JSON.stringify(Rules)).toContain('[{"Ref":"AWS::AccountId"},"000000000000"]');
+  });
+
   it('is refused for an unknown emulator', () => {
     setVariables('true');
 
