@@ -8,7 +8,7 @@ export async function setup(): Promise<(() => Promise<void>) | undefined> {
   process.env['AWS_ACCESS_KEY_ID'] ??= 'test';
   process.env['AWS_SECRET_ACCESS_KEY'] ??= 'test';
   process.env['AWS_REGION'] ??= 'us-east-1';
-  if (process.env['AWS_ENDPOINT_URL'] !== undefined) return undefined;
+  if (process.env['AWS_ENDPOINT_URL']) return undefined;
 
   const emulator = await startMiniStack();
   process.env['AWS_ENDPOINT_URL'] = emulator.endpoint;

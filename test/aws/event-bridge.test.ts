@@ -25,14 +25,14 @@ async function createBusWithQueue() {
   const name = uniqueName();
   const { EventBusArn = '' } = await events.send(new CreateEventBusCommand({ Name: name }));
   const url = await createStandardQueue();
-  await allowService('events.amazonaws.com', url);
-  await events.send(
+  const { RuleArn = '' } = await events.send(
     new PutRuleCommand({
       Name: name,
       EventBusName: name,
       EventPattern: JSON.stringify({ 'detail-type': [{ prefix: 'export.' }] }),
     }),
   );
+  await allowService('events.amazonaws.com', RuleArn, url);
   await events.send(
     new PutTargetsCommand({
       Rule: name,

@@ -29,7 +29,7 @@ async function createTopicWithQueue() {
     }),
   );
   const url = await createFifoQueue();
-  await allowService('sns.amazonaws.com', url);
+  await allowService('sns.amazonaws.com', TopicArn, url);
   await sns.send(
     new SubscribeCommand({
       TopicArn,

@@ -15,9 +15,15 @@ const sqs = new SQSClient({});
 /** A new queue can't be used before this (API reference, CreateQueue). */
 const readyAfter = seconds(1);
 
-/** `npm run test:aws` sets the prefix, and later deletes all that has it. */
-export const uniqueName = (): string =>
-  `${process.env['TEST_RESOURCE_PREFIX'] ?? 'lanekeeper'}-${process.pid}-${performance.now().toFixed(3).replace('.', '-')}`;
+/** `npm run test:aws` sets the prefix, and later deletes all that has it. No other test may create anything on AWS. */
+export function uniqueName(): string {
+  const { TEST_RESOURCE_PREFIX: prefix, AWS_ENDPOINT_URL } = process.env;
+  if (!prefix && !AWS_ENDPOINT_URL)
+    throw new Error(
+      'AWS_ENDPOINT_URL is not set, so this test would leave resources in your AWS account. Set it to an emulator, or run: npm run test:aws',
+    );
+  return `${prefix || 'lanekeeper'}-${process.pid}-${performance.now().toFixed(3).replace('.', '-')}`;
+}
 
 /** Returns the URL of the new queue. */
 export async function createFifoQueue(
@@ -63,8 +69,12 @@ export async function countMessages(QueueUrl: string): Promise<number> {
   return Number(Attributes?.[visible]) + Number(Attributes?.[hidden]);
 }
 
-/** Lets a service send to a queue. */
-export async function allowService(Service: string, QueueUrl: string): Promise<void> {
+/** Lets a topic or a rule send to a queue. Without the condition, those of every other account could too. */
+export async function allowService(
+  Service: string,
+  sourceArn: string,
+  QueueUrl: string,
+): Promise<void> {
   const Policy = JSON.stringify({
     Version: '2012-10-17',
     Statement: [
@@ -73,6 +83,7 @@ export async function allowService(Service: string, QueueUrl: string): Promise<v
         Principal: { Service },
         Action: 'sqs:SendMessage',
         Resource: await readQueueArn(QueueUrl),
+        Condition: { ArnEquals: { 'aws:SourceArn': sourceArn } },
       },
     ],
   });
