@@ -1,13 +1,14 @@
 import { beforeAll, describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { seconds } from '../../lib/index.ts';
+import { isContentionFailure } from '../../lib/ports/store.ts';
 import { bucketContract } from '../contract/bucket.contract.ts';
 import { limitsContract } from '../contract/limits.contract.ts';
 import { projectionContract } from '../contract/projection.contract.ts';
 import { queryContract } from '../contract/query.contract.ts';
 import { randomContract } from '../contract/random.contract.ts';
 import { storeContract } from '../contract/store.contract.ts';
-import { pauseOnAws } from './support/real-aws.ts';
+import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
 /** MiniStack 1.5.33 fails these cases (see docs/contributing/emulators.md). Without Docker, LocalStack uses it for DynamoDB. */
@@ -32,6 +33,13 @@ describe('the adapters of lanekeeper/aws', () => {
       if (request.index !== undefined) await pauseOnAws(seconds(2));
       yield* query(table, request);
     };
+    // On AWS, twenty transactions on one row conflict, and some may use up their sends. A caller then tries again.
+    const commit = store.commit.bind(store);
+    store.commit = (writes, scope) =>
+      commit(writes, scope).catch((error) => {
+        if (endpoint || !isContentionFailure(error)) throw error;
+        return commit(writes, scope);
+      });
   });
 
   storeContract('DynamoDB', async () => ({ store: resources.backend.store, prefix: 'store' }));
