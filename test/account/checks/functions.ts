@@ -52,6 +52,7 @@ export const functions: readonly Assumption[] = [
     async check(context) {
       const [key = ''] = await submitGroup(context, fragile, 'hang', ['hang']);
       const { generation } = await waitForSuccess(context, fragile, key);
+      assert.ok(generation > 1, 'The attempt that blocked its thread has finished the job.');
       const row = await context.backend.store.read(log.name, { id: 'hang-survived' });
       assert.ok(row === undefined, 'The code went on after the timeout.');
       return `The row is absent, and attempt ${generation} finished the job.`;

@@ -6,9 +6,10 @@ import {
   SendMessageCommand,
 } from '@aws-sdk/client-sqs';
 import { targets } from '../../../lib/core/resources.ts';
+import { minutes } from '../../../lib/index.ts';
 import { createFifoQueue, readQueueArn, waitForMessages } from '../../aws/support/queues.ts';
 import { type Behaviour, log } from '../app/definitions.ts';
-import { type Assumption, NotChecked, waitFor } from '../assumption.ts';
+import { type Assumption, formatSeconds, NotChecked, waitFor } from '../assumption.ts';
 import { isOnEmulator } from '../clients.ts';
 import { type Context, expectLog, runCli } from '../context.ts';
 
@@ -111,13 +112,17 @@ export const queues: readonly Assumption[] = [
     async check(context) {
       if (isOnEmulator()) throw new NotChecked('It takes over 5 minutes, so it runs only on AWS.');
       const url = await createFifoQueue();
+      const start = Date.now();
       await send(context, url, 'same');
       assert.equal((await waitForMessages(url, 1)).length, 1, 'The message was not delivered.');
-      for (let waited = 30; waited <= 420; waited += 30) {
+      while (Date.now() - start < minutes(7)) {
         await sleep(30_000, undefined, { signal: context.signal });
         await send(context, url, 'same');
-        if ((await waitForMessages(url, 0)).length > 0)
-          return `The copy after about ${waited} s was delivered.`;
+        const waited = Date.now() - start;
+        if ((await waitForMessages(url, 0)).length === 0) continue;
+        const observed = `The copy after ${formatSeconds(waited)} was delivered.`;
+        assert.ok(waited >= minutes(5), observed);
+        return observed;
       }
       assert.fail('SQS still drops the copies after 7 minutes.');
     },
