@@ -10,11 +10,11 @@ const accountId = '123456789012';
 const denial = `User: arn:aws:sts::${accountId}:assumed-role/dev/ada@example.com is not authorized to perform: dynamodb:ListTables`;
 
 /** Stands for an account in which the person may ask who they are and for the quota, and nothing else. */
-function startAccount({ quota = 1_000, isBootstrapped = true }) {
+function startAccount({ id = accountId, quota = 1_000, isBootstrapped = true }) {
   return startStubEndpoint((body, { url, method }): StubResponse => {
     if (body.includes('GetCallerIdentity'))
       return {
-        body: `<GetCallerIdentityResponse><GetCallerIdentityResult><Account>${accountId}</Account></GetCallerIdentityResult></GetCallerIdentityResponse>`,
+        body: `<GetCallerIdentityResponse><GetCallerIdentityResult><Account>${id}</Account></GetCallerIdentityResult></GetCallerIdentityResponse>`,
       };
     if (url?.includes('account-settings'))
       return { body: JSON.stringify({ AccountLimit: { UnreservedConcurrentExecutions: quota } }) };
@@ -62,6 +62,20 @@ describe('npm run test:aws', () => {
     expect(stderr.split('\n')).toEqual([expect.stringMatching(sentence), '']);
   });
 
+  it('does not take an emulator for AWS', async () => {
+    await using account = await startAccount({ id: '000000000000' });
+    const env = {
+      CI: undefined,
+      LANEKEEPER_EMULATOR: undefined,
+      AWS_ENDPOINT_URL: undefined,
+      AWS_ENDPOINT_URL_STS: account.url,
+    };
+
+    const { stderr } = await startScript({ endpoint: account.url, env }).ended;
+
+    expect(stderr).toContain("is an emulator's, but the report would say AWS");
+  });
+
   it('lists what it may have left if it loses its rights', async () => {
     await using account = await startAccount({});
     const args = ['clean', 'lanekeeper-test-0a1b2c'];
@@ -69,6 +83,7 @@ describe('npm run test:aws', () => {
     const { code, stdout } = await startScript({ endpoint: account.url, args }).ended;
 
     expect(code).toBe(1);
+    expect(stdout).toContain(`in the account ${accountId}, region us-east-1`);
     expect(stdout).toMatch(
       /could not be deleted.*\n\n- stack lanekeeper-test-0a1b2c .*\n- anything whose name/s,
     );
@@ -94,13 +109,16 @@ describe('the report', () => {
       duration: 0,
       results: [await judgeError(new Error(denial))],
       errors: [],
-      errorLines: [`https://sqs.eu-west-1.amazonaws.com/${accountId}/orders`],
+      errorLines: [
+        `https://sqs.eu-west-1.amazonaws.com/${accountId}/orders`,
+        'arn:aws:organizations::210987654321:policy/o-a1b2c3d4e5/service_control_policy/p-1',
+      ],
       left: [],
     });
 
     expect(report).toMatch(
       /## Failed\n\nNone\.\n\n## The script's own errors\n\n.*\n.*dynamodb:ListTables/,
     );
-    expect(report).not.toMatch(/123456789012|ada@/);
+    expect(report).not.toMatch(/123456789012|ada@|210987654321|o-a1b2/);
   });
 });

@@ -10,7 +10,7 @@ import { cleanUp, runNamePattern } from './clean-up.ts';
 import { createClients, formatError, isOnEmulator } from './clients.ts';
 import { connect } from './context.ts';
 import { readErrorLines } from './logs.ts';
-import { type Account, checkEnvironment, inspectAccount } from './preflight.ts';
+import { type Account, checkEnvironment, inspectAccount, readIdentity } from './preflight.ts';
 import { formatCounts, formatLeftovers, formatReport } from './report.ts';
 import { deployStack, type Run } from './stack.ts';
 
@@ -26,7 +26,9 @@ async function runCommand(args: readonly string[]): Promise<number> {
   const clients = createClients();
   const [command, given = ''] = args;
   if (command === 'clean' && runNamePattern.test(given)) {
-    console.log(`Deleting all that is left of ${given}.`);
+    // In another account or region there is nothing to find, which would look like success.
+    const { id, region } = await readIdentity(clients);
+    console.log(`Deleting all that is left of ${given} in the account ${id}, region ${region}.`);
     const left = await cleanUp(clients, given);
     console.log(formatLeftovers(given, left));
     return left.length === 0 ? 0 : 1;
@@ -41,7 +43,7 @@ async function runCommand(args: readonly string[]): Promise<number> {
   if (!(await askToStart(name, account))) throw new Error('Nothing was created.');
   // The fixtures of test/aws put this in front of each name, so that the clean-up finds their resources.
   process.env['TEST_RESOURCE_PREFIX'] = name;
-  return runTest({ name, clients, signal: catchInterruptions(name) }, account);
+  return runTest({ name, account, clients, signal: catchInterruptions(name) });
 }
 
 async function askToStart(name: string, { id, region, concurrency }: Account): Promise<boolean> {
@@ -70,11 +72,14 @@ function catchInterruptions(name: string): AbortSignal {
   process.stdout.on('error', () => controller.abort());
   for (const event of ['uncaughtException', 'unhandledRejection'])
     process.on(event, (error) => controller.abort(new Error(formatError(error), { cause: event })));
-  console.log(`If this process is killed, run: npm run test:aws -- clean ${name}`);
+  console.log(
+    `If this process is killed, run in the same account and region: npm run test:aws -- clean ${name}`,
+  );
   return controller.signal;
 }
 
-async function runTest(run: Run, account: Account): Promise<number> {
+async function runTest(run: Run): Promise<number> {
+  const { account } = run;
   const startedAt = Date.now();
   const results: Result[] = [];
   const errors: string[] = [];

@@ -2,6 +2,7 @@ import { GetAccountSettingsCommand } from '@aws-sdk/client-lambda';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import { explainAccessError } from '../../lib/aws/doctor/access-errors.ts';
+import { emulatorAccount } from '../../lib/aws/emulator/emulators.ts';
 import { getErrorName } from '../../lib/aws/errors.ts';
 import { listLeftovers } from './clean-up.ts';
 import { type Clients, explainDenial, formatError, isDenial, isOnEmulator } from './clients.ts';
@@ -31,8 +32,12 @@ export function checkEnvironment(): void {
 
 /** Only reads. @throws Error with a sentence for the person, if the test can't run in this account */
 export async function inspectAccount(clients: Clients, stack: string): Promise<Account> {
-  const { Account: id = '' } = await explain(clients.sts.send(new GetCallerIdentityCommand({})));
-  const region = await clients.sts.config.region();
+  const { id, region } = await readIdentity(clients);
+  // A profile's `endpoint_url` can name an emulator too.
+  if (id === emulatorAccount && !isOnEmulator())
+    throw new Error(
+      `The account ${id} is an emulator's, but the report would say AWS. Use another profile, or set AWS_ENDPOINT_URL and LANEKEEPER_EMULATOR.`,
+    );
 
   const { AccountLimit } = await explain(clients.lambda.send(new GetAccountSettingsCommand({})));
   const concurrency = AccountLimit?.UnreservedConcurrentExecutions ?? 0;
@@ -43,12 +48,18 @@ export async function inspectAccount(clients: Clients, stack: string): Promise<A
 
   if (!(await explain(hasBucket(clients, `cdk-hnb659fds-assets-${id}-${region}`))))
     throw new Error(
-      `CDK is not set up in ${region}. Run this once: npx cdk bootstrap aws://${id}/${region}`,
+      `CDK is not set up in ${region} with its default qualifier. If the region has no stack CDKToolkit, create one, which stays after the test: npx cdk bootstrap aws://${id}/${region}`,
     );
 
   // The test must not start if it couldn't look for its leftovers.
   await explain(listLeftovers(clients, stack));
   return { id, region, concurrency };
+}
+
+/** @throws Error with a sentence for the person, if there are no valid credentials or no region */
+export async function readIdentity({ sts }: Clients): Promise<Pick<Account, 'id' | 'region'>> {
+  const { Account: id = '' } = await explain(sts.send(new GetCallerIdentityCommand({})));
+  return { id, region: await sts.config.region() };
 }
 
 async function hasBucket({ s3 }: Clients, Bucket: string): Promise<boolean> {

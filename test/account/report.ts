@@ -77,17 +77,18 @@ export function formatLeftovers(name: string, left: readonly string[]): string {
 If the stack was deployed, these stay for a while:
 
 - its KMS key, which AWS deletes after 7 days, and doesn't charge for meanwhile
+- a backup of each of its tables, which DynamoDB keeps for 35 days at no cost
 - the functions' code and the template in CDK's own bucket, a few MB, until you run \`cdk gc\`
 - its metrics, which can't be deleted, and cost nothing without new data
 `;
 }
 
-/** AWS's errors name the caller, whose session is often named after an email address. */
+/** AWS's errors name the caller, whose session is often named after an email address, and the organization whose policy refused. */
 function redact(text: string, { id }: Account): string {
   return text
     .replaceAll(/\b(assumed-role|federated-user|user)\/[^\s"')]+/g, '$1/NAME')
     .replaceAll(id, 'ACCOUNT')
-    .replaceAll(/(?<=:)\d{12}(?=:)|\bA[KS]IA[A-Z0-9]{16}\b/g, 'ID')
+    .replaceAll(/(?<=:)\d{12}(?=:)|\bA[KS]IA[A-Z0-9]{16}\b|(?<=\/)o-[a-z0-9]{10,32}(?=\/)/g, 'ID')
     .replaceAll(process.cwd(), '.')
     .replaceAll(`${homedir()}/`, '~/');
 }

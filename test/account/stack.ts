@@ -8,6 +8,7 @@ import {
   type Stack,
 } from '@aws-sdk/client-cloudformation';
 import { type Clients, formatError, isDenial } from './clients.ts';
+import type { Account } from './preflight.ts';
 import { runNode, takeLastLines } from './process.ts';
 
 /** What app/app.ts tells the checks, besides the output of the construct. */
@@ -19,6 +20,7 @@ export type Outputs = Readonly<
 export interface Run {
   /** The name of the stack. That of every other resource of the run starts with it. */
   readonly name: string;
+  readonly account: Account;
   readonly clients: Clients;
   /** Fires at Ctrl-C. */
   readonly signal: AbortSignal;
@@ -29,16 +31,21 @@ export interface Run {
  * @throws AssertionError if CloudFormation refuses a resource, and Error if the cause lies elsewhere
  */
 export async function deployStack(run: Run, release: string): Promise<void> {
+  const { id, region } = run.account;
   const folder = mkdtempSync(join(tmpdir(), `${run.name}-`));
   const app = `"${process.execPath}" --conditions=lanekeeper-source test/account/app/app.ts`;
   const args = [
     ...['node_modules/aws-cdk/bin/cdk', 'deploy', '--app', app, '--output', folder],
     ...['--context', `name=${run.name}`, '--context', `release=${release}`],
+    ...['--context', `account=${id}`, '--context', `region=${region}`],
     ...['--require-approval', 'never', '--no-notices', '--no-version-reporting'],
   ];
   // The SDK for JavaScript and the CDK CLI don't look for the region in the same places.
-  const AWS_REGION = await run.clients.sts.config.region();
-  const env = { AWS_REGION, CDK_DISABLE_CLI_TELEMETRY: 'true', CDK_DISABLE_VERSION_CHECK: 'true' };
+  const env = {
+    AWS_REGION: region,
+    CDK_DISABLE_CLI_TELEMETRY: 'true',
+    CDK_DISABLE_VERSION_CHECK: 'true',
+  };
   const { succeeded, output } = await runNode(args, { signal: run.signal, env }).finally(() =>
     rmSync(folder, { recursive: true, force: true }),
   );
@@ -65,7 +72,7 @@ async function findFirstFailure(run: Run): Promise<string | undefined> {
 export async function describeStack({
   clients,
   name,
-}: Omit<Run, 'signal'>): Promise<Stack | undefined> {
+}: Pick<Run, 'clients' | 'name'>): Promise<Stack | undefined> {
   try {
     const command = new DescribeStacksCommand({ StackName: name });
     const { Stacks = [] } = await clients.cloudFormation.send(command);

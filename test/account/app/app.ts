@@ -1,4 +1,4 @@
-// The throwaway stack. The context has its `name`, and the `release` of its code.
+// The throwaway stack. The context has its `name`, its `account` and `region`, and the `release` of its code.
 
 import { join } from 'node:path';
 import {
@@ -19,7 +19,10 @@ import { createAlarms, defineParkingAlarm } from '../../../lib/infra/monitoring/
 import type { Outputs } from '../stack.ts';
 
 const app = new App();
-const stack = new Stack(app, app.node.getContext('name'));
+// With both AWS_PROFILE and AWS_ACCESS_KEY_ID, the SDK takes the profile and the CDK CLI the key. The stack must go only
+// to the account that the person has agreed to, where the clean-up looks for it.
+const env = { account: app.node.getContext('account'), region: app.node.getContext('region') };
+const stack = new Stack(app, app.node.getContext('name'), { env });
 const removalPolicy = RemovalPolicy.DESTROY;
 
 const key = new kms.Key(stack, 'AlarmKey', { removalPolicy, pendingWindow: Duration.days(7) });
