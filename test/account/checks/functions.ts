@@ -35,7 +35,8 @@ export const functions: readonly Assumption[] = [
     claim: 'AWS describes the deployed resources as the doctor expects',
     source: 'The API references of the services',
     code: 'lib/aws/doctor/doctor.ts',
-    method: 'Runs `lanekeeper doctor` on the new stack, which must find no error',
+    method:
+      'Runs `lanekeeper doctor` on the new stack, which must find no error. It warns of the loop detection that **early-sends** needs',
     phase: 'first',
     async check(context) {
       const lines = (await outlast(context.signal, () => runCli(context, 'doctor'))).split('\n');

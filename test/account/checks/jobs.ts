@@ -105,7 +105,8 @@ export const jobs: readonly Assumption[] = [
     claim: 'With `RecursiveLoop: Allow`, Lambda lets each job of a busy group start the next',
     source: loopDetection,
     code: 'lib/plan/plan.ts',
-    method: 'Runs 100 jobs of one group, and reports the time of a hand-over',
+    method:
+      'Runs 100 jobs of one group, and reports the time of a hand-over. If **early-sends** passes, this would pass without the setting too',
     check: (context) => runChain(context, task),
   },
   {
