@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
-import { addDuration, seconds } from '../core/time.ts';
+import { addDuration, elapsed, type Instant, max, seconds } from '../core/time.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import type { Host } from '../postgres/database.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
@@ -27,7 +27,9 @@ export class LocalPostgres implements DatabaseWatch {
   #lastProgress = 0;
   /** Why the outbox may have rows. It is `undefined` once the relay has found it empty. */
   #backlog: string | undefined;
-  #isScheduled = false;
+  /** Since when the relay has met nothing but rows that their target refuses. */
+  #refusedSince: Instant | undefined;
+  #nextRun: Instant | undefined;
 
   constructor(parts: LocalParts, postgres: PostgresDefinition) {
     const database = postgres['~database'];
@@ -104,25 +106,38 @@ export class LocalPostgres implements DatabaseWatch {
   }
 
   #observe(event: TelemetryEvent): void {
-    if (event.kind === 'outbox-held' || event.kind === 'outbox-relay-failed')
-      this.#noteBacklog(
-        `the relay last failed with ${event.failure.code}: ${event.failure.message}`,
-      );
+    if (event.kind === 'outbox-held' || event.kind === 'outbox-relay-failed') {
+      const { code, message } = event.failure;
+      const refusedSince = code === 'refused' ? (this.#refusedSince ?? event.at) : undefined;
+      this.#noteBacklog(`the relay last failed with ${code}: ${message}`, refusedSince);
+    }
     if (event.kind !== 'outbox-measured') return;
     if (event.oldest === 0) this.#backlog = undefined;
-    else this.#noteBacklog(this.#backlog ?? 'it has held rows');
+    else this.#noteBacklog(this.#backlog ?? 'it has held rows', this.#refusedSince);
   }
 
-  /** The schedule runs only while the outbox may have rows, so that days without any pass at no cost. */
-  #noteBacklog(reason: string): void {
+  /**
+   * The schedule runs only while the outbox may have rows, so that days without any pass at no cost.
+   *
+   * A refused row usually stays for the rest of its test, and a day of runs takes 30,000 real statements. So while
+   * nothing else happens, the pause between two runs doubles.
+   */
+  #noteBacklog(reason: string, refusedSince?: Instant): void {
     this.#backlog = reason;
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#alarms.add(addDuration(this.#parts.clock.now(), this.#postgres.interval), () => {
-      this.#isScheduled = false;
+    this.#refusedSince = refusedSince;
+    const now = this.#parts.clock.now();
+    const nextRun = addDuration(
+      now,
+      max(this.#postgres.interval, elapsed(refusedSince ?? now, now)),
+    );
+    if (this.#nextRun !== undefined && this.#nextRun <= nextRun) return;
+    this.#nextRun = nextRun;
+    this.#alarms.add(nextRun, () => {
+      if (this.#nextRun !== nextRun) return;
+      this.#nextRun = undefined;
       // The relay may have found the outbox empty only because the transaction of a send was still open.
       this.wakeRelay();
-      if (this.#backlog !== undefined) this.#noteBacklog(this.#backlog);
+      if (this.#backlog !== undefined) this.#noteBacklog(this.#backlog, this.#refusedSince);
     });
   }
 }

@@ -33,12 +33,24 @@ export interface LocalQueue<In = unknown> {
   release(group: string, request?: Partial<ReleaseRequest>): Promise<void>;
 }
 
-/** Returns the messages that wait where a target of `createPostgres` leads. @throws Failure `target-unknown` */
-export function listSentMessages({ sendTargets }: LocalParts, target: string) {
+/** Returns the messages that wait where a target of `createPostgres` leads. */
+export function listSentMessages(
+  { sendTargets, queueWorkers, settings }: LocalParts,
+  target: string,
+) {
   const queue = sendTargets.get(targets.outbox(target));
-  if (queue instanceof MemoryQueue)
-    return queue.messages().map(({ group, body }) => ({ group, body: JSON.parse(body) as Json }));
-  throw permanent('target-unknown', `the postgres of startLocal has no target "${target}"`);
+  if (!(queue instanceof MemoryQueue))
+    throw permanent(
+      'target-unknown',
+      `the postgres of startLocal has no target "${target}". Its targets are: ${settings.postgres?.targets.join(', ') || 'none'}`,
+    );
+  // An empty list would let a test pass that expects that nothing was sent.
+  if ([...queueWorkers.values()].some((worker) => worker.queue === queue))
+    throw permanent(
+      'target-handled',
+      `sentTo can't list the messages of "${target}", because its handler takes them. Check what the handler did, or leave its queue out of startLocal`,
+    );
+  return queue.messages().map(({ group, body }) => ({ group, body: JSON.parse(body) as Json }));
 }
 
 export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | string): LocalQueue {

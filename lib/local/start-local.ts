@@ -105,7 +105,7 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
   queue<In = unknown>(queue: Queue<In> | Consumer | Queues): LocalQueue<In>;
   /**
    * Returns the messages that the relay has sent to a target of `createPostgres` that has no handler here, oldest first.
-   * @throws Failure `target-unknown`
+   * @throws Failure `target-unknown`, or `target-handled` if it has a handler
    */
   sentTo(target: string): readonly { readonly group: string; readonly body: Json }[];
   /**

@@ -79,6 +79,35 @@ describe('submit', () => {
     expect(local.telemetry('outbox-measured').at(-1)?.holds).toBe(1);
   });
 
+  it('lets days pass with few runs of the relay although a job is refused, and still sends other rows in time', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const input = { customer: 'ada', text: 'refused' };
+    const forgetful = defineJob({
+      name: 'forgetful',
+      input: z.null(),
+      async run(job): Promise<number> {
+        await job.sleep('first', hours(20));
+        const message = { group: 'bob', body: { text: 'a' } };
+        await job.step('send', async () => {
+          await adapter.transaction((tx) => postgres.send(tx, 'audit', message));
+        });
+        await job.sleep('second', minutes(2));
+        return local.sentTo('audit').length;
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [forgetful] });
+    const unlisted = defineGrouped('unlisted', shop);
+    await postgres.transaction((tx) => postgres.submit(tx, unlisted, { key: 'a', input }));
+    await local.jobs.submit(forgetful, { key: 'a', input: null });
+
+    await local.clock.advance(days(1));
+
+    expect(await local.runUntilIdle()).toMatchObject({ kind: 'stuck' });
+    expect(await local.jobs.get(forgetful, 'a')).toMatchObject({ output: 1 });
+    expect(local.telemetry('outbox-measured').length).toBeLessThan(50);
+  });
+
   it('holds a job that is not deployed yet, and says so', async () => {
     const shop = createShop(adapter);
     const { postgres } = shop;

@@ -83,6 +83,14 @@ describe('send', () => {
   });
 });
 
+it('sentTo refuses a misspelt target, and one whose handler takes the messages', async () => {
+  const shop = createShop(adapter);
+  await using local = await startLocal({ postgres: shop.postgres, queues: [defineNotes(shop)] });
+
+  expect(() => local.sentTo('audits')).toThrow(/no target "audits". Its targets are: .*audit/);
+  expect(() => local.sentTo('notes')).toThrow('leave its queue out of startLocal');
+});
+
 describe('the relay', () => {
   it('is woken by a commit, and then leaves the database alone until the next one', async () => {
     let statements = 0;
