@@ -90,6 +90,18 @@ export class QueueReporter {
     this.#report(message, event, outcome);
   }
 
+  /** Reports what keeps the relay of PostgreSQL from sending. */
+  observeRelay(event: TelemetryEvent): void {
+    const name = this.#name;
+    if (event.kind === 'outbox-relay-failed')
+      this.#emit({ kind: 'invocation-failed', name, reason: formatFailure(event.failure) });
+    else if (event.kind === 'outbox-held') {
+      const subject = `row ${event.row} for ${event.target}`;
+      const outcome = 'is held, and its group waits';
+      this.#emit({ kind: 'outcome', name, subject, outcome, reason: event.failure.message });
+    } else consoleObserver(event);
+  }
+
   #report(message: RunningMessage, event: TelemetryEvent, outcome: string): void {
     if (event.kind === 'job-waiting' && event.reason === 'retry' && message.isInterrupted()) {
       this.#emit({ kind: 'handed-back', name: this.#name });

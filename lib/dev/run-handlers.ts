@@ -14,7 +14,6 @@ import type { CatalogQueue } from '../operations/source.ts';
 import type { Receiver } from '../ports/receiver.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
 import { Waker } from '../postgres/waker.ts';
-import { consoleObserver } from '../telemetry/log-lines.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
@@ -86,10 +85,12 @@ function prepareHandler(
   queue: CatalogQueue,
   { arn, deadLetters }: QueueAddress,
 ): Omit<WorkerQueue, 'receiver'> {
-  // The relay gets no reporter, because a line for each wake-up would only be in the way.
-  if (queue.target === targets.postgres && config.postgres)
-    return { handler: postgresRelayHandler(config.postgres, onAws({ observe: consoleObserver })) };
   const reporter = new QueueReporter(queueNameFromArn(arn), emit);
+  if (queue.target === targets.postgres && config.postgres) {
+    const backend = onAws({ observe: (event) => reporter.observeRelay(event) });
+    // This handler is not wrapped, because a line for each wake-up would only be in the way.
+    return { handler: postgresRelayHandler(config.postgres, backend) };
+  }
   const ownTargets = deadLetters === undefined ? {} : { [targets.deadLetters]: deadLetters };
   const backend = onAws({
     targets: { ...resources.targets, ...ownTargets },

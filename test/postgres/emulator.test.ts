@@ -164,6 +164,7 @@ describe('lanekeeper dev', () => {
     await shop.placeOrder('order-2', 'order-1');
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.holds')) > 0);
 
+    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs is held.*: job-key-conflict/);
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({
       database: shop.name,
