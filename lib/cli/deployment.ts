@@ -5,7 +5,7 @@ import { onAws } from '../aws/on-aws.ts';
 import { SqsQueueAdmin } from '../aws/queue-admin.ts';
 import { resolveTargets } from '../aws/settings.ts';
 import { loadNames } from '../aws/stored-names.ts';
-import { permanent } from '../core/failure.ts';
+import { type Failure, permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Source } from '../operations/source.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -121,7 +121,8 @@ export async function configureSdk(env: Shell['env'], options: DeploymentOptions
   if (options.endpoint !== undefined) env['AWS_ENDPOINT_URL'] = parseEndpoint(options.endpoint);
   if (options.region !== undefined) env['AWS_REGION'] = options.region;
   if (env['AWS_ENDPOINT_URL'] !== undefined) setEmulatorDefaults(env);
-  if (options.stack === undefined) requireResourceVariables(env);
+  if (!namesDeployment(env, options))
+    throw createUnnamedFailure('Or start "lanekeeper dev" in this folder');
   await requireRegion();
 }
 
@@ -145,12 +146,16 @@ export function setEmulatorDefaults(env: Shell['env']): void {
   for (const [name, value] of Object.entries(emulatorCredentials)) env[name] ??= value;
 }
 
-function requireResourceVariables(env: Shell['env']): void {
+export function namesDeployment(env: Shell['env'], { stack }: DeploymentOptions): boolean {
   const { tables, bucket, targets } = environmentVariables;
-  if ([tables, bucket, targets].some((name) => env[name] !== undefined)) return;
-  throw permanent(
+  return stack !== undefined || [tables, bucket, targets].some((name) => env[name] !== undefined);
+}
+
+export function createUnnamedFailure(alternative: string): Failure {
+  const { tables, bucket, targets } = environmentVariables;
+  return permanent(
     'resources-unnamed',
-    `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. All commands except doctor also use a "lanekeeper dev" that runs in this folder`,
+    `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. ${alternative}`,
   );
 }
 

@@ -10,26 +10,35 @@ import { targets } from '../core/resources.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../operations/postgres-health.ts';
-import { defineCommand, type Shell } from './command.ts';
-import { configureSdk, deploymentOptions, readStack } from './deployment.ts';
+import { defineCommand, type OptionValues, type Shell } from './command.ts';
+import {
+  configureSdk,
+  createUnnamedFailure,
+  deploymentOptions,
+  namesDeployment,
+  readStack,
+} from './deployment.ts';
 import { databaseOptions, loadPostgres } from './postgres.ts';
 
+const doctorOptions = {
+  config: databaseOptions.config,
+  ...deploymentOptions,
+  stack: {
+    ...deploymentOptions.stack,
+    help: 'the CloudFormation stack (default: the LANEKEEPER_* variables)',
+  },
+} as const;
+
 export const doctor = defineCommand({
-  options: { config: databaseOptions.config, ...deploymentOptions },
+  options: doctorOptions,
   notes: `Without --stack, it checks the resources in LANEKEEPER_TABLES, _BUCKET, _TARGETS and _MAPPINGS.
 If the deployment has a relay for PostgreSQL, it also checks the database to which the config connects on this machine.
+With --config and no deployment, it checks only that database.
 The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usage.`,
   async run(shell, options) {
-    const { stack, endpoint } = options;
-    await configureSdk(shell.env, options);
-    const settings: DoctorSettings = {
-      ...(endpoint === undefined ? {} : { endpoint }),
-      ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
-      checkJobs: true,
-    };
-    const reports = [await runDoctor(settings)];
-    if (options.config !== undefined || hasPostgres(settings))
-      reports.push(await checkDatabase(shell, options.config));
+    const reports = namesDeployment(shell.env, options)
+      ? await checkDeployment(shell, options)
+      : [await checkOnlyDatabase(shell, options.config)];
     const report = {
       findings: reports.flatMap(({ findings }) => findings),
       checked: reports.flatMap(({ checked }) => checked),
@@ -40,6 +49,31 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
   },
 });
 
+async function checkDeployment(
+  shell: Shell,
+  options: OptionValues<typeof doctorOptions>,
+): Promise<readonly DoctorReport[]> {
+  const { stack, endpoint, config } = options;
+  await configureSdk(shell.env, options);
+  const settings: DoctorSettings = {
+    ...(endpoint === undefined ? {} : { endpoint }),
+    ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
+    checkJobs: true,
+  };
+  const report = await runDoctor(settings);
+  if (config === undefined && !hasPostgres(settings)) return [report];
+  // An operator's machine often can't reach the database, so that is only a warning.
+  return [report, await checkDatabase(shell, config, 'warning')];
+}
+
+/** This needs `--config`, so that a script that has lost its `--stack` doesn't pass. */
+function checkOnlyDatabase(shell: Shell, config: string | undefined): Promise<DoctorReport> {
+  if (config !== undefined) return checkDatabase(shell, config, 'error');
+  throw createUnnamedFailure(
+    'To check only your PostgreSQL database, pass --config lanekeeper.config.ts',
+  );
+}
+
 function hasPostgres(settings: DoctorSettings): boolean {
   try {
     return targets.postgres in resolveTargets(settings);
@@ -49,8 +83,12 @@ function hasPostgres(settings: DoctorSettings): boolean {
   }
 }
 
-/** An operator's machine often can't reach the database, so that is only a warning. A wrong schema stops the relay too. */
-async function checkDatabase(shell: Shell, config: string | undefined): Promise<DoctorReport> {
+/** A wrong schema stops the relay too, so it is always an error. */
+async function checkDatabase(
+  shell: Shell,
+  config: string | undefined,
+  levelIfUnread: 'warning' | 'error',
+): Promise<DoctorReport> {
   try {
     const postgres = await loadPostgres(shell, config);
     const facts = await callDatabase<DatabaseFacts>(postgres['~database'], 'inspect');
@@ -61,7 +99,7 @@ async function checkDatabase(shell: Shell, config: string | undefined): Promise<
   } catch (error) {
     const isSchemaWrong = isFailure(error) && error.code === 'postgres-schema-missing';
     const message = `the database was not read: ${formatError(error)}`;
-    const level = isSchemaWrong ? 'error' : 'warning';
+    const level = isSchemaWrong ? 'error' : levelIfUnread;
     return { findings: [{ level, code: 'postgres-unread', message }], checked: [] };
   }
 }

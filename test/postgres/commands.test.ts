@@ -136,6 +136,25 @@ it('lanekeeper console refuses to relay a real outbox into a playground', async 
 describe('the doctor', () => {
   const listCodes = (facts: DatabaseFacts) => listDatabaseFindings(facts).map(({ code }) => code);
 
+  it('checks a database before there is a deployment, and fails if it could not', async () => {
+    const shop = await createShop();
+    const args = ['doctor', '--config', 'lanekeeper.config.ts'];
+
+    const [reached, unreached] = await Promise.all([
+      shop.start(args).result,
+      shop.start(args, { DATABASE_URL: 'postgres://127.0.0.1:1/shop' }).result,
+    ]);
+
+    expect(reached).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`of the database "${shop.name}"`),
+    });
+    expect(unreached).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^error +postgres-unread/),
+    });
+  });
+
   it('finds rows that a disabled trigger or a reset sequence has damaged, and its advice repairs them', async () => {
     const { pool } = await createDatabase(postgresSchema);
     const outbox = openOutbox(pool);
