@@ -79,7 +79,7 @@ describe(`a reader who follows "Run it on an emulator" with ${emulator}`, () => 
     project.prepareCdkInit(inject('tarball'));
     symlinkSync(resolve('.'), join(project.folder, '../lanekeeper'));
     await follow('1. Create a project');
-    await { ministack: startMiniStack, localstack: startLocalStack }[emulator]?.();
+    await (emulator === 'localstack' ? startLocalStack() : startMiniStack());
 
     expect(await follow('3. Deploy')).toContain(`Built for ${emulator}, without monitoring`);
   });

@@ -36,7 +36,7 @@ export interface TestClient<Tx = unknown> {
   listLookalikes?(): Promise<readonly unknown[]>;
 }
 
-export interface PoolLimits {
+interface PoolLimits {
   readonly max?: number;
   /** How long a transaction waits for a connection, in milliseconds. */
   readonly connectionTimeoutMillis?: number;
