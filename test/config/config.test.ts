@@ -7,7 +7,7 @@ const asConfig = (config: object): Config => config as Config;
 const unknownSetting = (name: string) =>
   expect.objectContaining({
     code: 'setting-unknown',
-    message: `the config has the unknown setting "${name}". Use one of consumers, entries, jobs, queues, wrap`,
+    message: `the config has the unknown setting "${name}". Use one of consumers, entries, jobs, postgres, queues, wrap`,
   });
 
 describe('a config', () => {

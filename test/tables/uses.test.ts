@@ -105,7 +105,7 @@ it.each([
   [invoice, 'uses of job "ship" must be a list'],
   [
     ['invoice'],
-    'uses[0] of job "ship" must be the result of defineTable, defineJob or declareJob, got the name "invoice"',
+    'uses[0] of job "ship" must be the result of defineTable, defineJob, declareJob or createPostgres, got the name "invoice"',
   ],
   [
     [accounts, undefined],
@@ -113,7 +113,7 @@ it.each([
   ],
   [
     [defineQueue({ name: 'mails', schema: z.null(), handle: async () => {} })],
-    'uses[0] of job "ship" is queue "mails", but uses takes only tables and jobs',
+    'uses[0] of job "ship" is queue "mails", but uses takes no queues',
   ],
 ])('refuses a wrong uses (%#)', (uses, message) => {
   const settings = { name: 'ship', input: z.null(), uses: uses as never, run: async () => {} };

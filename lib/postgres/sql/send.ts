@@ -47,13 +47,18 @@ end $$;
 -- Runs for each row during COMMIT. The first run takes all locks in ascending order, so that senders can't deadlock.
 -- It finds its row by ctid, because reading an index would make SERIALIZABLE transactions fail each other.
 create or replace function lanekeeper.assign_position() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp
+set enable_seqscan = off set plan_cache_mode = force_generic_plan as $$
 declare
   locks int[] := nullif(current_setting('lanekeeper.locks', true), '');
+  lock int;
 begin
+  -- A row that comes from a backup or from replication has its position already.
+  if new.position is not null then return null; end if;
   if locks is not null then
+    if cardinality(locks) > 1 then locks := array(select unnest(locks) order by 1); end if;
     -- The first number spells "lane" in ASCII. It keeps these locks apart from those of your app.
-    perform pg_advisory_xact_lock(1818324581, lock) from (select unnest(locks) as lock order by 1) as sorted;
+    foreach lock in array locks loop perform pg_advisory_xact_lock(1818324581, lock); end loop;
     perform set_config('lanekeeper.locks', '', true);
   end if;
   update lanekeeper.outbox set position = nextval('lanekeeper.positions'), committed_at = clock_timestamp()
@@ -64,7 +69,7 @@ end $$;
 do $$ begin
   if not exists (select from pg_trigger where tgrelid = 'lanekeeper.outbox'::regclass and tgname = 'assign_position') then
     create constraint trigger assign_position after insert on lanekeeper.outbox deferrable initially deferred
-      for each row when (new.position is null) execute function lanekeeper.assign_position();
+      for each row execute function lanekeeper.assign_position();
   end if;
 end $$;
 -- Import tools turn other triggers off with session_replication_role. A row without a position would never be sent.
