@@ -26,15 +26,17 @@ export interface Hold {
   readonly reason: string;
 }
 
-/** Returns the rows that their targets have confirmed, and the holds for those that they have not. */
+/** Returns the rows that their targets have confirmed, and the holds for those that failed. The others were not tried. */
 export async function deliverGroups(
   groups: Iterable<readonly OutboxRow[]>,
   sendRow: SendRow,
+  hasTimeLeft: () => boolean,
 ): Promise<{ readonly sent: readonly OutboxRow[]; readonly holds: readonly Hold[] }> {
   const sent: OutboxRow[] = [];
   const holds: Hold[] = [];
   async function deliverGroup(rows: readonly OutboxRow[]): Promise<void> {
     for (const row of rows) {
+      if (!hasTimeLeft()) return;
       const result = await sendRow(row);
       if (result.kind !== 'sent') return void holds.push(createHold(row, result));
       sent.push(row);

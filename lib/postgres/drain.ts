@@ -1,5 +1,5 @@
 import { transient } from '../core/failure.ts';
-import { formatIsoTime, type Instant } from '../core/time.ts';
+import { formatIsoTime, type Instant, maxTime } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Database } from './database.ts';
 import { deliverGroups, type SendRow } from './deliver.ts';
@@ -43,8 +43,11 @@ export class Drain {
     this.#sendRow = sendRow;
   }
 
-  /** @throws the errors of the database */
-  async runPass(): Promise<PassResult> {
+  /**
+   * @param deadline - no send begins after it, so that a slow target leaves time to delete the rows that it took
+   * @throws the errors of the database
+   */
+  async runPass(deadline: Instant = maxTime): Promise<PassResult> {
     const skip = this.#skipped;
     const read = await this.#database.call<Read>('read', { now: this.#formatNow(), skip, limits });
     const groups = groupRows(read.rows);
@@ -53,15 +56,19 @@ export class Drain {
     const skipsMore = read.hasMore && busy.length > 0 && skip.length < maxSkippedGroups;
     this.#skipped = skipsMore ? [...skip, ...busy.map(([key]) => key)] : [];
 
-    if (groups.size > 0) await this.#deliver(groups.values());
+    if (groups.size > 0) await this.#deliver(groups.values(), deadline);
     // A read that has skipped groups doesn't show that the outbox is empty.
     if (groups.size > 0 || skip.length > 0) return { kind: 'busy' };
     return { kind: 'empty', nextRetry: read.nextRetry ?? undefined };
   }
 
-  async #deliver(groups: Iterable<readonly OutboxRow[]>): Promise<void> {
+  async #deliver(groups: Iterable<readonly OutboxRow[]>, deadline: Instant): Promise<void> {
     const { clock, observe } = this.#backend;
-    const { sent, holds } = await deliverGroups(groups, this.#sendRow);
+    const { sent, holds } = await deliverGroups(
+      groups,
+      this.#sendRow,
+      () => clock.now() < deadline,
+    );
     const report = { now: this.#formatNow(), sent: sent.map(({ id }) => id), failed: holds };
     await this.#database.call('finish', report);
     for (const { id, target, group, kind, reason } of holds) {

@@ -17,16 +17,17 @@ import {
 import { traceInvocation } from '../invocation/handler.ts';
 import { getRemainingTime } from '../invocation/handler-context.ts';
 import { findWorkerLink } from '../invocation/worker-link.ts';
+import { Publisher } from '../outbox/publisher.ts';
 import type { Backend } from '../ports/backend.ts';
 import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import type { PostgresDefinition } from './create-postgres.ts';
 import type { Database } from './database.ts';
 import { prepareSends } from './deliver.ts';
 import { Drain } from './drain.ts';
-import { Waker } from './waker.ts';
+import { createWakeUp } from './waker.ts';
 
 const timing = {
-  /** The time at the end of an invocation in which no pass begins. */
+  /** The time at the end of an invocation in which no send begins. */
   margin: seconds(4),
   /** How long the relay reads on after a wake-up: the second whose other wake-ups were dropped, and one for skewed clocks. */
   linger: seconds(2),
@@ -64,7 +65,7 @@ interface RelayRun extends Pick<Backend, 'clock' | 'observe'> {
   readonly drain: Drain;
   /** Every commit that relies on the wake-ups of this invocation is visible by then. */
   readonly lingerUntil: Instant;
-  /** No pass begins after this time. */
+  /** No send begins after this time. */
   readonly deadline: Instant;
 }
 
@@ -72,7 +73,8 @@ function createRelay(database: Database, backend: Backend): SqsHandler {
   const { clock } = backend;
   const observe = ignoreObserverErrors(backend.observe);
   const openSends = prepareSends(backend);
-  const waker = new Waker(() => backend);
+  // Unlike a producer, the relay has the time to wait for a slow queue.
+  const send = new Publisher(backend).open(undefined);
   return traceInvocation(observe, async (event, lambdaContext) => {
     // In a container, one run then stands for all wake-ups that have arrived, as it does on Lambda.
     findWorkerLink(lambdaContext)?.requestWholeGroups();
@@ -81,7 +83,8 @@ function createRelay(database: Database, backend: Backend): SqsHandler {
     const drain = new Drain(database, { clock, observe }, openSends(scope));
     const run = { database, drain, clock, observe, lingerUntil, deadline };
     const state = await stopAt(run, end, drainWithRetries(run));
-    if (state === 'busy') await waker.wake();
+    // After a timeout too, since a database that was paused can take that long to resume.
+    if (state !== 'done') await send(targets.postgres, createWakeUp(clock.now()));
     return { batchItemFailures: [] };
   });
 }
@@ -123,7 +126,7 @@ async function drainUntilEmpty(run: RelayRun): Promise<'busy' | 'done'> {
   do {
     // This is noted before the read, because only a read that begins after `lingerUntil` sees all commits.
     const isLingering = clock.now() < lingerUntil;
-    const pass = await drain.runPass();
+    const pass = await drain.runPass(deadline);
     if (pass.kind === 'busy') continue;
     if (isLingering) await clock.sleep(timing.pauseWhileLingering);
     else if (pass.nextRetry === undefined || pass.nextRetry >= deadline) return 'done';

@@ -1,11 +1,18 @@
 import type { GroupId } from '../core/ids.ts';
 import { targets } from '../core/resources.ts';
+import type { Instant } from '../core/time.ts';
 import { createEarlySend } from '../jobs/client/early-send.ts';
 import type { Send } from '../jobs/follow-up/send-batches.ts';
 import type { Backend } from '../ports/backend.ts';
+import type { OutgoingMessage } from '../ports/sender.ts';
 
 /** All wake-ups have one group, so that SQS starts one relay at a time, which needs one connection. */
 export const wakeUpGroup = 'relay' as GroupId;
+
+/** Its deduplication id is the current second, so all processes together queue about one wake-up a second. */
+export function createWakeUp(now: Instant): OutgoingMessage {
+  return { id: `wake-${Math.floor(now / 1_000)}`, groupId: wakeUpGroup, body: '{}', isEarly: true };
+}
 
 interface Sender {
   readonly send: Send;
@@ -14,12 +21,7 @@ interface Sender {
   sending?: Promise<unknown>;
 }
 
-/**
- * Tells the relay that the outbox has new rows.
- *
- * The deduplication id of a wake-up is the current second, so all processes together queue about one a second. The
- * relay makes up for the dropped ones by reading on for 2 seconds.
- */
+/** Tells the relay that the outbox has new rows. It reads on for 2 seconds, to make up for the wake-ups that SQS drops. */
 export class Waker {
   readonly #getBackend: () => Backend;
   /** By backend, because `startLocal` replaces that. */
@@ -34,10 +36,10 @@ export class Waker {
     const backend = this.#getBackend();
     const sender = this.#senders.get(backend) ?? { send: createEarlySend(backend) };
     this.#senders.set(backend, sender);
-    const id = `wake-${Math.floor(backend.clock.now() / 1_000)}`;
-    if (sender.id !== id) {
-      sender.id = id;
-      sender.sending = sender.send(targets.postgres, { id, groupId: wakeUpGroup, body: '{}' });
+    const wakeUp = createWakeUp(backend.clock.now());
+    if (sender.id !== wakeUp.id) {
+      sender.id = wakeUp.id;
+      sender.sending = sender.send(targets.postgres, wakeUp);
     }
     await sender.sending;
   }

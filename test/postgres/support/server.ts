@@ -3,6 +3,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chownSync,
+  existsSync,
   globSync,
   mkdtempSync,
   openSync,
@@ -121,7 +122,7 @@ async function runServer(
 function findProgram(name: string): string {
   const onPath = (process.env['PATH'] ?? '').split(delimiter);
   const folders = [...onPath, '/usr/lib/postgresql/*/bin', '/usr/sbin'];
-  const find = () => folders.flatMap((folder) => globSync(join(folder, name)))[0];
+  const find = () => folders.flatMap((folder) => globSync(join(folder, name))).find(existsSync);
   if (find() === undefined) installDebianPackages('postgresql', 'pgbouncer');
   const path = find();
   if (path !== undefined) return path;
