@@ -41,7 +41,10 @@ export async function checkDeployedJobs(
 function isSharedQueue({ settings }: DoctorContext, name: string): boolean {
   const target = targets.commands(name);
   const { [target]: address, ...others } = resolveTargets(settings);
-  return target in resolveMappings(settings) && Object.values(others).includes(address ?? '');
+  const hasJobs = Object.entries(others).some(
+    ([other, otherAddress]) => other.startsWith(targets.commands('')) && otherAddress === address,
+  );
+  return hasJobs && target in resolveMappings(settings);
 }
 
 /**
