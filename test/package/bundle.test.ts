@@ -54,7 +54,16 @@ describe('the bundle', () => {
       "export { fifoHandler } from 'lanekeeper';",
     );
 
-    expect(folders).toEqual(['batch', 'core', 'ports', 'queue', 'tables', 'telemetry']);
+    expect(folders).toEqual([
+      'batch',
+      'core',
+      'invocation',
+      'ports',
+      'queue',
+      'store',
+      'tables',
+      'telemetry',
+    ]);
     expect(packages).toEqual([]);
     expect(imports).toEqual(['node:crypto']);
   });
@@ -64,7 +73,7 @@ describe('the bundle', () => {
       "export { streamHandler } from 'lanekeeper';",
     );
 
-    expect(folders).toEqual(['batch', 'core', 'streams', 'telemetry']);
+    expect(folders).toEqual(['batch', 'core', 'invocation', 'streams', 'telemetry']);
     expect(packages).toEqual(['canonicalize']);
     // Aggregated records have an MD5 checksum. The bundler adds the second import for a CommonJS package.
     expect(imports).toEqual(['node:crypto', 'node:module']);
