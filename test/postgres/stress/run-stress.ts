@@ -4,7 +4,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Pool } from 'pg';
+import type { Pool, PoolClient } from 'pg';
 import { onTestFinished } from 'vitest';
 import { openPool } from '../support/database.ts';
 import { startServer } from '../support/server.ts';
@@ -53,8 +53,29 @@ export async function runStress(name: OutboxName, messages: number) {
   await fleet.stop(['producer']);
   // The server may still be working on the last commit of a killed producer.
   await waitUntil(`not exists (select from pg_stat_activity where application_name = 'producer')`);
-  await waitUntil(`not exists (${outbox.selectUnsent})`);
+  const waitForRelays = () => waitUntil(`not exists (${outbox.selectUnsent})`);
+  await commitLate(
+    outbox.open(pool, async () => {}),
+    waitForRelays,
+  );
+  await waitForRelays();
   return { ...compare(await readCommits(pool), fleet.arrivals), ...fleet.counts, restarts };
+}
+
+/** Keeps a transaction open until the relays have sent a later one. By chance, that happens only while they keep up. */
+function commitLate(
+  { transaction, send }: ReturnType<(typeof outboxes)[OutboxName]['open']>,
+  waitForRelays: () => Promise<void>,
+): Promise<void> {
+  async function placeOrder(tx: PoolClient, id: string): Promise<void> {
+    await tx.query('insert into orders values ($1, $2)', ['customer-0', id]);
+    await send(tx, 'customer-0', id);
+  }
+  return transaction(async (late) => {
+    await placeOrder(late, 'late');
+    await transaction((early) => placeOrder(early, 'early'));
+    await waitForRelays();
+  });
 }
 
 class Fleet {
