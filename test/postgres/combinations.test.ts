@@ -96,7 +96,9 @@ it('recognizes a duplicate behind middy', async () => {
       await writeEffect(tx, body.text);
     }),
   });
-  const handler = middy().use(eventNormalizer()).handler(handle) as unknown as SqsHandler;
+  const handler = middy<Parameters<SqsHandler>[0]>()
+    .use(eventNormalizer())
+    .handler(handle) as unknown as SqsHandler;
   await using local = await startLocal({ postgres, handlers: { 'notes.fifo': () => handler } });
   local.faults.deliverTwice('notes.fifo');
 
