@@ -5,7 +5,7 @@ import { getDefinition } from '../jobs/define/get-definition.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { LocalParts } from './assemble.ts';
-import { isInSandbox } from './time/test-clock.ts';
+import { findCallingSandbox } from './time/test-clock.ts';
 import type { TimeDriver } from './time/time-driver.ts';
 
 /** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
@@ -35,6 +35,6 @@ export function createLocalJobs(
 /** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */
 function createAdvancingWait(backend: Backend, driver: TimeDriver): JobClient['wait'] {
   const sleep: Clock['sleep'] = (duration) =>
-    isInSandbox() ? backend.clock.sleep(duration) : driver.advance(duration);
+    findCallingSandbox() ? backend.clock.sleep(duration) : driver.advance(duration);
   return createJobs({ ...backend, clock: { ...backend.clock, sleep } }).wait;
 }

@@ -20,7 +20,7 @@ import {
 } from '../assemble.ts';
 import { findScheduleDueTime } from '../compute/rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';
-import { isInSandbox } from '../time/test-clock.ts';
+import { findCallingSandbox } from '../time/test-clock.ts';
 import { compareTraces } from './format-trace.ts';
 import type { Inspector, Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
 import { createPlan, createRandom, type Plan, type RandomDelay } from './plan.ts';
@@ -92,7 +92,7 @@ export async function runPlan<Action>(
     clock: {
       ...clock,
       sleep: (duration, signal) =>
-        isInSandbox() ? clock.sleep(duration, signal) : clock.advance(duration),
+        findCallingSandbox() ? clock.sleep(duration, signal) : clock.advance(duration),
     },
     note: (text) => trace.add({ time: clock.now(), actor: 'your code', text }),
   };

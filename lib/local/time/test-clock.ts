@@ -11,10 +11,6 @@ export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
 
 export const findCallingSandbox = (): FaultGate | undefined => callingSandbox.getStore();
 
-export function isInSandbox(): boolean {
-  return callingSandbox.getStore() !== undefined;
-}
-
 /**
  * Wraps the clock that a test gets. If a handler sleeps on it, for example in a slow mock, its sandbox is told. The
  * sandbox would otherwise look busy, and the time driver would wait for it in real time before every alarm.
