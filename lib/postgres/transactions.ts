@@ -20,7 +20,8 @@ export class Transactions<Tx> {
   /**
    * Runs a transaction, and wakes the relay if it may have sent something. `work` must pass the user's code to `runCode`.
    *
-   * It counts the sends of the whole process, because a nested transaction of an ORM has a `tx` of its own.
+   * The code may send in a nested transaction of its ORM, whose `tx` we can't tell from a stranger's. So any send in this
+   * process while the transaction is open counts. A needless wake-up does no harm.
    */
   async run<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     const countBefore = this.#sendCount;
@@ -39,7 +40,10 @@ export class Transactions<Tx> {
       requests.throwDroppedError();
       return result;
     } finally {
-      // After an error too: a statement that came after the rollback would commit by itself.
+      // Wait after an error too. Otherwise a message could outlive its transaction:
+      // 1. The code calls `send`, and throws while the body is still being checked.
+      // 2. The transaction rolls back.
+      // 3. `send` inserts its row on that connection, where the statement now commits by itself.
       await requests.waitForAll();
       this.#open.delete(tx);
     }

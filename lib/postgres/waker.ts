@@ -21,7 +21,14 @@ interface Sender {
   sending?: Promise<unknown>;
 }
 
-/** Tells the relay that the outbox has new rows. It reads on for 2 seconds, to make up for the wake-ups that SQS drops. */
+/**
+ * Tells the relay that the outbox has new rows.
+ *
+ * The relay reads on for 2 seconds after each wake-up. Otherwise a row could wait for the schedule:
+ * 1. Producer A commits and sends a wake-up. The relay sends A's row, finds the outbox empty, and stops.
+ * 2. Producer B commits in the same second, so its wake-up has the same deduplication id.
+ * 3. SQS drops that wake-up, and nobody reads B's row.
+ */
 export class Waker {
   readonly #getBackend: () => Backend;
   /** By backend, because `startLocal` replaces that. */
