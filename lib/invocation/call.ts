@@ -21,7 +21,7 @@ class WatchedPromise extends Promise<unknown> {
   isAwaited = false;
   onFirstAwait?: () => void;
 
-  /** `then` returns a plain promise. One made by this constructor would look like work between steps. */
+  /** `then` returns a plain promise. Only the call itself is watched. */
   static override get [Symbol.species](): PromiseConstructor {
     return Promise;
   }

@@ -19,12 +19,14 @@ export function createAttemptClient(
   });
   const whileHeld =
     <Arguments extends unknown[], Result>(method: (...args: Arguments) => Promise<Result>) =>
-    (...args: Arguments) =>
-      steps.sendRequest(async () => {
+    (...args: Arguments) => {
+      const send = async () => {
         const copies = copyArgument(args);
         await attempt.ensureHeld();
         return method(...copies);
-      });
+      };
+      return steps.addRequest(steps.finishBeforeWaiting(send()));
+    };
   return {
     get: whileHeld(client.get),
     list: client.list,

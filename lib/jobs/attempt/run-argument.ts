@@ -45,9 +45,11 @@ export function createRunArgument(
         checkRequestFields('job.writeFile', options, { contentType: true });
         return attempt.upload(checkCandidateName(name), data, contentType);
       };
-      return steps.sendRequest(upload, { hasStream: Symbol.asyncIterator in Object(data) });
+      // A stream may itself call a wait, and its upload can't end before that does.
+      const isStream = Symbol.asyncIterator in Object(data);
+      return steps.addRequest(isStream ? upload() : steps.finishBeforeWaiting(upload()));
     },
-    progress: (note) => steps.sendNote(() => progress.save(note)),
+    progress: (note) => steps.finishBeforeWaiting(progress.save(note)),
     complete: ((completion) =>
       attempt.answers.track(
         'job.complete(…)',

@@ -30,7 +30,6 @@ import {
   type OpenWait,
   type WaitingEnding,
 } from './waits.ts';
-import { WorkBetweenSteps } from './work-between-steps.ts';
 
 /** How the job's code stopped, unless it threw an error. */
 export type RunEnd = { readonly kind: 'returned'; readonly answer: unknown } | WaitingEnding;
@@ -40,9 +39,6 @@ type StepFunction = (step: StepContext) => unknown;
 type Step = { readonly name: string; readonly run: StepFunction; readonly isCommit?: true };
 type StepCall = Call & Step;
 
-/** Which part of the job's code is running: `run` outside its steps, or a step. For lanekeeper's code it is `undefined`. */
-type Caller = { readonly kind: 'run' } | { readonly kind: 'step'; readonly name: string };
-
 /**
  * Runs the code of a job for one attempt, with its steps and waits.
  *
@@ -51,7 +47,8 @@ type Caller = { readonly kind: 'run' } | { readonly kind: 'step'; readonly name:
  * 1. It returns the next result to the code, in the order in which the steps and waits ended.
  * 2. It waits until the code has called all steps and waits that earlier attempts saved.
  * 3. It ends a wait that is over, or starts the new steps.
- * 4. It ends the attempt, because only waits are left.
+ * 4. It ends the attempt, because only waits are left. The runner can't see I/O outside a step, so a branch that is
+ *    busy with that runs again after the wait.
  */
 export class StepRunner {
   readonly #attempt: AttemptState;
@@ -62,18 +59,19 @@ export class StepRunner {
   readonly #pace: Pace;
   readonly #results: ResultQueue;
   readonly #waits: OpenWaits;
-  readonly #workBetweenSteps: WorkBetweenSteps;
   readonly #patience: Patience;
   readonly #requests = new Requests();
   readonly #chains = new Chains();
-  /** Tells a nested step from a parallel one, and work between steps from work inside them. */
-  readonly #caller = new AsyncLocalStorage<Caller | undefined>();
+  /** The name of the step whose function is running. It tells a nested step from a parallel one. */
+  readonly #runningStep = new AsyncLocalStorage<string>();
   readonly #givenUp: JobRow['givenUp'];
 
   /** Each runs its step in the async context of the call. */
   readonly #newSteps: (() => Promise<void>)[] = [];
   /** The running steps, and the saves and loads of results. */
   readonly #tasks = new Set<Promise<void>>();
+  /** The running calls of `job.progress`, `job.writeFile` and `job.jobs`. */
+  readonly #openRequests = new Set<Promise<unknown>>();
   readonly #failedSteps = new FailedSteps();
   #end: RunEnd | { readonly kind: 'threw'; readonly error: unknown } | undefined;
 
@@ -97,18 +95,16 @@ export class StepRunner {
       results: this.#results,
       onDue,
     });
-    this.#workBetweenSteps = new WorkBetweenSteps(attempt);
     this.#patience = new Patience(attempt, onDue);
     this.#givenUp = attempt.job.givenUp;
   }
 
   /** Runs the code until it ends, a step fails or only waits are left. Steps that are running by then are saved. */
   async run(code: () => Promise<unknown>): Promise<RunEnd> {
-    this.#workBetweenSteps.start(() => this.#caller.getStore()?.kind === 'run');
     this.#attempt.context.signal.addEventListener('abort', () => this.#markChanged());
     this.#attempt.onNotification = () => this.#markChanged();
     void this.#runTask(async () => {
-      const answer = await this.#caller.run({ kind: 'run' }, code);
+      const answer = await code();
       await this.#chains.awaitDropped();
       this.#end ??= { kind: 'returned', answer };
     });
@@ -135,9 +131,8 @@ export class StepRunner {
   }
 
   close(): void {
-    this.#workBetweenSteps.stop();
     // Before Node.js 24, an `AsyncLocalStorage` stays in memory until it is disabled.
-    this.#caller.disable();
+    this.#runningStep.disable();
   }
 
   step(name: string, run: StepFunction, ...rest: unknown[]): Promise<unknown> {
@@ -181,35 +176,36 @@ export class StepRunner {
     return this.#waits.holdDuring(this.step(name, read));
   }
 
-  /** See {@link Chains.add}. The new promise is ours, so it is no work between steps. */
+  /** See {@link Chains.add}. */
   chain<A, B>(first: Promise<A>, next: (value: A) => Promise<B>): Promise<B> {
-    return this.#caller.run(undefined, () => this.#chains.add(first, next));
+    return this.#chains.add(first, next);
   }
 
-  /** For `job.progress`. The job doesn't begin to wait before the note is sent, but may end without it. */
-  sendNote(send: () => Promise<void>): Promise<void> {
-    const request = this.#caller.run(undefined, send);
-    this.#workBetweenSteps.addRequest(request);
+  /** For `job.writeFile` and `job.jobs`. See {@link Requests}. */
+  addRequest<T>(request: Promise<T>): Promise<T> {
+    return this.#requests.add(request);
+  }
+
+  /** The job doesn't begin to wait before this request has ended, so the branch that made it goes on first. */
+  finishBeforeWaiting<T>(request: Promise<T>): Promise<T> {
+    const forget = () => {
+      this.#openRequests.delete(request);
+      // A step may send many notes. Its own end is a change, so they need not be.
+      if (this.#tasks.size === 0) this.#markChanged();
+    };
+    this.#openRequests.add(request);
+    request.then(forget, forget);
     return request;
-  }
-
-  /** For `job.writeFile` and `job.jobs`. A stream may itself call steps and waits, so it counts as work between steps. */
-  sendRequest<T>(send: () => Promise<T>, { hasStream = false } = {}): Promise<T> {
-    const request = hasStream ? send() : this.#caller.run(undefined, send);
-    if (!hasStream) this.#workBetweenSteps.addRequest(request);
-    return this.#caller.run(undefined, () => this.#requests.add(request));
   }
 
   /** A mistake in a call ends the attempt even if the code catches it, so that it isn't taken for a failed step. */
   #acceptCall(kind: 'step' | 'wait', name: string, note: (call: Call) => void): Promise<unknown> {
-    const caller = this.#caller.getStore();
-    const call = this.#caller.run(undefined, createCall);
+    const call = createCall();
     try {
-      this.#names.add(kind, name, caller?.kind === 'step' ? caller.name : undefined);
+      this.#names.add(kind, name, this.#runningStep.getStore());
       if (this.#end !== undefined) return call.promise;
       this.#attempt.ensureOpen();
-      if (kind === 'wait') this.#workBetweenSteps.keepWatching();
-      this.#caller.run(undefined, note, call);
+      note(call);
     } catch (error) {
       this.#fail(error);
       call.reject(error);
@@ -265,10 +261,6 @@ export class StepRunner {
     this.#names.requireAllSavedCalled();
   }
 
-  #isCodeBusy(): boolean {
-    return this.#workBetweenSteps.isBusy(() => this.#markChanged()) && this.#patience.lasts();
-  }
-
   async #advanceOpenCalls(): Promise<void> {
     const { job, backend } = this.#attempt;
     const now = backend.clock.now();
@@ -280,7 +272,7 @@ export class StepRunner {
 
     const shortSleep = findShortSleep(waits, now);
     if (shortSleep !== undefined) return this.#goOn(() => this.#sleepUntilChange(shortSleep));
-    if (this.#tasks.size > 0 || this.#isCodeBusy()) return;
+    if (this.#tasks.size > 0 || this.#openRequests.size > 0) return;
     return this.#goOn(async () => {
       this.#end = createWaitingEnding(job, waits);
     });
@@ -318,7 +310,7 @@ export class StepRunner {
     this.#store.noteStart(name);
     try {
       value = await this.#pace.measure(() =>
-        this.#caller.run({ kind: 'step', name }, async () => run(argument)),
+        this.#runningStep.run(name, async () => run(argument)),
       );
     } catch (error) {
       // The code gets an error only if no retry is left. Any other error ends the attempt.

@@ -6,6 +6,7 @@ import { type Code, submitSteps } from './helpers.ts';
 
 const timeout = hours(1);
 const text = { contentType: 'text/plain' };
+const key = { pk: 'a', sk: 'a' };
 const one = () => 1;
 const declineOnce = () =>
   vi.fn(async () => 'ok').mockRejectedValueOnce(permanent('declined', 'no money'));
@@ -24,7 +25,7 @@ function slowDown({ store, bucket, clock }: TestBackend): void {
 describe.each<[string, Code]>([
   ['job.progress', (job) => job.progress(1)],
   ['job.writeFile', (job) => job.writeFile('draft', 'text', text)],
-  ['job.tables.get', (job) => job.tables.get(own, { pk: 'a', sk: 'a' })],
+  ['job.tables.get in a step', (job) => job.step('read', () => job.tables.get(own, key).then(one))],
 ])('%s between steps', (_, request) => {
   it('is not cut off by a wait that the job awaits later', async () => {
     const ask = vi.fn(one);

@@ -53,11 +53,14 @@ describe.each<[string, () => Promise<unknown>]>([
     expect(saved).toHaveBeenCalledOnce();
   });
 
-  it('is not cut off by a wait in another branch', async () => {
+  it('is not cut off by a wait in another branch if that work is a step', async () => {
     const ask = vi.fn(one);
 
     const view = await runLocally((job) =>
-      Promise.all([job.waitFor('vote', { timeout }), work().then(() => job.step('ask', ask))]),
+      Promise.all([
+        job.waitFor('vote', { timeout }),
+        job.step('work', () => work().then(one)).then(() => job.step('ask', ask)),
+      ]),
     );
 
     expect(view).toMatchObject({ status: 'waiting', generation: 1 });
@@ -83,22 +86,21 @@ describe('work between steps', () => {
     expect(await deliver()).toMatchObject({ output: [1, 'ok'] });
   });
 
-  it('that runs out of time beside a wait gets a fresh attempt', async () => {
+  it('beside a wait continues after that wait, and its step runs once', async () => {
     const backend = createTestBackend();
-    const work = () => backend.clock.sleep(seconds(35));
     const ask = vi.fn(one);
-    const code: Code = (job) =>
-      Promise.all([
-        job.sleep('pause', timeout),
-        job
-          .step('first', work)
-          .then(work)
-          .then(() => job.step('ask', ask)),
-      ]);
-    const { deliver } = await submitSteps(code, {}, backend);
+    const code: Code = async (job) => {
+      const slow = backend.clock.sleep(seconds(5)).then(() => job.step('ask', ask));
+      await job.sleep('pause', timeout);
+      return slow;
+    };
+    const { deliver, wakeAfter } = await submitSteps(code, {}, backend);
 
-    expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'retry' });
-    expect(await deliver()).toMatchObject({ status: 'waiting' });
+    expect(await deliver()).toMatchObject({ status: 'waiting', reason: 'time' });
+    await wakeAfter(timeout);
+    expect(ask).not.toHaveBeenCalled();
+
+    expect(await deliver()).toMatchObject({ output: 1 });
     expect(ask).toHaveBeenCalledOnce();
   });
 
