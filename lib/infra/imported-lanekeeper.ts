@@ -58,12 +58,11 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     );
   }
 
-  /** A stack with `trustedSenders` lists no queues, so its names can't be checked. */
   #checkNames(jobs: readonly string[]): void {
     checkJobNames(jobs);
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));
-    if (unknown === undefined || known.length === 0) return;
+    if (unknown === undefined) return;
     throw permanent(
       'setting-unknown',
       `grantSubmit has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,

@@ -26,7 +26,6 @@ import {
 } from './access/callers.ts';
 import { combineGrants, grantTaskProtection } from './access/grants.ts';
 import { grantFormerKeys } from './access/keys.ts';
-import { restrictSenders } from './access/trusted-senders.ts';
 import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
 import { checkExistingResources, registerResources } from './checks/existing-resources.ts';
 import { Deployment } from './deployment.ts';
@@ -69,7 +68,6 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   /** @internal */
   readonly deployment: Deployment;
   readonly #config: string;
-  readonly #sendsEarly: boolean;
 
   constructor(scope: Construct, id: string, props?: LanekeeperProps);
   /** Takes a config that has been read already. @internal */
@@ -80,13 +78,11 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const props = adaptToEmulator(this, given);
     const project = givenProject ?? readConstructProject(props);
     this.#config = project.file;
-    this.#sendsEarly = props.trustedSenders === undefined;
     this.formerEncryptionKeys = props.formerEncryptionKeys;
     const plan = createPlan(project, {
       monitoring: isMonitored(props),
       canary: (props.canary ?? isMonitored(props)) !== false,
       eventBus: props.eventBus !== undefined,
-      sendsEarly: this.#sendsEarly,
       outsideTargets: describeOutsideTargets(props),
     });
     checkPropsAgainstPlan(props, plan, project.file);
@@ -95,9 +91,8 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     this.deployment = new Deployment(this, plan, props, project.file);
     const { bucket, sweeper } = this.deployment;
     this.bucket = bucket;
-    registerResources(this, this.deployment, props);
+    registerResources(this, this.deployment);
     adaptTopic(this, this.deployment.topic);
-    if (props.trustedSenders !== undefined) restrictSenders(this.deployment, props.trustedSenders);
     if (sweeper && props.bucket === undefined) restrictDeletes(bucket, sweeper, props);
 
     const { alarms, dashboard } = addMonitoring(this.deployment, props);
@@ -258,8 +253,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   get #callerResources(): CallerResources {
     const { jobsTable, bucket, formerEncryptionKeys } = this;
     const { plan, settings, addresses } = this.deployment;
-    const jobs = this.#sendsEarly ? plan.jobs : [];
-    const queues = Object.fromEntries(jobs.map(({ name }) => [name, this.queue(name)]));
+    const queues = Object.fromEntries(plan.jobs.map(({ name }) => [name, this.queue(name)]));
     const stored = { settings, commandTargets: addresses.ofCommands };
     return { jobsTable, bucket, queues, formerEncryptionKeys, stored };
   }

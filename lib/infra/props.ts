@@ -65,13 +65,6 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    */
   readonly canary?: CanaryProps | false;
   /**
-   * Makes the topic and the queues of jobs and consumers deny all senders but lanekeeper's own functions and these IAM
-   * roles or users. List the ARNs of the operators who redrive, release, replay or retry events. `*` stands for any text.
-   * Submitters and workers then leave their sends to the relay, so jobs start a little later, and a busy group is slower.
-   * @default every role whose IAM policy allows it can send, and so make up events
-   */
-  readonly trustedSenders?: readonly string[];
-  /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
    * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper`, `schedules` and `doctor`
    * have no definition, so they take these two here. They take no settings of a queue. Nor does `postgres`, the
@@ -85,10 +78,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
 export interface LanekeeperAttributes {
   readonly jobsTable: dynamodb.ITable;
   readonly bucket: s3.IBucket;
-  /**
-   * The queue of each job that the caller uses, by the job's name. List a shared queue for each of its jobs, and none if
-   * the stack has `trustedSenders`.
-   */
+  /** The queue of each job that the caller uses, by the job's name. List a shared queue for each of its jobs. */
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
 }
 

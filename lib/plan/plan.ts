@@ -95,8 +95,6 @@ export interface PlanSettings {
   readonly canary: boolean;
   /** Whether a built-in consumer forwards the events to a bus. */
   readonly eventBus: boolean;
-  /** Whether callers and workers send commands and events themselves, instead of leaving them all to the relay. */
-  readonly sendsEarly: boolean;
   /** The service of each of the `outsideTargets` of `postgres`. @default unknown */
   readonly outsideTargets?: Readonly<Record<string, { readonly kind: 'queue' | 'topic' | 'bus' }>>;
 }
@@ -106,7 +104,7 @@ export function createPlan(project: Project, settings: PlanSettings): Plan {
   const { jobs, catalog, postgres } = project;
   const hasCanary = settings.canary && jobs.length > 0;
   const workers = [
-    ...project.workers.map((worker) => planWorker(worker, project, settings)),
+    ...project.workers.map((worker) => planWorker(worker, project)),
     ...planPostgresRelay(project, settings),
     ...planBuiltInWorkers({ ...settings, canary: hasCanary }),
   ];
@@ -142,13 +140,12 @@ const formatId = { job: targets.commands, queue: targets.queue, consumer: target
 function planWorker(
   worker: WorkerDescription,
   { jobs, entries, handWritten }: Project,
-  settings: PlanSettings,
 ): PlannedWorker {
   const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
   const id = formatId[kind](name);
   const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(id, worker, jobs);
   const sendsTo = {
-    ...(settings.sendsEarly && access.targets),
+    ...access.targets,
     ...(worker.usesPostgres && wakeUpTargets),
   };
   const limits =

@@ -22,7 +22,7 @@ export function planPostgresRelay(project: Project, settings: PlanSettings): Pla
   const sendsTo = {
     ...wakeUpTargets,
     ...listOutboxTargets(postgres),
-    ...listCommandTargets(settings.sendsEarly ? jobs : []),
+    ...listCommandTargets(jobs),
   };
   const limits =
     runOn === 'container' ? containerLimits : { ...buildFunctionLimits(timeout), visibility };

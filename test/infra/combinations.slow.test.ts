@@ -42,7 +42,7 @@ const importJobsTable = (stack: Stack) =>
     tableStreamArn: arn('dynamodb', 'table/shop/stream/1'),
   });
 
-describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted senders', () => {
+describe('90 jobs on 61 queues, with a VPC, a key and given roles', () => {
   // Synthesis also fails for a circular dependency, and for a template above a quota.
   const getTemplate = memoize(() => {
     const app = createApp({ '@aws-cdk/aws-iam:minimizePolicies': true });
@@ -57,7 +57,6 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
       },
       jobsTable: importJobsTable(stack),
       encryptionKey: new kms.Key(platform, 'Key'),
-      trustedSenders: [],
       parameterName,
     };
     createLanekeeper(props, stack).grantSubmit(createRole(new Stack(app, 'Api'), 'Task'));
@@ -65,7 +64,7 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
   });
   beforeAll(() => void getTemplate(), 180_000);
 
-  it('can be looked up by a caller, who then may submit jobs but not use their queues', () => {
+  it('can be looked up by a caller, who then may submit jobs and send their messages', () => {
     const [parameter] = Object.values(getTemplate().findResources('AWS::SSM::Parameter'));
     const value = formatValue(parameter?.['Properties'].Value)
       .replace('ResultsBucket', 'results')
@@ -78,7 +77,7 @@ describe('90 jobs on 61 queues, with a VPC, a key, given roles and trusted sende
 
     const permissions = listPermissions(toTemplate(stack))['api']?.join('\n');
     expect(permissions).toContain('dynamodb:PutItem');
-    expect(permissions).not.toContain('sqs:');
+    expect(permissions).toContain('sqs:SendMessage');
   });
 
   it('protect their stored settings, which a deployment would not write again', () => {
@@ -139,16 +138,14 @@ describe('two constructs in one app', () => {
     expect(addWorker('E', { queue: deadLetters, deadLetterQueue })).not.toThrow();
   });
 
-  it('may share a topic, unless one of them restricts its senders', () => {
+  it('may share a topic', () => {
     const stack = createStack();
     const props = {
       topic: new sns.Topic(stack, 'Topic', { fifo: true }),
     };
-    for (const id of ['A', 'B']) createLanekeeper(props, stack, id);
+    createLanekeeper(props, stack, 'A');
 
-    expect(() => createLanekeeper({ ...props, trustedSenders: [] }, stack, 'C')).toThrow(
-      "trustedSenders would refuse the other's events",
-    );
+    expect(() => createLanekeeper(props, stack, 'B')).not.toThrow();
   });
 
   it('don’t overwrite each other’s policies on an imported role', () => {

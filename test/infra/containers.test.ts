@@ -23,7 +23,6 @@ function synthesize(runOn: 'lambda' | 'container') {
     consumers: [],
     canary: false,
     encryptionKey: new kms.Key(stack, 'Key', { enableKeyRotation: true }),
-    trustedSenders: [],
   } as const;
   const lanekeeper = createLanekeeper(props, stack);
   const assumedBy = new iam.ServicePrincipal('ecs-tasks.amazonaws.com');
@@ -93,7 +92,8 @@ describe.each([
       LANEKEEPER_METRICS: '{"construct":"Test/Lanekeeper","source":"commands-copy"}',
       LANEKEEPER_BUCKET: 'ResultsBucket',
       LANEKEEPER_TABLES: expect.stringMatching(/"jobs":"TablesJobs".*"own":"own-table"/),
-      LANEKEEPER_TARGETS: '{"dead-letters":"JobcopyMessagesDeadLetters"}',
+      LANEKEEPER_TARGETS:
+        '{"commands-copy":"JobcopyMessagesQueue","dead-letters":"JobcopyMessagesDeadLetters"}',
       LANEKEEPER_FUNCTION: expect.stringContaining(`"timeout":${timeout},`),
     });
   });

@@ -86,14 +86,6 @@ describe('a worker', () => {
     expect(listResources(worker, 'sns:Publish')).toHaveLength(publishes ? 1 : 0);
   });
 
-  it('neither tries nor may send if the stack has trustedSenders', () => {
-    const worker = createLanekeeper([ordered], { trustedSenders: [] }).function('ordered');
-
-    expect(listTargets(worker)).toEqual(['dead-letters']);
-    expect(listResources(worker, 'sqs:SendMessage')).toHaveLength(1);
-    expect(listResources(worker, 'sns:Publish')).toEqual([]);
-  });
-
   it('reads the addresses of many jobs from the bucket', () => {
     const sharers = [...'abcdefghij'].map((name) => defineJob({ ...settings, name, group }));
 
@@ -113,12 +105,6 @@ describe('a caller of grantSubmit', () => {
       'JobquickMessagesQueue',
       'JoborderedMessagesQueue',
     ]);
-  });
-
-  it('neither tries nor may send if the stack has trustedSenders', () => {
-    const caller = addCaller(createLanekeeper([quick], { trustedSenders: [] }));
-
-    expect([listTargets(caller), listResources(caller, 'sqs:SendMessage')]).toEqual([[], []]);
   });
 
   it('may send only the commands of the jobs that it names', () => {

@@ -229,13 +229,6 @@ describe('existing resources of a Lanekeeper', () => {
       }),
     ],
     [
-      "trustedSenders can't change the policy of Data/copy",
-      (stack) => ({
-        trustedSenders: [],
-        functions: { copy: importQueues(stack, 'copy') },
-      }),
-    ],
-    [
       'the policy of Data/Audit must name the topic',
       (stack) => ({ functions: { audit: { queue: createQueue(stack, 'Audit') } } }),
     ],

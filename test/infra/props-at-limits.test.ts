@@ -104,7 +104,6 @@ it.each([
         eventBus: new events.EventBus(stack, 'Bus'),
         parameterName: '/shop/jobs',
         dashboard: true,
-        trustedSenders: [],
       },
       stack,
     );

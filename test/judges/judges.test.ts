@@ -25,14 +25,13 @@ const seeds = [
 const account = new Account();
 const runtime = new Runtime();
 let outbox: Awaited<ReturnType<typeof serveOutbox>>;
-let replays: Record<'shop' | 'functions' | 'containers' | 'trustedSenders', Replay>;
+let replays: Record<'shop' | 'functions' | 'containers', Replay>;
 
 beforeAll(async () => {
   const calls = await recordSimulatedCalls(seeds);
   const simulated = {
     functions: replaySimulatedCalls(calls, { runOn: 'lambda' }),
     containers: replaySimulatedCalls(calls, { runOn: 'container' }),
-    trustedSenders: replaySimulatedCalls(calls, { runOn: 'lambda', trustedSenders: [] }),
   };
   await Promise.all([account.open(), runtime.open()]);
   outbox = await serveOutbox();
@@ -75,7 +74,6 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
   it.each([
     ['the fault simulation, with functions', 'functions'],
     ['the fault simulation, with containers', 'containers'],
-    ['the fault simulation, with trustedSenders', 'trustedSenders'],
     ['a deployed stack, with its doctor, its canary and its callers', 'shop'],
   ] as const)('allows every call of %s', async (_, name) => {
     expect(await findRefusedCalls(replays[name])).toEqual([]);

@@ -4,7 +4,7 @@ import { aws_kms as kms, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { onAws } from '../../lib/aws/index.ts';
 import { defineQueue } from '../../lib/index.ts';
-import { type LanekeeperProps, QueueFunction } from '../../lib/infra/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
 import { createPostgres } from '../../lib/postgres/index.ts';
 import { createRole, env } from '../infra/company-stacks.ts';
@@ -16,7 +16,7 @@ import { type Call, createReplay, type Replay, toPollRequests } from './replay.t
 import type { SimulatedCall } from './simulated-calls.ts';
 import { ResolvedStack } from './template.ts';
 
-interface Settings extends Pick<LanekeeperProps, 'trustedSenders'> {
+interface Settings {
   /** Where the jobs and the consumers run. */
   readonly runOn: 'lambda' | 'container';
 }
@@ -72,19 +72,10 @@ export function replaySimulatedCalls(calls: readonly SimulatedCall[], settings: 
       (request: AccessRequest): Call => [resolved.resolve(roleArn), request],
     ),
   );
-  const made = calls.filter((call) => settings.trustedSenders === undefined || !isEarlySend(call));
-  const byAll = made.flatMap((call) =>
+  const byAll = calls.flatMap((call) =>
     call.by === 'caller' ? callers.map((by) => ({ ...call, by })) : call,
   );
   return createReplay(resolved, [...byAll.flatMap(translate), ...ofContainers]);
-}
-
-/** With `trustedSenders`, only the relay and the timer know these targets. */
-function isEarlySend({ by, action, resource }: SimulatedCall): boolean {
-  const isSend = action === 'sqs:SendMessage' || action === 'sns:Publish';
-  return (
-    isSend && /^(commands-|events)/.test(resource) && !['relay', 'timer', 'wake-ups'].includes(by)
-  );
 }
 
 /** The simulation's jobs use stand-ins for each other, which a stack refuses. The copies use each other instead. */

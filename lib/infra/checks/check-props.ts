@@ -59,7 +59,6 @@ const lanekeeperNames: SettingNames<LanekeeperProps> = {
   parameterName: true,
   eventBus: true,
   dashboard: true,
-  trustedSenders: true,
   relay: true,
   canary: true,
   functions: true,
@@ -119,7 +118,7 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
   checkTargetNames(props, plan, config);
 
   const forJobs = ['jobsTable', 'relay', 'canary', 'parameterName'] as const;
-  const forEvents = ['topic', 'eventBus', 'trustedSenders'] as const;
+  const forEvents = ['topic', 'eventBus'] as const;
   const hasConsumers = plan.workers.some(({ topic, name }) => topic && name !== busConsumerName);
   const withoutEffect =
     plan.jobs.length > 0 ? [] : [...forJobs, ...(hasConsumers ? [] : forEvents)];

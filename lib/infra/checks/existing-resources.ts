@@ -14,7 +14,7 @@ import {
 import type { Construct, IConstruct } from 'constructs';
 import { findLostPrefixes } from '../../core/lifecycle-rules.ts';
 import { assertRules, type Rule } from '../../core/queue-limits.ts';
-import type { Plan, PlannedWorker } from '../../plan/plan.ts';
+import type { Plan } from '../../plan/plan.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';
 import { listJobsTableRules } from './existing-table.ts';
@@ -62,27 +62,17 @@ export function checkExistingResources(
   warnOfImportedPolicies(lanekeeper, props, plan);
 }
 
-/** Refuses a table, a bucket or a topic that can't be shared with the other `Lanekeeper` that uses it. */
+/** Refuses a table of jobs, or its bucket, that another `Lanekeeper` uses. */
 export function registerResources(
   scope: Construct,
   {
     jobsTable,
     bucket,
-    topic,
-  }: {
-    readonly jobsTable: dynamodb.ITable | undefined;
-    readonly bucket: s3.IBucket;
-    readonly topic: sns.ITopic | undefined;
-  },
-  props: LanekeeperProps,
+  }: { readonly jobsTable: dynamodb.ITable | undefined; readonly bucket: s3.IBucket },
 ): void {
-  const canShare = props.trustedSenders === undefined;
-  if (jobsTable)
-    registerUse(scope, { setting: 'jobsTable', resource: jobsTable, name: jobsTable.tableName });
-  if (jobsTable)
-    registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
-  if (topic)
-    registerUse(scope, { setting: 'topic', resource: topic, name: topic.topicName, canShare });
+  if (jobsTable === undefined) return;
+  registerUse(scope, { setting: 'jobsTable', resource: jobsTable, name: jobsTable.tableName });
+  registerUse(scope, { setting: 'bucket', resource: bucket, name: bucket.bucketName });
 }
 
 /** Checks rules at synthesis, so that they see what the app adds later, and all problems are reported together. */
@@ -126,12 +116,11 @@ export function listKeyRules(scope: Construct, { encryptionKey: key }: SharedPro
   return listLocationRules(scope, 'encryptionKey', { resource: key, arn: key?.keyArn }, ['region']);
 }
 
-function listSettings(
-  { functions = {} }: LanekeeperProps,
-  { workers }: Plan,
-  kinds: readonly PlannedWorker['kind'][],
-): ExistingQueueProps[] {
-  return workers.flatMap(({ kind, name }) => (kinds.includes(kind) && functions[name]) || []);
+function listConsumerQueues({ functions = {} }: LanekeeperProps, { workers }: Plan): sqs.IQueue[] {
+  const settings = workers.flatMap(
+    ({ kind, name }) => (kind === 'consumer' && functions[name]) || [],
+  );
+  return settings.flatMap(listExistingQueues);
 }
 
 function listExistingQueues(props: ExistingQueueProps): sqs.IQueue[] {
@@ -147,17 +136,11 @@ export function findDeadLetterQueue({
 
 /** CDK ignores statements for an imported resource. Those in another stack would make the stacks depend on each other. */
 function listPolicyRules(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): Rule[] {
-  const { topic, trustedSenders } = props;
+  const { topic } = props;
   const isInStack = (resource: IConstruct) =>
     !isImported(resource) && Stack.of(resource) === Stack.of(lanekeeper);
-  const queues = listSettings(props, plan, ['job', 'consumer']).flatMap(({ queue }) => queue ?? []);
-  const restricted = trustedSenders === undefined ? [] : [queues, topic ?? []].flat();
-  const subscribed = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
+  const subscribed = listConsumerQueues(props, plan);
   return [
-    ...restricted.map((resource) => ({
-      holds: isInStack(resource),
-      message: `trustedSenders can't change the policy of ${resource.node.path}, which this stack doesn't create. Create it in this stack, or remove trustedSenders and restrict the senders in your own policy`,
-    })),
     ...subscribed.map((queue) => buildQueueKeyRule(queue, 'SNS')),
     ...subscribed.map((queue) => ({
       holds: topic !== undefined || isImported(queue) || isInStack(queue),
@@ -198,7 +181,7 @@ function listBucketRules(resource: IConstruct | undefined): Rule[] {
 /** A policy resource would replace the whole policy of an imported queue or key, so its owner has to add the statement. */
 function warnOfImportedPolicies(lanekeeper: Construct, props: LanekeeperProps, plan: Plan): void {
   const { encryptionKey } = props;
-  const queues = listSettings(props, plan, ['consumer']).flatMap(listExistingQueues);
+  const queues = listConsumerQueues(props, plan);
   const keys = new Set([encryptionKey, ...queues.map((queue) => queue.encryptionMasterKey)]);
   const annotations = Annotations.of(lanekeeper);
   for (const { node } of queues.filter(isImported))

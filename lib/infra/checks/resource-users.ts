@@ -8,7 +8,6 @@ const conflicts = {
   deadLetterQueue: 'A redrive would mix up their messages. Give each handler its own',
   jobsTable: 'Each relay would publish the events of both. Give each its own table',
   bucket: "Their sweepers could delete each other's objects. Give each its own bucket",
-  topic: "trustedSenders would refuse the other's events. Give each its own topic",
 } as const;
 
 interface ResourceUse {
@@ -16,30 +15,29 @@ interface ResourceUse {
   readonly resource: Pick<IResource, 'node' | 'stack' | 'env'>;
   /** The resource's name on AWS. */
   readonly name: string;
-  /** Allows other users that set this too. @default false */
-  readonly canShare?: boolean;
 }
 
 /** Each app has one, so that constructs in different stacks know of each other. */
 class ResourceUsers extends Construct {
-  readonly byResource = new Map<string, { readonly path: string; readonly canShare: boolean }>();
+  /** The path of the construct that uses each resource. */
+  readonly byResource = new Map<string, string>();
 }
 
 /** @throws Failure `settings-conflict` if another construct of the app already uses the resource in the same way */
 export function registerUse({ node }: Construct, use: ResourceUse): void {
-  const { setting, resource, canShare = false } = use;
+  const { setting, resource } = use;
   const id = 'LanekeeperResourceUsers';
   const { byResource } =
     (node.root.node.tryFindChild(id) as ResourceUsers | undefined) ??
     new ResourceUsers(node.root, id);
   const key = `${setting} ${identifyResource(use)}`;
   const other = byResource.get(key);
-  if (other !== undefined && !(canShare && other.canShare))
+  if (other !== undefined)
     throw permanent(
       'settings-conflict',
-      `the ${setting} ${resource.node.path} is used twice, by ${other.path} and ${node.path}. ${conflicts[setting]}`,
+      `the ${setting} ${resource.node.path} is used twice, by ${other} and ${node.path}. ${conflicts[setting]}`,
     );
-  byResource.set(key, { path: node.path, canShare });
+  byResource.set(key, node.path);
 }
 
 /** Stacks without an `env` may go to different accounts, where the same name stands for different resources. */

@@ -31,14 +31,6 @@ export const unchecked: readonly Assumption[] = [
     method: 'The test has no broken consumer',
   },
   {
-    id: 'trusted-senders',
-    claim:
-      'A denial by `aws:PrincipalArn` and `aws:SourceArn` stops all but the trusted senders and the topic',
-    source: 'IAM user guide, "Global condition keys"',
-    code: 'lib/infra/access/trusted-senders.ts',
-    method: 'It needs a second stack, because `trustedSenders` turns early sends off',
-  },
-  {
     id: 'other-setups',
     claim: 'The grants suffice for an `encryptionKey`, a VPC and an ECS task',
     source: 'The guides of KMS, Lambda and ECS',
