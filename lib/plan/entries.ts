@@ -1,6 +1,5 @@
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Metafile } from 'esbuild';
 import { type Failure, permanent } from '../core/failure.ts';
 import { environmentVariables, targets } from '../core/resources.ts';
 import { formatSpecifier } from './bundler.ts';
@@ -42,7 +41,7 @@ function chooseEntry(source: ConfigSource, inspection: Inspection, worker: Worke
   const path = inspection.entries[worker.name];
   if (path === undefined) return writeWorkerEntry(source, inspection, worker);
   const entry = findFile(source, `entries.${worker.name}`, path);
-  checkEntry(source, inspection, worker, entry);
+  if (worker.runOn === 'lambda') requireHandler(source, worker, entry);
   return entry;
 }
 
@@ -156,92 +155,18 @@ function findFile(source: ConfigSource, setting: string, path: string): string {
   );
 }
 
-function checkEntry(
-  source: ConfigSource,
-  inspection: Inspection,
-  { kind, name, definitions, runOn }: WorkerDescription,
-  entry: string,
-): void {
+/** Whether the handler is that of the right definition shows only when it runs: `createHandler` then reports `entry-wrong`. */
+function requireHandler(source: ConfigSource, { kind, name }: WorkerDescription, entry: string) {
   const folder = dirname(source.file);
   const metafile = source.bundle({ absWorkingDir: folder, entryPoints: [entry], write: false });
   const { entryPoint = '', exports = [] } =
     Object.values(metafile.outputs).find((output) => output.entryPoint) ?? {};
   // The exports of CommonJS are not known before it runs.
-  const mayExport = exports.includes('handler') || metafile.inputs[entryPoint]?.format === 'cjs';
-  if (runOn === 'lambda' && !mayExport)
-    throw sourceFailure(
-      source,
-      `${entry}, the entry of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
-    );
-
-  const definitionFiles = Object.values(inspection.locations).map((location) => location?.file);
-  const reached = listImports(metafile, entryPoint, (path) =>
-    definitionFiles.includes(resolve(folder, path)),
-  ).map((path) => resolve(folder, path));
-  for (const definition of definitions) {
-    const location = locate(source, inspection, definition);
-    if (!importsDefinition(entry, reached, location))
-      throw sourceFailure(
-        source,
-        `${entry}, the entry of ${kind} "${name}", doesn't import ${location.exportName} from ${location.file}. Pass that to createHandler, or list the entry under the name of what it runs`,
-      );
-    const passed = listPassedInstead(entry, inspection, location);
-    if (passed.length > 0)
-      throw sourceFailure(
-        source,
-        `${entry}, the entry of ${kind} "${name}", calls createHandler with ${passed.join(', ')}, but not with ${location.exportName}. Pass that, or list the entry under the name of what it runs`,
-      );
-  }
-}
-
-/**
- * Returns the definitions that an entry passes to `createHandler`, if the right one is not among them.
- *
- * If it passes anything else, such as a variable of its own, only `createHandler` can tell, when the function runs.
- */
-function listPassedInstead(entry: string, { locations }: Inspection, { exportName }: Location) {
-  const calls = readFileSync(entry, 'utf8').matchAll(/\bcreateHandler\(\s*(\[[^\]]*|[^,)]*)/g);
-  const passed = [...calls].flatMap(([, argument = '']) => listWords(argument).filter(Boolean));
-  const others = Object.values(locations)
-    .map((location) => location?.exportName)
-    .filter((other) => other !== exportName);
-  return passed.every((word) => others.includes(word)) ? passed : [];
-}
-
-/**
- * Follows the imports of a file, but stops at each definition. Otherwise, if job A uses job B, the entry of A would be
- * accepted as that of B.
- */
-function listImports(
-  { inputs }: Metafile,
-  root: string,
-  isDefinition: (path: string) => boolean,
-): readonly string[] {
-  const reached = new Set([root]);
-  for (const path of reached) {
-    const imports = path === root || !isDefinition(path) ? (inputs[path]?.imports ?? []) : [];
-    for (const imported of imports.filter(({ external }) => !external)) reached.add(imported.path);
-  }
-  return [...reached];
-}
-
-/** A file can export several definitions, so the entry, or a file on the way, must also name the right one. */
-function importsDefinition(entry: string, reached: readonly string[], location: Location): boolean {
-  const { file, exportName } = location;
-  if (!reached.includes(file)) return false;
-  if (file === entry || exportName === 'default') return true;
-  const importers = reached.filter(
-    (path) => path === entry || (path !== file && isProjectFile(path)),
+  if (exports.includes('handler') || metafile.inputs[entryPoint]?.format === 'cjs') return;
+  throw sourceFailure(
+    source,
+    `${entry}, the entry of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
   );
-  return importers.some((path) => listWords(readFileSync(path, 'utf8')).includes(exportName));
-}
-
-const isProjectFile = (path: string): boolean =>
-  !path.includes('node_modules') && /\.\w+$/.test(path);
-
-/** Splits source code into its words, without those in strings. */
-function listWords(code: string): readonly string[] {
-  return code.replaceAll(/(['"]).*?\1/g, '').split(/[^\w$]+/);
 }
 
 function sourceFailure({ file }: ConfigSource, message: string): Failure {

@@ -188,11 +188,6 @@ describe('a config that cannot be deployed', () => {
   });
   const useTable = (key: string) =>
     `uses: [defineTable({ name: 'sellers', item: v.any(), partitionKey: '${key}' })]`;
-  const withEntry = (code: string) => ({
-    ...payAndBill,
-    'entry.ts': code,
-    ...configFile(['pay', 'bill'], "entries: { pay: 'entry.ts' }"),
-  });
 
   it.each<[string, Files, RegExp]>([
     ['is missing', {}, /there is no file .*lanekeeper.config.ts. Create it/],
@@ -327,29 +322,12 @@ describe('a config that cannot be deployed', () => {
     ],
     [
       'has an entry without a handler',
-      withEntry("import { pay } from './pay.ts'; export const main = () => pay;"),
-      /entry\.ts, the entry of job "pay", exports no handler/,
-    ],
-    [
-      'has the entry of another job, even one that uses the right job',
-      withEntry("import { bill } from './bill.ts'; export const handler = () => bill;"),
-      /entry\.ts, the entry of job "pay", doesn't import pay from .*pay\.ts/,
-    ],
-    [
-      'has an entry that imports the right job, but passes another one',
-      withEntry(`import { createHandler } from 'lanekeeper/aws';
-        import { bill } from './bill.ts'; import { pay } from './pay.ts';
-        console.log(pay.name); export const handler = createHandler(bill);`),
-      /entry\.ts, the entry of job "pay", calls createHandler with bill, but not with pay/,
-    ],
-    [
-      'has the entry of another job from the same file',
       {
-        ...withEntry("import { other } from './index.ts'; export const handler = () => other;"),
-        'index.ts': "export * from './pay.ts';",
-        'pay.ts': `${jobFile('pay')} export const other = ${formatJob('other')};`,
+        ...pay,
+        'entry.ts': "import { pay } from './pay.ts'; export const main = () => pay;",
+        ...configFile(['pay'], "entries: { pay: 'entry.ts' }"),
       },
-      /doesn't import pay from/,
+      /entry\.ts, the entry of job "pay", exports no handler/,
     ],
   ])('is refused, with its path, if it %s', (_, files, message) => {
     const config = writeProject(files);

@@ -24,9 +24,12 @@ describe('a function with a hand-written entry', () => {
     // Creating the handler is no mistake yet: a file that the entry imports may export one for another function.
     const invoke = createInvoker(definition);
 
-    await expect(invoke()).rejects.toThrow(
-      `this function was deployed for "pay", but its entry passes "${definition.name}" to createHandler`,
-    );
+    await expect(invoke()).rejects.toMatchObject({
+      code: 'entry-wrong',
+      message: expect.stringContaining(
+        `this function was deployed for "pay", but its entry passes "${definition.name}" to createHandler`,
+      ),
+    });
   });
 
   it.each([[pay], [[refund, pay]]])('runs the jobs of its queue', async (definition) => {
