@@ -25,7 +25,7 @@ export async function checkCatalogue(
   jobs: readonly ExportView[],
 ): Promise<CatalogueCheck> {
   const rows: Row[] = [];
-  for await (const row of store.scan('catalogue', { segment: 0, totalSegments: 1 })) rows.push(row);
+  for await (const row of store.scan('catalogue')) rows.push(row);
   const outcomes = rows.filter((row) => row['sk'] === 'outcome' && row['_removed'] === undefined);
   const totals = rows.filter((row) => row['sk'] === 'total').map(parseTotal);
   const actual = [...outcomes.map(formatOutcome), ...totals.map(formatTotal)];

@@ -95,14 +95,8 @@ export class DynamoStore implements Store {
     }
   }
 
-  async *scan(table: string, options: Parameters<Store['scan']>[1]): AsyncIterable<Row> {
-    const input = {
-      TableName: this.resolveTableName(table),
-      Segment: options.segment,
-      TotalSegments: options.totalSegments,
-      ExclusiveStartKey: options.after && toItem(options.after),
-      ConsistentRead: true,
-    };
+  async *scan(table: string): AsyncIterable<Row> {
+    const input = { TableName: this.resolveTableName(table), ConsistentRead: true };
     for await (const { Items = [] } of paginateScan({ client: this.#client }, input))
       for (const item of Items) yield toRow(item);
   }

@@ -3,8 +3,6 @@
  * @module lanekeeper/backend
  */
 
-export { inboxWrite } from '../consumers/inbox-write.ts';
-export { type RebuildSettings, rebuildProjections } from '../consumers/rebuild.ts';
 export { type ReplaySettings, replayEvents } from '../outbox/replay.ts';
 export type { Bucket } from '../ports/bucket.ts';
 export type { Clock, Random } from '../ports/clock.ts';

@@ -1,7 +1,8 @@
+import { busConsumerName } from '../core/resources.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
 import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { jobArguments, parseJobArguments } from './jobs-show.ts';
 import { withReadProgress } from './read-progress.ts';
@@ -17,40 +18,54 @@ export const replay = defineCommand({
     },
     until: { type: 'string', value: 'TIME', help: 'only events before this time' },
     kind: { type: 'string', value: 'NAME', help: 'only events of jobs with this name' },
-    for: { type: 'string', value: 'A,B', help: 'the consumers that process the events again' },
+    for: {
+      type: 'string',
+      value: 'A,B',
+      help: 'only for these consumers; all others skip the events',
+    },
     as: {
       type: 'string',
       value: 'NAME',
-      help: 'a name for this replay; those consumers process an event once for each name',
+      help: 'those consumers also repeat the events that they remember, once for each NAME',
     },
     rate: { type: 'string', value: 'N', default: '100', help: 'maximum events per second' },
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
-  notes: `Consumers that --for doesn't name ignore the events that they have already processed.
+  notes: `Without --for, every consumer repeats the events that are older than 36 days, because it has forgotten them.
 Without a job, it scans the entire jobs table.
 The exit code is 1 if a target didn't accept all events, or if a row is malformed or from a newer deployment.`,
   async run(shell, options, args) {
     const { group, kind, since, until, 'dry-run': dryRun } = options;
-    const reprocessBy = parseReprocessBy(options.as, options.for);
+    const consumers = options.for?.split(',');
+    if (options.as !== undefined && consumers === undefined)
+      throw usageError('--as needs --for, with the consumers that process the events again');
     const rate = parseInteger('--rate', options.rate);
     const job = args.length === 0 ? undefined : parseJobArguments(args);
     const deployment = await connect(shell, options);
+    if (consumers !== undefined) checkConsumers(deployment, consumers);
     const report = await replayEvents(
       withReadProgress(deployment),
       { job, group, kind, since, until },
-      { reprocessBy, rate, dryRun },
+      { for: consumers, as: options.as, rate, dryRun },
     );
     deployment.printResult({ ...report, dryRun }, formatReport(report, dryRun));
     return report.unsent.length + report.unreadable === 0 ? 'succeeded' : 'failed';
   },
 });
 
-function parseReprocessBy(name: string | undefined, consumers: string | undefined) {
-  if (name === undefined && consumers === undefined) return undefined;
-  if (name === undefined || consumers === undefined)
-    throw usageError('--as and --for must be used together');
-  return { name, consumers: consumers.split(',') };
+/** With a misspelled name, all consumers would skip the replay. */
+function checkConsumers({ source, log }: Deployment, names: readonly string[]): void {
+  const known = source.catalog.queues
+    .filter(({ kind, name }) => kind === 'consumer' && name !== busConsumerName)
+    .map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  if (known.length > 0)
+    throw usageError(
+      `--for names "${unknown}", which is no consumer of this deployment. Use one of ${known.join(', ')}. For a consumer in another app, call replayEvents`,
+    );
+  log(`this deployment lists no consumers. The replay has no effect unless "${unknown}" exists`);
 }
 
 function formatReport(report: ReplayReport, dryRun: boolean): readonly string[] {

@@ -17,7 +17,6 @@ import { inboxIdOfEvent } from '../queue/inbox.ts';
 import {
   checkDeliverySettings,
   type DeliverySettings,
-  type Inbox,
   requireTable,
   resolveDeliveryPolicy,
   retryNames,
@@ -42,9 +41,11 @@ import {
  * Defines a consumer of the events of jobs. List the result in the `consumers` of your config. Events may reach its
  * queue directly, or through SNS or EventBridge.
  *
- * Duplicates have no effect on `writes` and projections. Failures are retried as in `fifoHandler`. A message that is
- * not an event is poison at once. An event whose data doesn't match its schema holds its group for
- * `retry.maxUnavailable`, because a newer consumer may be able to read it.
+ * A consumer with your own code records each event in its inbox for 36 days, and skips duplicates. Projections detect
+ * duplicates by themselves. Every consumer skips a replay that is for others.
+ *
+ * Failures are retried as in `defineQueue`. A message that is not an event is poison at once. An event whose data
+ * doesn't match its schema holds its group for `retry.maxUnavailable`, because a newer consumer may be able to read it.
  *
  * @throws Failure `setting-unknown`, `setting-invalid`, `job-not-defined` or `projection-not-defined`
  * @example
@@ -55,27 +56,17 @@ export function defineConsumer<const S extends EventSelection, const Used extend
 ): Consumer;
 export function defineConsumer(settings: AnySettings): Consumer {
   checkSettingNames<object>('defineConsumer', settings, settingNames);
-  const { name, onUnknownEvent = 'ignore' } = settings;
   const projections = resolveProjections(settings.projections ?? []);
-  const definition = resolveDefinition('consumer', settings, [
-    settings.inbox?.table,
-    ...projections.flatMap((each) => [
-      each.table,
-      each.kind === 'delta' ? each.cursorTable : undefined,
-    ]),
-  ]);
+  const definition = resolveDefinition(
+    'consumer',
+    settings,
+    projections.flatMap((each) =>
+      each.kind === 'delta' ? [each.table, each.cursorTable] : [each.table],
+    ),
+  );
   checkCode(settings);
   checkDeliverySettings(settings);
-  if (onUnknownEvent !== 'ignore' && onUnknownEvent !== 'poison')
-    throw settingFailure(
-      `onUnknownEvent must be 'ignore' or 'poison', got ${JSON.stringify(onUnknownEvent)}`,
-    );
-  const resolved = {
-    name,
-    source: createEventSource(settings.events),
-    projections,
-    onUnknownEvent,
-  };
+  const resolved = { name: settings.name, source: createEventSource(settings.events), projections };
   return Object.freeze<Consumer>({
     kind: 'consumer',
     ...definition,
@@ -88,26 +79,19 @@ export function defineConsumer(settings: AnySettings): Consumer {
 export type ConsumerSettings<S, Used = never> = DefinitionSettings &
   BatchSettings &
   Pick<DeliverySettings, 'retry' | 'poison'> & {
-    /** The events to process: a job, a list of jobs, or a schema for each event type. */
+    /** The events to process: a job, a list of jobs, or a schema for each event type. Others are ignored. */
     readonly events: S;
-    /** What happens to an event that neither `events` nor a projection selects. @default 'ignore' */
-    readonly onUnknownEvent?: 'ignore' | 'poison';
   } & (OwnCode<EventFrom<S>, Used> | Projections<EventFrom<S>>);
 
 /** The settings of a consumer that has its own code instead of projections. */
 type OwnCode<Event, Used> = MessageCode<Event, QueueContext<NoInfer<Used>>> &
-  UsesSetting<Used> & {
-    /** Where and for how long the processed events are recorded. @default 36 days in the table `messages` */
-    readonly inbox?: Omit<Inbox<never>, 'id'>;
-    readonly projections?: never;
-  };
+  UsesSetting<Used> & { readonly projections?: never };
 
 /** Projections can't be combined with your own code, because they detect duplicates in another way. */
 interface Projections<Event> {
   readonly projections: readonly Projection<Event>[];
   readonly handle?: never;
   readonly handleBatch?: never;
-  readonly inbox?: never;
   readonly uses?: never;
 }
 
@@ -117,12 +101,10 @@ const settingNames = {
   ...definitionSettingNames,
   ...batchSettingNames,
   events: true,
-  onUnknownEvent: true,
   handle: true,
   handleBatch: true,
   projections: true,
   uses: true,
-  inbox: { table: true, retention: true },
   retry: retryNames,
   poison: true,
 };
@@ -138,15 +120,15 @@ function resolveProjections(projections: readonly Projection<never>[]) {
 }
 
 function checkCode(settings: AnySettings): void {
-  const { name, handle, handleBatch, projections, inbox, uses } = settings;
+  const { name, handle, handleBatch, projections, uses } = settings;
   if (((handle ?? handleBatch) === undefined) === (projections === undefined))
     throw settingFailure(
       `consumer "${name}" needs exactly one of handle, handleBatch and projections`,
     );
   if (projections === undefined) checkHandleFunction(settings);
-  else if ((inbox ?? uses) !== undefined)
+  else if (uses !== undefined)
     throw settingFailure(
-      `consumer "${name}" has projections, which name their own tables. Remove inbox and uses`,
+      `consumer "${name}" has projections, which name their own tables. Remove uses`,
     );
 }
 
@@ -166,10 +148,9 @@ function createConsumerHandler(
       requireTable(tables.jobs, `onGap: 'fill' of projection "${projection.name}"`, backend);
   }
   const owner = `consumer "${name}"`;
-  const { table = tables.messages } = settings.inbox ?? {};
-  const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent, name);
-  const inbox = settings.projections ? undefined : { ...settings.inbox, table, id, consumer: name };
-  if (inbox !== undefined) requireTable(table, owner, backend);
+  const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent);
+  const inbox = settings.projections ? undefined : { table: tables.messages, id, consumer: name };
+  if (inbox !== undefined) requireTable(tables.messages, owner, backend);
   const permissions = { owner, name, uses: settings.uses ?? [] };
   const policy = { ...resolveDeliveryPolicy(settings, backend, permissions), inbox };
   const consumer = { ...resolved, policy };

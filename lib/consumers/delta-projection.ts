@@ -5,7 +5,7 @@ import { tables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Gap } from '../core/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
-import { type JobRow, jobRowKey, parseJobRow } from '../jobs/job-row.ts';
+import { jobRowKey, parseJobRow } from '../jobs/job-row.ts';
 import { findJobRowDefect } from '../jobs/malformed-rows.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Fields, Row, Write } from '../ports/store.ts';
@@ -61,7 +61,7 @@ export interface DeltaSettings {
  * - `fill` reads the missing events from the job's row.
  * - A function resyncs the projection: it returns writes that have the same effect as the missing events.
  * - `{ fillOrResync }` tries `fill` first, and calls the function only if the job's row no longer has the events.
- * - `block` stops the group until the events are applied in another way, for example by `rebuildProjections`.
+ * - `block` blocks the group, so that a person can look at it. To continue, deploy the projection with `fill`.
  */
 export type OnGap =
   | 'fill'
@@ -271,21 +271,16 @@ async function fillGap(
   if (defect !== undefined) return unfillableGapFailure(delta, gap, `in the job's row, ${defect}`);
   if (job.incarnation !== gap.incarnation)
     return unfillableGapFailure(delta, gap, 'the job was deleted and created again');
-  const missing = getConsumerEvents(job).filter(
+  const missing = job.events.filter(
     ({ sequence }) => sequence >= gap.firstSequence && sequence <= gap.lastSequence,
   );
   if (missing.length !== gap.lastSequence - gap.firstSequence + 1)
     return unfillableGapFailure(delta, gap, "the job's row no longer has them");
 
   // Each event is committed on its own, because another worker may be filling the same gap.
-  for (const envelope of missing) await commitEvent(context, delta, envelope);
+  for (const event of missing) await commitEvent(context, delta, createEnvelope(job, event));
   emitGap(context, 'gap-filled', delta, gap);
   return undefined;
-}
-
-/** Returns the events in a job's row. */
-export function getConsumerEvents(job: JobRow): readonly Envelope[] {
-  return job.events.map((event) => createEnvelope(job, event));
 }
 
 /** Commits the writes from the user's `onGap` function, and moves the cursor over the events that they cover. */
@@ -332,7 +327,7 @@ function emitGap(
 const openGapFailure = ({ name }: DeltaDefinition, gap: Gap): Failure =>
   transient(
     'gap-open',
-    `projection "${name}" is waiting for ${formatGap(gap)}. Rebuild it, or change onGap`,
+    `projection "${name}" is waiting for ${formatGap(gap)}. Deploy it with onGap: 'fill', which reads them from the job's row`,
     { facts: { projection: name, ...gap } },
   );
 

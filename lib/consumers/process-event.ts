@@ -2,7 +2,7 @@ import { type CheckedAnswer, plainDone } from '../batch/answers.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
 import type { Envelope } from '../core/cloud-event.ts';
-import { isFailure, permanent } from '../core/failure.ts';
+import { isFailure } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { BatchHandler } from '../queue/handle-batch.ts';
@@ -21,7 +21,6 @@ export interface ConsumerPolicy {
   readonly policy: DeliveryPolicy;
   readonly source: EventSource;
   readonly projections: readonly ProjectionDefinition[];
-  readonly onUnknownEvent: 'ignore' | 'poison';
 }
 
 /** Passes events to the user's code. The steps in lib/queue check and write the inbox. */
@@ -33,9 +32,9 @@ export function createCustomHandler(
   return {
     async parse(message: Message<string>) {
       const envelope = parseEventBody(message.body);
-      if (consumer.source.selects(envelope.type))
+      if (consumer.source.selects(envelope.type) && !isReplayForOthers(consumer, envelope))
         return { ...message, body: await consumer.source.parse(envelope) };
-      handleUnknownEvent(consumer, envelope);
+      emitSkippedEvent(consumer, 'event-ignored', envelope);
       return undefined;
     },
     onDuplicate: ({ body }) => emitSkippedEvent(consumer, 'event-duplicate', body as JobEvent),
@@ -46,9 +45,19 @@ export function createCustomHandler(
 /** Passes events to projections. They need no inbox, because the conditions of their writes stop duplicates. */
 export function createProjectionHandler(consumer: ConsumerPolicy): MessageHandler {
   return {
-    parse: async (message) => ({ ...message, body: parseEventBody(message.body) }),
+    async parse(message) {
+      const envelope = parseEventBody(message.body);
+      if (!isReplayForOthers(consumer, envelope)) return { ...message, body: envelope };
+      emitSkippedEvent(consumer, 'event-ignored', envelope);
+      return undefined;
+    },
     handle: ({ body }, context) => projectEvent(consumer, body as Envelope, context),
   };
+}
+
+/** A replay reaches the queue of every consumer, and its events may be older than anything in that consumer's inbox. */
+function isReplayForOthers({ name }: ConsumerPolicy, { replayfor }: Envelope): boolean {
+  return replayfor !== undefined && !replayfor.split(',').includes(name);
 }
 
 /** Validates an event, applies it to all projections, and decides what happens to its message. */
@@ -74,7 +83,7 @@ async function projectEvent(
 
   // This check comes late, because a delta projection must see unknown events too, or it would take them for missing.
   if (isUnknownEvent(consumer, envelope)) {
-    handleUnknownEvent(consumer, envelope);
+    emitSkippedEvent(consumer, 'event-ignored', envelope);
     return { kind: 'skipped', outcome: { kind: 'done' } };
   }
   if (isDuplicate(results)) return { kind: 'skipped', outcome: { kind: 'done', duplicate: true } };
@@ -124,17 +133,6 @@ function isRetryable(error: unknown): boolean {
 
 function isUnknownEvent(consumer: ConsumerPolicy, { type }: Envelope): boolean {
   return ![consumer, ...consumer.projections].some(({ source }) => source.selects(type));
-}
-
-/** @throws Failure `event-unknown` if `onUnknownEvent` is `poison` */
-function handleUnknownEvent(consumer: ConsumerPolicy, envelope: Envelope): void {
-  if (consumer.onUnknownEvent === 'poison')
-    throw permanent(
-      'event-unknown',
-      `consumer "${consumer.name}" does not accept events of type "${envelope.type}". Add the type to events, or set onUnknownEvent: 'ignore'`,
-      { facts: { consumer: consumer.name, type: envelope.type, event: envelope.id } },
-    );
-  emitSkippedEvent(consumer, 'event-ignored', envelope);
 }
 
 function isDuplicate(results: readonly ProjectionResult[]): boolean {

@@ -47,10 +47,10 @@ export interface Envelope {
   readonly traceparent?: string;
   readonly tracestate?: string;
   readonly replay?: true;
-  /** The name of a replay that makes consumers process the event again. */
-  readonly replayas?: string;
-  /** The names of those consumers, separated by commas. */
+  /** The consumers that a replay is for, separated by commas. All others skip the event. */
   readonly replayfor?: string;
+  /** The name of a replay that makes those consumers process the event again. */
+  readonly replayas?: string;
   readonly resultkey?: string;
   readonly resultsize?: number;
   readonly resultchecksum?: string;

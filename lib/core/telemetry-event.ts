@@ -141,7 +141,7 @@ export interface TelemetryEvents {
   'event-duplicate': EventFields;
   /** A snapshot projection already had a newer version of the job. */
   'event-stale': EventFields;
-  /** A consumer received an event of a type that it has not selected. */
+  /** A consumer received an event of a type that it has not selected, or from a replay for other consumers. */
   'event-ignored': EventFields;
   /** A delta projection received an event while earlier events of the job were missing. */
   'gap-seen': Gap & { projection: string };

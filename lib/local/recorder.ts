@@ -95,7 +95,7 @@ function recordCommits(store: MemoryStore, report: ReportEffect): Store {
     knows: (table) => store.knows(table),
     read: (table, key) => store.read(table, key),
     query: (table, query) => store.query(table, query),
-    scan: (table, segment) => store.scan(table, segment),
+    scan: (table) => store.scan(table),
     async commit(writes, scope, hooks?: CommitHooks) {
       const readRows = () => writes.map(({ table, key }) => store.decidedRow(table, key));
       const oldRows = readRows();

@@ -1,6 +1,6 @@
 import { createEnvelope } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
+import { isName, type JobId } from '../core/ids.ts';
 import { tables } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { type Instant, milliseconds, parseIsoTime } from '../core/time.ts';
@@ -30,12 +30,16 @@ export interface ReplayFilter {
 /** Options of {@link replayEvents}. */
 export interface ReplaySettings {
   /**
-   * Makes these consumers process the events again, once per `name`.
-   * @default consumers skip events that they have seen
+   * The names of the consumers that the replay is for. All others skip its events.
+   * @default all consumers. Each processes the events that are not in its inbox, which includes those older than 36 days
    */
-  readonly reprocessBy?:
-    | { readonly name: string; readonly consumers: readonly string[] }
-    | undefined;
+  readonly for?: readonly string[] | undefined;
+  /**
+   * Makes the consumers in `for` also process the events that are in their inbox, once for each name that you pass.
+   * It has no effect on projections.
+   * @default consumers skip the events that are in their inbox
+   */
+  readonly as?: string | undefined;
   /** The maximum number of events per second. @default 100 */
   readonly rate?: number;
   /** Counts the events without sending them. @default false */
@@ -102,7 +106,8 @@ export async function replayEvents(
     until: true,
   });
   checkSettingNames('replayEvents', settings, {
-    reprocessBy: { name: true, consumers: true },
+    for: true,
+    as: true,
     rate: true,
     dryRun: true,
   });
@@ -129,20 +134,24 @@ export async function replayEvents(
 
 function findInvalidArgument(
   { job, group, since }: ReplayFilter,
-  { reprocessBy, rate = defaultRate }: ReplaySettings,
+  { for: consumers, as: name, rate = defaultRate }: ReplaySettings,
 ): string | undefined {
   if (job === undefined && group === undefined && since === undefined)
     return 'a replay needs a job, a group or a start time';
   if (!(rate > 0)) return `rate must be a number of events per second above 0, got ${rate}`;
-  if (reprocessBy === undefined) return undefined;
+  if (consumers !== undefined && !isListOfNames(consumers))
+    return `for must be a list of consumer names, got ${JSON.stringify(consumers)}`;
+  if (name === undefined) return undefined;
 
-  const { name, consumers } = reprocessBy;
   if (!/^[\w.-]{1,64}$/.test(name))
     return `the name of a replay must have 1 to 64 letters, digits, dots, dashes or underscores, got ${JSON.stringify(name)}`;
-  if (consumers.length === 0 || !consumers.every((consumer) => /^[\w.-]{1,128}$/.test(consumer)))
-    return `a named replay needs a list of consumer names, got ${JSON.stringify(consumers)}`;
+  if (consumers === undefined)
+    return `as "${name}" would make every consumer process the events again. Use for to name those that should`;
   return undefined;
 }
+
+const isListOfNames = (names: readonly string[]): boolean =>
+  Array.isArray(names) && names.length > 0 && names.every(isName);
 
 const isoTimeWithZone = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
@@ -200,8 +209,7 @@ function checkEventCount(count: number): void {
 /** Reads the row of one job, or of all jobs if there is no id. */
 async function* selectRows(store: Store, jobId: JobId | undefined): AsyncGenerator<Row> {
   if (jobId === undefined) {
-    for await (const row of store.scan(tables.jobs, { segment: 0, totalSegments: 1 }))
-      if (isJobRow(row)) yield row;
+    for await (const row of store.scan(tables.jobs)) if (isJobRow(row)) yield row;
     return;
   }
   const row = await store.read(tables.jobs, jobRowKey(jobId));
@@ -253,7 +261,7 @@ async function sendEvents(replay: Replay, events: readonly EventReference[]): Pr
 
 /** Reads an event just before it sends it, so that an erased one stays unsent. Returns false if the target didn't accept it. */
 async function sendEvent(
-  { store, random, send, settings: { reprocessBy }, counts }: Replay,
+  { store, random, send, settings, counts }: Replay,
   { jobId, eventId }: EventReference,
 ): Promise<boolean> {
   const job = await readWellFormedJob(store, jobId);
@@ -265,7 +273,8 @@ async function sendEvent(
   const message = createMessage({
     ...createEnvelope(job, event),
     replay: true,
-    ...(reprocessBy && { replayas: reprocessBy.name, replayfor: reprocessBy.consumers.join(',') }),
+    ...(settings.for && { replayfor: settings.for.join(',') }),
+    ...(settings.as && { replayas: settings.as }),
   });
   // With the event's own deduplication id, SQS and SNS could drop it.
   const { kind } = await send(getEventTarget(job), { ...message, id: random.ulid() });

@@ -28,15 +28,8 @@ export interface Store {
   commit(writes: readonly Write[], scope?: InvocationScope): Promise<CommitResult>;
   /** Reads the rows of a partition in the order of their sort keys. Only rows from an index can be stale. */
   query(table: string, query: RowQuery): AsyncIterable<Row>;
-  /** Reads one segment of a table with strong consistency, in no particular order. `after` resumes an earlier scan. */
-  scan(
-    table: string,
-    position: {
-      readonly segment: number;
-      readonly totalSegments: number;
-      readonly after?: PrimaryKey;
-    },
-  ): AsyncIterable<Row>;
+  /** Reads all rows of a table with strong consistency, in no particular order. */
+  scan(table: string): AsyncIterable<Row>;
 }
 
 /** The key of a row in one of lanekeeper's own tables. */

@@ -35,7 +35,7 @@ export function createOnceHandler<Tx>(
     if (settings.id)
       return checkKeyText(settings.id(item), 'inbox-id-invalid', 'the id of postgres.handleOnce');
     if (permissions?.name !== undefined) inbox.claimName(consumer, permissions.name);
-    return findId(item, permissions?.name ?? consumer);
+    return findId(item);
   }
 
   return async (item, context) => {
@@ -60,10 +60,9 @@ export function createOnceHandler<Tx>(
   };
 }
 
-/** @param consumer - the name by which a replay asks for an event to be processed again */
-function findId(item: Item, consumer: string): string {
+function findId(item: Item): string {
   const { id, record, job }: Partial<Message<unknown> & JobEvent> = Object(item);
-  if (job?.incarnation !== undefined) return inboxIdOfEvent(item, consumer);
+  if (job?.incarnation !== undefined) return inboxIdOfEvent(item);
   if (id !== undefined && record !== undefined)
     return (
       record.messageAttributes?.[outboxIdAttribute]?.stringValue ??

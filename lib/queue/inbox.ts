@@ -4,6 +4,7 @@ import { type Failure, transient } from '../core/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
 import { type Duration, type Instant, timeToLive } from '../core/time.ts';
+import type { JobEvent } from '../jobs/define/job-event.ts';
 import type { Write } from '../ports/store.ts';
 import {
   buildRecordKey,
@@ -144,17 +145,11 @@ export function buildInboxWrite(
   };
 }
 
-/** An event, and the consumers that must process it again if it is replayed. */
-interface ReplayableEvent {
-  readonly id: string;
-  readonly replayAs?: { readonly name: string; readonly for: readonly string[] };
-}
-
 /**
  * Returns the id under which a consumer records an event.
  *
- * A consumer that the replay names gets a new id, so it processes the event again. For all others the event is a
- * duplicate. The new id can't be that of another event, because event ids never contain `#`.
+ * A replay with a name gives it a new id, so that it is processed again. That id can't be the one of another event,
+ * because event ids never contain `#`.
  */
-export const inboxIdOfEvent = ({ id, replayAs }: ReplayableEvent, consumer: string): string =>
-  replayAs?.for.includes(consumer) ? `${id}#${replayAs.name}` : id;
+export const inboxIdOfEvent = ({ id, replayAs }: Pick<JobEvent, 'id' | 'replayAs'>): string =>
+  replayAs === undefined ? id : `${id}#${replayAs}`;

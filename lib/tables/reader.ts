@@ -69,8 +69,7 @@ export function createTables(backend: Pick<Backend, 'store'>, permissions?: Perm
     },
     scan(table: Table, ...rest: unknown[]) {
       checkCall('tables.scan', table, rest);
-      const position = { segment: 0, totalSegments: 1 };
-      return readItems(table, () => backend.store.scan(table.name, position));
+      return readItems(table, () => backend.store.scan(table.name));
     },
   };
   return reader as Tables;

@@ -27,7 +27,7 @@ describe('the memory store and DynamoDB', () => {
             await performCall(dynamo, call, `run-${runs}`),
           );
         for (const table of ['own', 'jobs']) {
-          const scan = { kind: 'scan', table, totalSegments: 2 } as const;
+          const scan = { kind: 'scan', table } as const;
           expect(await performCall(memory, scan, `run-${runs}`)).toEqual(
             await performCall(dynamo, scan, `run-${runs}`),
           );

@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { onAws, transactItems } from '../../lib/aws/index.ts';
-import { inboxWrite } from '../../lib/backend/index.ts';
 import { defineTable } from '../../lib/index.ts';
 import type { TableReference } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
@@ -29,7 +28,7 @@ tablesContract('DynamoDB', async (tables) => (await createBackend(tables)).store
 it("refuses a duplicate in the user's own transaction on a table with other keys", async () => {
   const backend = await createBackend([orders]);
   const TransactItems = await transactItems(
-    inboxWrite('mail', { id: 'e:1' }, { table: orders }),
+    [{ put: orders, item: { orderId: 'o-1' }, when: 'absent' }],
     backend,
   );
   const send = () => new DynamoDBClient({}).send(new TransactWriteItemsCommand({ TransactItems }));

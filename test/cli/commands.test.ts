@@ -83,7 +83,7 @@ describe('wrong usage', () => {
     ['groups drop orders A', /^usage-wrong: --reason TEXT is required/],
     ['outbox drop e', /^usage-wrong: EVENT must be an id .* got "e"/],
     ['pause count --wait 0.5', /^usage-wrong: --wait must be an integer/],
-    ['replay --group G --as x', /^usage-wrong: --as and --for/],
+    ['replay --group G --as x', /^usage-wrong: --as needs --for/],
     ['replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],
     ['replay job-1', /^usage-wrong: a job id .*"job-1"/],
     ['doctor', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],

@@ -10,7 +10,7 @@ import {
   readJobRow,
 } from './deployment.ts';
 
-const { backend, lanekeeper } = await createCliDeployment();
+const { backend, settings, lanekeeper } = await createCliDeployment();
 
 /** Creates a deployment with two jobs whose events the target has rejected. */
 async function createBacklog() {
@@ -128,9 +128,27 @@ describe('lanekeeper replay', () => {
 
     expect(dryRun).toMatchObject({ code: 0, stdout: 'would send 1 event from 1 job\n' });
     expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
+    expect(byJob.stderr).toContain('lists no consumers. The replay has no effect unless "mail"');
     expect(parseJsonLines(byGroup.stdout)).toMatchObject([
       { events: 1, sent: 1, unsent: [], dryRun: false },
     ]);
+  });
+
+  it('refuses a name in --for that is no consumer of the deployment', async () => {
+    await followUpJob(backend, await createSucceededJob(backend, 'three'));
+    const targets = { ...settings.targets, 'consumer-mail': 'https://sqs.example/1/mail.fifo' };
+    const env = deploymentEnv({ ...settings, targets });
+    const replayFor = (names: string) =>
+      runCli(['replay', 'count', 'three', '--for', names], { env });
+
+    const misspelled = await replayFor('mail,mial');
+    const known = await replayFor('mail');
+
+    expect(misspelled).toMatchObject({ code: 2, stdout: '' });
+    expect(misspelled.stderr).toContain(
+      '"mial", which is no consumer of this deployment. Use one of mail.',
+    );
+    expect(known).toEqual({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n', stderr: '' });
   });
 
   it.each([

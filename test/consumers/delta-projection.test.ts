@@ -190,7 +190,6 @@ describe('a delta projection', () => {
       defineConsumer({
         name: 'c',
         events: schemas,
-        onUnknownEvent: 'poison',
         projections: [projection],
       }),
       backend,
@@ -198,7 +197,7 @@ describe('a delta projection', () => {
 
     await deliverEvents(backend, handler, [{ ...first, type: 'copy.failed' }, second]);
 
-    expect(getDeadLetterCodes(backend)).toEqual(['event-unknown']);
+    expect(backend.kinds()).toContain('event-ignored');
     expect([readSum(backend), getGapEvents(backend)]).toEqual([2, []]);
   });
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
@@ -29,11 +28,7 @@ async function startWithEvent(createHandler: HandlerFactory) {
 }
 
 it.each<[string, HandlerFactory]>([
-  [
-    'an inbox',
-    (backend) =>
-      createHandler(defineConsumer({ ...defaults, inbox: { table: 'own' }, handle }), backend),
-  ],
+  ['an inbox', (backend) => createHandler(defineConsumer({ ...defaults, handle }), backend)],
   [
     'a snapshot',
     (backend) =>
@@ -64,10 +59,7 @@ describe.each([
       (await check()) ? { value } : { issues: [{ message: 'unknown format' }] };
     const events = { 'copy.succeeded': { '~standard': { ...z.unknown()['~standard'], validate } } };
     return (backend: Backend) =>
-      createHandler(
-        defineConsumer({ ...defaults, inbox: { table: 'own' }, events, handle }),
-        backend,
-      );
+      createHandler(defineConsumer({ ...defaults, events, handle }), backend);
   }
 
   it('waits for the new consumer', async () => {
@@ -126,22 +118,6 @@ it('needs no table for an inbox with projections', async () => {
   await local.runUntilIdle();
 
   expect(local.row('own', { pk: job.id, sk: 'row' })).toMatchObject({ id: first.id });
-});
-
-it.each([
-  ['a gap', job.events.filter(({ id }) => id !== first.id)],
-  ['a malformed row', [null as never]],
-])('finishes a rebuild although the observer throws at %s', async (_, events) => {
-  const backend = createTestBackend();
-  await storeJobs(backend, { ...job, events });
-  backend.observe = () => {
-    throw new Error('the log is closed');
-  };
-
-  expect(await rebuildProjections([sumsProjection()], backend)).toMatchObject({
-    jobs: 1,
-    incomplete: [job.id],
-  });
 });
 
 it('holds an event whose gap a malformed row cannot fill, until the row is repaired', async () => {

@@ -47,7 +47,6 @@ const projectionConsumer = defineConsumer({
 const mail = definePlainTable('mail');
 const mailConsumer = defineConsumer({
   name: 'mailing',
-  inbox: { table: mail },
   uses: [mail],
   events: countJob,
   handle: async (event, { done }) =>

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { inboxWrite } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { tables } from '../../lib/core/resources.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
@@ -28,18 +27,13 @@ const wrapInEventBridge = (detail: unknown) =>
   JSON.stringify({ version: '0', 'detail-type': 'copy.succeeded', source: 'x', detail });
 
 /** Creates a consumer that adds 1 for each event, and records the events that its code receives. */
-function createCounter(
-  backend: TestBackend,
-  overrides: { readonly onUnknownEvent?: 'ignore' | 'poison' } = {},
-) {
+function createCounter(backend: TestBackend) {
   const seen: { id: string; trace: string | undefined; replay: boolean }[] = [];
   const handler = createHandler(
     defineConsumer({
       name: 'counter',
-      inbox: { table: 'own' },
       events: copyJob,
       uses: [own],
-      ...overrides,
       async handle({ id, trace, replay }, { done }) {
         seen.push({ id, trace, replay });
         return done({ writes: [incrementCount] });
@@ -52,6 +46,8 @@ function createCounter(
 
 const readCount = (backend: TestBackend) =>
   backend.store.peek('own', { pk: 'sum', sk: 'row' })?.['count'];
+const readInbox = (backend: TestBackend) =>
+  backend.store.all(tables.messages).filter(({ sk }) => sk === 'inbox');
 const getSkippedEvents = (backend: TestBackend) =>
   backend.telemetry.flatMap((event) => ('consumer' in event ? [[event.kind, event.event]] : []));
 
@@ -123,7 +119,6 @@ describe('a consumer with a handle function', () => {
     const handler = createHandler(
       defineConsumer({
         name: 'counter',
-        inbox: { table: 'own' },
         events: copyJob,
         async handle() {
           runs += 1;
@@ -135,7 +130,7 @@ describe('a consumer with a handle function', () => {
     await deliverEvents(backend, handler, [first, first]);
 
     expect(runs).toBe(1);
-    expect(backend.store.all('own')).toHaveLength(1);
+    expect(readInbox(backend)).toHaveLength(1);
   });
 
   it('does not record an event that is deferred with retryLater', async () => {
@@ -143,7 +138,6 @@ describe('a consumer with a handle function', () => {
     const handler = createHandler(
       defineConsumer({
         name: 'c',
-        inbox: { table: 'own' },
         events: copyJob,
         handle: async (_, { retryLater }) => retryLater({ after: minutes(1) }),
       }),
@@ -151,19 +145,7 @@ describe('a consumer with a handle function', () => {
     );
 
     expect(await deliverEvents(backend, handler, [first])).toEqual([false]);
-    expect(backend.store.all('own')).toEqual([]);
-  });
-
-  it('skips an event that inboxWrite has recorded', async () => {
-    const backend = createTestBackend();
-    const { handler, seen } = createCounter(backend);
-    const entry = inboxWrite('counter', { id: first.id }, { table: 'own', clock: backend.clock });
-
-    expect((await backend.store.commit([entry])).kind).toBe('committed');
-    await deliverEvents(backend, handler, [first]);
-
-    expect(seen).toEqual([]);
-    expect((await backend.store.commit([entry])).kind).toBe('refused');
+    expect(readInbox(backend)).toEqual([]);
   });
 
   it('passes on the trace in which the event was committed', async () => {
@@ -201,16 +183,14 @@ describe('a replayed event', () => {
     expect(readCount(backend)).toBe(3);
   });
 
-  it('is a duplicate for consumers that the replay does not name', async () => {
+  it('is ignored by a consumer that the replay does not name, even if the event is new to it', async () => {
     const backend = createTestBackend();
     const { handler, seen } = createCounter(backend);
 
-    await deliverEvents(backend, handler, [
-      first,
-      { ...replay, replayas: 'fix-1', replayfor: 'mail' },
-    ]);
+    await deliverEvents(backend, handler, [{ ...replay, replayfor: 'mail,counter-2' }, first]);
 
-    expect(seen).toHaveLength(1);
+    expect(getSkippedEvents(backend)).toEqual([['event-ignored', first.id]]);
+    expect(seen).toMatchObject([{ replay: false }]);
   });
 });
 
@@ -256,16 +236,7 @@ describe('an event of an unknown type', () => {
     expect(await deliverEvents(backend, handler, [unknownEvent])).toEqual([true]);
     expect(seen).toEqual([]);
     expect(getSkippedEvents(backend)).toEqual([['event-ignored', first.id]]);
-    expect(backend.store.all('own')).toEqual([]);
-  });
-
-  it('is dead-lettered with onUnknownEvent: "poison"', async () => {
-    const backend = createTestBackend();
-    const { handler } = createCounter(backend, { onUnknownEvent: 'poison' });
-
-    await deliverEvents(backend, handler, [unknownEvent]);
-
-    expect(getDeadLetterCodes(backend)).toEqual(['event-unknown']);
+    expect(readInbox(backend)).toEqual([]);
   });
 });
 
@@ -278,7 +249,6 @@ describe('events that are selected by schemas', () => {
     createHandler(
       defineConsumer({
         name: 'foreign',
-        inbox: { table: 'own' },
         events: { 'copy.succeeded': rows },
         async handle(event) {
           seen.push(event.data.rows);
@@ -387,10 +357,9 @@ describe('creating a consumer', () => {
   it.each<[string, object, string]>([
     ['settings without handle or projections', { ...defaults }, 'setting-invalid'],
     ['a # in the name', { ...defaults, name: 'a#b', handle }, 'setting-invalid'],
-    ['an unknown table', { ...defaults, inbox: { table: 'none' }, handle }, 'table-unknown'],
     [
-      'an inbox beside projections',
-      { ...defaults, inbox: {}, projections: [statesProjection()] },
+      'uses beside projections',
+      { ...defaults, uses: [own], projections: [statesProjection()] },
       'setting-invalid',
     ],
     [
@@ -423,11 +392,6 @@ describe('creating a consumer', () => {
     [
       'a type without a job name',
       { ...defaults, events: { failed: z.any() }, handle },
-      'setting-invalid',
-    ],
-    [
-      'an invalid onUnknownEvent',
-      { ...defaults, handle, onUnknownEvent: 'drop' },
       'setting-invalid',
     ],
   ])('fails for %s', (_, settings, code) => {

@@ -43,7 +43,6 @@ it('passes the events of a group to handleBatch, without duplicates and other ty
   const handler = createHandler(
     defineConsumer({
       name: 'index',
-      inbox: { table: 'own' },
       events: { 'count.succeeded': z.number() },
       async handleBatch(events) {
         expectTypeOf(events[0]?.data).toEqualTypeOf<number | undefined>();

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { rebuildProjections, type Store } from '../../lib/backend/index.ts';
+import type { Store } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   defineConsumer,
@@ -195,9 +195,8 @@ export function keysContract(
         const backend = createBackend();
         const handler = createHandler(
           defineConsumer({
-            name: 'c',
+            name: `counter-${table.name}`,
             events: copyJob,
-            inbox: { table: holdsRecords ? table : 'messages' },
             uses: [table],
             handle: async (_, { done }) => done({ writes: [count(8)] }),
           }),
@@ -219,11 +218,14 @@ export function keysContract(
         expect([await read(9), await read(10)]).toMatchObject([{ latest: 3 }, { sum: 1110 }]);
       });
 
-      it('rebuilds projections twice without counting twice', async () => {
-        const rebuild = () => rebuildProjections(defineProjections(11, 12), createBackend());
-        await rebuild();
+      it('projects events that arrive twice without counting twice', async () => {
+        const backend = createBackend();
+        const handler = createHandler(
+          defineConsumer({ name: 'c', events: copyJob, projections: defineProjections(11, 12) }),
+          backend,
+        );
 
-        expect(await rebuild()).toMatchObject({ jobs: 1, incomplete: [] });
+        expect(await deliverEvents(backend, handler, [...events, ...events])).not.toContain(false);
         expect([await read(11), await read(12)]).toMatchObject([{ latest: 3 }, { sum: 1110 }]);
       });
     });

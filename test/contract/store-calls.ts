@@ -9,7 +9,7 @@ export type StoreCall =
   | { readonly kind: 'commit'; readonly writes: readonly Write[] }
   | { readonly kind: 'read'; readonly table: string; readonly key: PrimaryKey }
   | { readonly kind: 'query'; readonly table: string; readonly query: RowQuery }
-  | { readonly kind: 'scan'; readonly table: string; readonly totalSegments: number };
+  | { readonly kind: 'scan'; readonly table: string };
 
 const guard = fc.constant('random');
 const table = fc.constantFrom('own', 'jobs');
@@ -161,11 +161,7 @@ export const anyStoreCall = fc.oneof<fc.WeightedArbitrary<StoreCall>[]>(
   },
   {
     weight: 1,
-    arbitrary: fc.record({
-      kind: fc.constant('scan'),
-      table,
-      totalSegments: fc.constantFrom(1, 3),
-    }),
+    arbitrary: fc.record({ kind: fc.constant('scan'), table }),
   },
 );
 
@@ -211,13 +207,8 @@ async function sendCall(store: Store, call: StoreCall, prefix: string): Promise<
       return call.query.index === undefined ? rows : sortRows(rows);
     }
     case 'scan': {
-      const segments = Array.from({ length: call.totalSegments }, (_, segment) => segment);
-      const rows = await Promise.all(
-        segments.map((segment) =>
-          collect(store.scan(call.table, { segment, totalSegments: call.totalSegments })),
-        ),
-      );
-      return sortRows(rows.flat().filter((row) => String(row['pk']).startsWith(`${prefix}-`)));
+      const rows = await collect(store.scan(call.table));
+      return sortRows(rows.filter((row) => String(row['pk']).startsWith(`${prefix}-`)));
     }
   }
 }

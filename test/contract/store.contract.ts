@@ -468,32 +468,14 @@ export function storeContract(name: string, open: () => Promise<StoreFixture>): 
       ]);
     });
 
-    it('scans each row in exactly one segment, and resumes after a key even if its row was deleted', async () => {
-      const { store, put, pk, key } = await setUp();
-      for (let i = 0; i < 9; i++) await store.commit([put({ i }, `s${i}`)]);
-      const mine = (rows: Row[]) => rows.filter((row) => row['pk'] === pk).map(({ sk }) => sk);
-      const segments = await Promise.all(
-        [0, 1, 2].map(async (segment) =>
-          mine(await collect(store.scan('own', { segment, totalSegments: 3 }))),
-        ),
-      );
-      const holding = segments.findIndex((rows) => rows.length > 0);
-      const after = mine(
-        await collect(
-          store.scan('own', { segment: holding, totalSegments: 3, after: { pk, sk: 's4' } }),
-        ),
-      );
+    it('scans each row once', async () => {
+      const { store, put, pk } = await setUp();
+      const names = Array.from({ length: 9 }, (_, i) => `s${i}`);
+      for (const sk of names) await store.commit([put({}, sk)]);
 
-      await store.commit([{ kind: 'delete', table: 'own', key: key('s6'), when: [] }]);
-      const afterGone = mine(
-        await collect(
-          store.scan('own', { segment: holding, totalSegments: 3, after: { pk, sk: 's6' } }),
-        ),
-      );
+      const rows = (await collect(store.scan('own'))).filter((row) => row['pk'] === pk);
 
-      expect(segments.flat().sort()).toEqual(Array.from({ length: 9 }, (_, i) => `s${i}`));
-      expect(after).toEqual(['s5', 's6', 's7', 's8']);
-      expect(afterGone).toEqual(['s7', 's8']);
+      expect(rows.map(({ sk }) => sk).sort()).toEqual(names);
     });
 
     it.each([

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { inboxWrite } from '../../lib/backend/index.ts';
 import { defineTable, type Table } from '../../lib/index.ts';
 import { createLocalTables, type LocalTables } from '../../lib/local/local-tables.ts';
 import type { Store } from '../../lib/ports/store.ts';
+import { buildRecordKey, resolveTable } from '../../lib/ports/table.ts';
 import type { Condition } from '../../lib/tables/writes.ts';
 import { createTestBackend } from '../support/backend.ts';
 
@@ -136,8 +136,9 @@ export function tablesContract(
       expect(await tables.query(accounts, { id: 'ada' }).toArray()).toMatchObject([{ n: 2 }]);
     });
 
-    it('scans all rows except those of an inbox', async () => {
-      await store.commit([inboxWrite('mail', { id: 'e' }, { table: texts })]);
+    it('scans all rows except the cursors of a projection', async () => {
+      const key = buildRecordKey(resolveTable(texts), 'cursor', 'totals#job');
+      await store.commit([{ kind: 'put', table: texts.name, key, when: [], fields: {} }]);
       const rows = await tables.scan(texts).toArray();
 
       expect(rows.map(({ name }) => name).sort()).toEqual(['0', 'a', 'aa', 'ab', 'b']);

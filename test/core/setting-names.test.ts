@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
+import { replayEvents } from '../../lib/backend/index.ts';
 import {
   defineConsumer,
   defineJob,
@@ -67,7 +67,6 @@ describe('an unknown setting', () => {
       streamHandler: () => streamHandler(settings),
       snapshotProjection: () => snapshotProjection(settings),
       deltaProjection: () => deltaProjection(settings),
-      rebuildProjections: () => rebuildProjections([], backend, settings),
       replayEvents: () => replayEvents(backend, {}, settings),
       'the filter of replayEvents': () => replayEvents(backend, settings),
       onAws: () => onAws(settings),

@@ -176,7 +176,7 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
       async () => {
         const rows: string[] = [];
         // A group keeps its counter for a week, but no slot or entry may be left.
-        for await (const { pk, sk } of backend.store.scan('jobs', { segment: 0, totalSegments: 1 }))
+        for await (const { pk, sk } of backend.store.scan('jobs'))
           if (sk !== 'counter') rows.push(String(pk));
         expect(rows.filter((pk) => pk.includes('canary'))).toEqual([]);
         expect(rows).toHaveLength(300);

@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { assert, describe, expect, it } from 'vitest';
-import type { Backend, Consumer, Job, Queue } from '../../lib/index.ts';
+import { replayEvents } from '../../lib/backend/index.ts';
+import type { Consumer, Job, Queue } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { getFile } from '../support/job-file.ts';
 import { connectionRefused, fakeServer, loadExample, repeat } from './examples.ts';
@@ -219,13 +220,19 @@ describe('"Projections"', () => {
     expect(readCents(local)).toEqual([1200, 800, 2000]);
   });
 
-  it('gets the same rows from a rebuild, even if that runs twice', async () => {
-    const { rebuild } = loadExample<{ rebuild(backend: Backend): Promise<void> }>('rebuild.ts');
-    await using local = await startLocal(settings);
+  it('gets the same rows from a replay, even if that runs twice', async () => {
+    const { overview } = loadExample<{ overview: Consumer }>('overview.ts');
+    await using local = await startLocal({ ...settings, consumers: [overview] });
     await runInvoices(local);
+    for await (const { pk, sk } of local.backend.store.scan('customers')) {
+      const key = { pk: String(pk), sk: String(sk) };
+      await local.backend.store.commit([{ kind: 'delete', table: 'customers', key, when: [] }]);
+    }
 
-    await rebuild(local.backend);
-    await rebuild(local.backend);
+    for (let run = 0; run < 2; run++) {
+      await replayEvents(local.backend, { since: '2000-01-01T00:00Z' }, { for: ['overview'] });
+      await local.runUntilIdle();
+    }
 
     expect(readCents(local)).toEqual([1200, 800, 2000]);
   });

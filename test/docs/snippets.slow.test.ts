@@ -35,7 +35,6 @@ const pageSnippets: readonly Snippet[] = checkedPages.flatMap((file) => {
 const preamble = `
 import * as z from 'zod';
 import * as lk from 'lanekeeper';
-import { inboxWrite, rebuildProjections, type RebuildSettings } from 'lanekeeper/backend';
 import { simulate, startLocal } from 'lanekeeper/local';
 import { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics } from '@aws-lambda-powertools/metrics';
@@ -45,7 +44,6 @@ const { createJobs, defineJob, fifoHandler } = lk;
 const { deltaProjection, defineConsumer, httpFailure, snapshotProjection, streamHandler } = lk;
 declare const createHandler: typeof import('lanekeeper/aws').createHandler;
 declare const backend: lk.Backend;
-declare const event: lk.EventOf<typeof exportJob>;
 declare const board: lk.Projection<lk.EventOf<typeof exportJob>>;
 declare const onAws: (settings?: { readonly observe: lk.Observer }) => lk.Backend;
 declare const pino: (settings: { readonly mixin: () => object }) => object;

@@ -1,4 +1,6 @@
 import {
+  type Backend,
+  days,
   defineConsumer,
   defineJob,
   deltaProjection,
@@ -8,9 +10,11 @@ import {
   seconds,
   snapshotProjection,
 } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
+import { replayEvents } from 'lanekeeper/backend';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
-import { own } from '../support/tables.ts';
+import { definePlainTable, own } from '../support/tables.ts';
 import { request, task } from '../support/tasks.ts';
 
 const pay = defineJob({
@@ -105,6 +109,119 @@ describe('a projection', () => {
     expect(await readRows()).toMatchObject([{ sequence: 3 }, { sum: 1 + 2 + 3 }]);
     expect(local.telemetry('event-stale')).toHaveLength(1);
   });
+});
+
+describe('a total with onGap: "block"', () => {
+  it('blocks its group at a gap, and continues once "fill" is deployed', async () => {
+    const key = { pk: 'total', sk: 'row' };
+    const defineBoard = (onGap: 'block' | 'fill') =>
+      defineConsumer({
+        name: 'board',
+        events: pay,
+        projections: [
+          deltaProjection({
+            name: 'total',
+            events: pay,
+            table: own,
+            onGap,
+            change({ sequence }) {
+              // The first version makes the second event a dead letter.
+              if (onGap === 'block' && sequence === 2) throw permanent('refused', 'a bug');
+              return { kind: 'add', key, add: { sum: sequence } };
+            },
+          }),
+        ],
+      });
+    let deployed = defineBoard('block');
+    const board = {
+      ...deployed,
+      '~createHandler': (backend: Backend) => (event, context) =>
+        createHandler(deployed, backend)(event, context),
+    } satisfies typeof deployed;
+    await using local = await startLocal({ jobs: [pay], consumers: [board] });
+    await payOnThirdTry(local);
+
+    await local.clock.advance(hours(2));
+
+    expect(await local.tables.get(own, key)).toMatchObject({ sum: 1 });
+    expect(local.queue(board).waiting()).toHaveLength(1);
+    expect(local.telemetry('message-failed').at(-1)?.failure).toMatchObject({
+      code: 'gap-open',
+      message: expect.stringContaining("Deploy it with onGap: 'fill'"),
+    });
+
+    deployed = defineBoard('fill');
+
+    expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+    expect(await local.tables.get(own, key)).toMatchObject({ sum: 1 + 2 + 3 });
+  });
+});
+
+describe('a replay of events that are 40 days old', () => {
+  const [list, totals] = [definePlainTable('list'), definePlainTable('totals')];
+  const key = { pk: 'ada', sk: 'row' };
+  const lister = defineConsumer({
+    name: 'lister',
+    events: pay,
+    projections: [
+      snapshotProjection({
+        name: 'list',
+        events: pay,
+        table: list,
+        change: ({ type }) => ({ kind: 'put', key, fields: { type } }),
+      }),
+    ],
+  });
+  const counter = defineConsumer({
+    name: 'counter',
+    events: pay,
+    projections: [
+      deltaProjection({
+        name: 'totals',
+        events: pay,
+        table: totals,
+        change: ({ sequence }) => ({ kind: 'add', key, add: { sum: sequence } }),
+      }),
+    ],
+  });
+
+  it('reaches only the consumers that it is for, and rebuilds their projections', async () => {
+    const mails: number[] = [];
+    const mailer = defineConsumer({
+      name: 'mailer',
+      events: pay,
+      handle: async ({ sequence }) => void mails.push(sequence),
+    });
+    await using local = await startLocal({ jobs: [pay], consumers: [mailer, lister, counter] });
+    const readState = async () => ({
+      mails,
+      type: (await local.tables.get(list, key))?.['type'],
+      sum: (await local.tables.get(totals, key))?.['sum'],
+    });
+    async function replayFor(consumer: string) {
+      await replayEvents(local.backend, { since: '2026-01-01T00:00Z' }, { for: [consumer] });
+      await local.runUntilIdle();
+      return readState();
+    }
+    await payOnThirdTry(local);
+    await local.clock.advance(days(40));
+    const complete = { mails: [1, 2, 3], type: 'pay.succeeded', sum: 1 + 2 + 3 };
+    expect(await readState()).toEqual(complete);
+    for (const { name } of [list, totals]) await emptyTable(local.backend, name);
+
+    expect(await replayFor('lister')).toEqual({ ...complete, sum: undefined });
+    await emptyTable(local.backend, list.name);
+    expect(await replayFor('counter')).toEqual({ ...complete, type: undefined });
+    expect(await replayFor('counter')).toEqual({ ...complete, type: undefined });
+    // The mailer has forgotten the events, so it was not its inbox that stopped them.
+    expect((await replayFor('mailer')).mails).toEqual([1, 2, 3, 1, 2, 3]);
+    expect((await replayFor('mailer')).mails).toHaveLength(6);
+  });
+
+  async function emptyTable({ store }: Backend, table: string): Promise<void> {
+    for await (const { pk, sk } of store.scan(table))
+      await store.commit([{ kind: 'delete', table, key: { pk: `${pk}`, sk: `${sk}` }, when: [] }]);
+  }
 });
 
 describe('the canary', () => {

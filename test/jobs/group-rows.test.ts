@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { rebuildProjections } from '../../lib/backend/index.ts';
-import { createJobs, defineJob, snapshotProjection } from '../../lib/index.ts';
+import { replayEvents } from '../../lib/backend/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import { isJobRow } from '../../lib/jobs/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 
@@ -23,16 +23,12 @@ async function submitTwoJobs() {
 }
 
 describe('the rows of a group’s line', () => {
-  it('are skipped by a rebuild of projections', async () => {
+  it('are skipped by a replay', async () => {
     const { backend } = await submitTwoJobs();
-    const board = snapshotProjection({
-      events: grouped,
-      name: 'board',
-      table: 'own',
-      change: () => ({ kind: 'skip' }),
-    });
 
-    expect(await rebuildProjections([board], backend)).toMatchObject({ jobs: 2, incomplete: [] });
+    const report = await replayEvents(backend, { since: '1970-01-01T00:00Z' });
+
+    expect(report).toMatchObject({ unreadable: 0, incomplete: [] });
   });
 
   it('hold no input', async () => {

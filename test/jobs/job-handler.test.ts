@@ -57,7 +57,7 @@ describe('a worker', () => {
           return backend.store.commit(writes);
         },
         query: (table, options) => backend.store.query(table, options),
-        scan: (table, options) => backend.store.scan(table, options),
+        scan: (table) => backend.store.scan(table),
       },
     };
 

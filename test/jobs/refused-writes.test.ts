@@ -50,8 +50,7 @@ describe('the record of a refused write', () => {
 
 async function readMessagesTable({ backend }: LocalEnvironment): Promise<Row[]> {
   const rows: Row[] = [];
-  for await (const row of backend.store.scan('messages', { segment: 0, totalSegments: 1 }))
-    rows.push(row);
+  for await (const row of backend.store.scan('messages')) rows.push(row);
   return rows;
 }
 

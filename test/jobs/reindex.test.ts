@@ -29,8 +29,7 @@ const keyOf = (kind: string, key: string) => jobRowKey(createJobId(kind, key));
 
 async function scan({ backend }: LocalEnvironment): Promise<readonly Row[]> {
   const rows: Row[] = [];
-  for await (const row of backend.store.scan('jobs', { segment: 0, totalSegments: 1 }))
-    rows.push(row);
+  for await (const row of backend.store.scan('jobs')) rows.push(row);
   return rows;
 }
 

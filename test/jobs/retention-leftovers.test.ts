@@ -20,7 +20,7 @@ const note = defineJob({
 
 async function listRows({ backend }: LocalEnvironment, prefix = ''): Promise<Row[]> {
   const rows: Row[] = [];
-  for await (const row of backend.store.scan('jobs', { segment: 0, totalSegments: 1 }))
+  for await (const row of backend.store.scan('jobs'))
     if (String(row['pk']).startsWith(prefix)) rows.push(row);
   return rows;
 }

@@ -123,10 +123,7 @@ describe('a job with a retention', () => {
 
     expect(local.events(limited)).toHaveLength(4);
     const keys = [];
-    for await (const { pk, sk } of local.backend.store.scan('jobs', {
-      segment: 0,
-      totalSegments: 1,
-    }))
+    for await (const { pk, sk } of local.backend.store.scan('jobs'))
       if (!String(sk).startsWith('counter')) keys.push(pk);
     expect(keys).toEqual([jobRowKey(createJobId('report-all', 'a')).pk]);
     expect(await listKeys(local.backend.bucket)).toHaveLength(1);

@@ -337,7 +337,7 @@ describe('an outage', () => {
     },
     'a scan': {
       service: 'dynamodb',
-      call: ({ store }) => collect(store.scan(tables.messages, { segment: 0, totalSegments: 1 })),
+      call: ({ store }) => collect(store.scan(tables.messages)),
     },
     'an upload': { service: 's3', call: (backend) => upload(backend, 'results/new') },
     'a HEAD request': { service: 's3', call: ({ bucket }) => bucket.head('results/a') },

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { inboxWrite } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   defineConsumer,
@@ -11,7 +10,7 @@ import {
 } from '../../lib/index.ts';
 import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { isRecordKey } from '../../lib/ports/table.ts';
+import { buildRecordKey, isRecordKey, resolveTable } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
@@ -61,7 +60,7 @@ describe('a table with its own keys', () => {
     expect(local.row('orders', { orderId: 7 })).toEqual({ orderId: 7, parcels: 1 });
   });
 
-  it('expires inbox entries and tombstones by its own attribute', async () => {
+  it('expires tombstones by its own attribute', async () => {
     const backend = createBackend();
     const projection = snapshotProjection({
       name: 'open',
@@ -74,27 +73,21 @@ describe('a table with its own keys', () => {
       backend,
     );
     await deliverEvents(backend, handler, getEnvelopes(createCopyJobRow('a', { events: 1 })));
-    await backend.store.commit([
-      inboxWrite('c', { id: 'e' }, { table: shop, clock: backend.clock }),
-    ]);
     const expiresAt = backend.clock.now() / 1_000 + 36 * 86_400;
 
-    expect(backend.store.all('shop')).toMatchObject([
-      { _removed: true, expiresAt },
-      { PK: 'inbox#c#e', SK: 'inbox', expiresAt },
-    ]);
+    expect(backend.store.all('shop')).toMatchObject([{ _removed: true, expiresAt }]);
     backend.store.deleteExpired(expiresAt);
     expect(backend.store.all('shop')).toEqual([]);
   });
 
-  it("has inbox entries that the console can tell from the user's rows", () => {
+  it("has cursors that the console can tell from the user's rows", () => {
     const table = defineTable({
       name: 'files',
       item: z.object({ hash: z.instanceof(Uint8Array) }),
       partitionKey: { name: 'hash', type: 'binary' },
     });
 
-    expect(isRecordKey(inboxWrite('c', { id: 'e' }, { table }).key)).toBe(true);
+    expect(isRecordKey(buildRecordKey(resolveTable(table), 'cursor', 'totals#job'))).toBe(true);
     expect(isRecordKey({ hash: Uint8Array.of(1) })).toBe(false);
     expect(isRecordKey({ PK: 'user#1', SK: 'inbox#7' })).toBe(false);
   });
@@ -124,32 +117,6 @@ describe('a table with its own keys', () => {
     const rows = createBackend().store.query('shop', { pk: 'a' });
 
     await expect(rows[Symbol.asyncIterator]().next()).rejects.toThrow('not named pk and sk');
-  });
-
-  it('holds no inbox if its partition key is a number', () => {
-    const advice = 'orderId is a number. Keep the inbox in the table "messages"';
-
-    expect(() => inboxWrite('c', { id: 'e' }, { table: orders })).toThrow(advice);
-    expect(() =>
-      createHandler(
-        defineConsumer({
-          name: 'c',
-          events: copyJob,
-          inbox: { table: orders },
-          handle: async () => {},
-        }),
-        createBackend(),
-      ),
-    ).toThrow(advice);
-  });
-
-  it('refuses an inbox in the table jobs, where no role may write it', () => {
-    const table = 'jobs';
-    const advice = `table "${table}" can't hold an inbox. Use the table "messages"`;
-    const settings = { name: 'c', events: copyJob, inbox: { table }, handle: async () => {} };
-
-    expect(() => inboxWrite('c', { id: 'e' }, { table })).toThrow(advice);
-    expect(() => createHandler(defineConsumer(settings), createBackend())).toThrow(advice);
   });
 
   it.each([

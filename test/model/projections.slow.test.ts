@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { rebuildProjections } from '../../lib/backend/index.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { defineConsumer } from '../../lib/index.ts';
@@ -163,25 +162,23 @@ describe('two handlers at once', () => {
   }, 60_000);
 });
 
-describe('a rebuild during live traffic', () => {
+describe('a replay during live traffic', () => {
   it('counts each event once and ends with the newest state', async () => {
-    const live = fc.shuffledSubarray([...sixEvents, ...getEnvelopes(other)]);
+    const published = [...sixEvents, ...getEnvelopes(other)];
+    const replayed = published.map(
+      (event): Envelope => ({ ...event, replay: true, replayfor: 'c' }),
+    );
+    const live = fc.shuffledSubarray(published);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), live, async (scheduler, events) => {
         const backend = createTestBackend();
         await storeJobs(backend, job, other);
         const store = scheduleCalls(backend.store, scheduler);
-        const rebuild = rebuildProjections(
-          [statesProjection(), sumsProjection()],
-          withStore(backend, store),
+        const all = [replayed, events].map((each) =>
+          deliverEvents(backend, createConsumer(withStore(backend, store)), each),
         );
-        const all = [
-          rebuild,
-          deliverEvents(backend, createConsumer(withStore(backend, store)), events),
-        ];
         await scheduler.waitFor(Promise.all(all));
 
-        expect((await rebuild).incomplete).toEqual([]);
         expect(readSum(backend.store)).toBe(63 + 63);
         for (const it of [job, other])
           expect(readState(backend.store, it.id)).toBe(getEnvelopes(it)[5]?.id);

@@ -29,7 +29,6 @@ async function startGreetJob(observe?: Observer) {
   const traces: (string | undefined)[] = [];
   const mailer = defineConsumer({
     name: 'mailer',
-    inbox: { table: 'mail' },
     events: greet,
     async handle(event) {
       traces.push(event.trace);

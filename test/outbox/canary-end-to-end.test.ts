@@ -30,8 +30,7 @@ describe('the canary in a local environment', () => {
     await local.runUntilIdle();
 
     const rows: unknown[] = [];
-    for await (const row of local.backend.store.scan('jobs', { segment: 0, totalSegments: 1 }))
-      rows.push(row);
+    for await (const row of local.backend.store.scan('jobs')) rows.push(row);
     expect(rows).toEqual([]);
   });
 

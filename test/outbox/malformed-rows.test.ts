@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { rebuildProjections, replayEvents } from '../../lib/backend/index.ts';
+import { replayEvents } from '../../lib/backend/index.ts';
 import { hours, minutes } from '../../lib/index.ts';
 import type { Row } from '../../lib/ports/store.ts';
-import { statesProjection } from '../support/copy-job.ts';
 import { advanceTime, runRelay, runTimer, sentJobKeys } from '../support/relay.ts';
 import { createEndedJobs, editJob, listTelemetry } from './ended-jobs.ts';
 
@@ -52,17 +51,6 @@ describe.each<[Row, string]>([
     const result = await replayEvents(backend, { since: '1970-01-01T00:00Z' });
 
     expect(result).toMatchObject({ sent: 1, unreadable: 1 });
-    expect(listTelemetry(backend, 'row-malformed')).toMatchObject([report(key)]);
-  });
-
-  it('is reported by a rebuild, which goes on', async () => {
-    const backend = await createEndedJobs('a', 'b');
-    const { id } = backend.job('count', 'a');
-    const key = await editJob(backend, 'a', set);
-
-    const result = await rebuildProjections([statesProjection()], backend);
-
-    expect(result).toEqual({ jobs: 2, incomplete: [id], next: undefined });
     expect(listTelemetry(backend, 'row-malformed')).toMatchObject([report(key)]);
   });
 });

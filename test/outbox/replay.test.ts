@@ -23,7 +23,6 @@ async function startWithJobs() {
   const consumer = (name: string) =>
     defineConsumer({
       name,
-      inbox: { table: 'own' },
       events: countJob,
       async handle(event) {
         handled.push(`${name} ${event.job.key}`);
@@ -90,13 +89,15 @@ describe('a replay', () => {
     await replay();
     expect(handled).toEqual([]);
 
-    const reprocessBy = { name: 'fixed', consumers: ['mail'] };
-    await replay({ reprocessBy });
+    await replay({ for: ['mail'] });
+    expect(handled).toEqual([]);
+
+    await replay({ for: ['mail'], as: 'fixed' });
     expect(handled).toEqual(['mail a', 'mail b', 'mail c']);
 
-    await replay({ reprocessBy });
+    await replay({ for: ['mail'], as: 'fixed' });
     expect(handled).toHaveLength(3);
-    await replay({ reprocessBy: { ...reprocessBy, name: 'once-more' } });
+    await replay({ for: ['mail'], as: 'once-more' });
     expect(handled).toHaveLength(6);
   });
 
@@ -217,24 +218,10 @@ describe('a replay', () => {
     ],
     ['a time without a zone', { since: '2026-01-02' }, {}, /since must be a time with a zone/],
     ['a rate of 0', { group: 'G' }, { rate: 0 }, /above 0, got 0/],
-    [
-      'an empty list of consumers',
-      { group: 'G' },
-      { reprocessBy: { name: 'a', consumers: [] } },
-      /consumer names.*got \[\]/,
-    ],
-    [
-      'an empty name',
-      { group: 'G' },
-      { reprocessBy: { name: '', consumers: ['x'] } },
-      /name of a replay.*""/,
-    ],
-    [
-      'a comma in a consumer’s name',
-      { group: 'G' },
-      { reprocessBy: { name: 'a', consumers: ['x,y'] } },
-      /got \["x,y"\]/,
-    ],
+    ['an empty list of consumers', { group: 'G' }, { for: [] }, /consumer names, got \[\]/],
+    ['a comma in a consumer’s name', { group: 'G' }, { for: ['x,y'] }, /got \["x,y"\]/],
+    ['an empty name', { group: 'G' }, { for: ['x'], as: '' }, /name of a replay.*""/],
+    ['a name without consumers', { group: 'G' }, { as: 'a' }, /Use for to name those/],
   ])('rejects %s', async (_, filter, settings, message) => {
     await expect(replayEvents(createTestBackend(), filter as never, settings)).rejects.toThrow(
       message,

@@ -79,8 +79,7 @@ it('runs handleOnce again for a replay that names its consumer, and for no other
   const { id } = await local.jobs.submit(pay, { key: 'a', input: null });
   await local.clock.advance(minutes(10));
 
-  const reprocessBy = { name: 'fix-1', consumers: ['books'] };
-  const replay = replayEvents(local.backend, { job: id }, { reprocessBy });
+  const replay = replayEvents(local.backend, { job: id }, { for: ['books'], as: 'fix-1' });
   await local.clock.advance(minutes(1));
 
   expect(await replay).toMatchObject({ sent: 1 });

@@ -36,12 +36,10 @@ describe('an inbox entry', () => {
 
 describe('an event that is delivered again', () => {
   const event = { id: 'j:i:2' };
-  const replayAs = { name: 'fixed', for: ['mails', 'totals'] };
 
-  it('keeps its inbox id, unless a replay names this consumer', () => {
-    expect(inboxIdOfEvent(event, 'mails')).toBe('j:i:2');
-    expect(inboxIdOfEvent({ ...event, replayAs }, 'mails')).toBe('j:i:2#fixed');
-    expect(inboxIdOfEvent({ ...event, replayAs }, 'exports')).toBe('j:i:2');
+  it('keeps its inbox id, unless a replay with a name has sent it', () => {
+    expect(inboxIdOfEvent(event)).toBe('j:i:2');
+    expect(inboxIdOfEvent({ ...event, replayAs: 'fixed' })).toBe('j:i:2#fixed');
   });
 });
 

@@ -277,7 +277,7 @@ const withStore = (backend: QueueBackend, overrides: Partial<Backend['store']>):
     knows: (table) => store.knows(table),
     read: (table, key) => store.read(table, key),
     query: (table, options) => store.query(table, options),
-    scan: (table, options) => store.scan(table, options),
+    scan: (table) => store.scan(table),
     commit: (writes) => store.commit(writes),
     ...overrides,
   };

@@ -219,7 +219,6 @@ async function markAsExpired({ store, clock }: Backend, id: JobId): Promise<void
 
 async function countRows({ store }: Backend, prefix: string): Promise<number> {
   let count = 0;
-  for await (const { pk } of store.scan('messages', { segment: 0, totalSegments: 1 }))
-    if (String(pk).startsWith(prefix)) count++;
+  for await (const { pk } of store.scan('messages')) if (String(pk).startsWith(prefix)) count++;
   return count;
 }

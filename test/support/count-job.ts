@@ -83,7 +83,7 @@ export const createUnreliableStore = (
   knows: (table) => store.knows(table),
   read: (table, key) => store.read(table, key),
   query: (table, options) => store.query(table, options),
-  scan: (table, options) => store.scan(table, options),
+  scan: (table) => store.scan(table),
   async commit(writes): Promise<CommitResult> {
     const loss = decide(writes);
     if (loss === 'request-lost') return { kind: 'unconfirmed' };

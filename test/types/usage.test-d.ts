@@ -13,8 +13,7 @@ import type {
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { createHandler, onAws, transactItems } from '../../lib/aws/index.ts';
-import { inboxWrite, rebuildProjections } from '../../lib/backend/index.ts';
+import { createHandler, transactItems } from '../../lib/aws/index.ts';
 import {
   type Backend,
   createJobs,
@@ -257,7 +256,6 @@ const mailTable = definePlainTable('mail');
 export const mail = defineConsumer({
   name: 'mail',
   uses: [mailTable],
-  inbox: { table: 'mail' },
   events: [exportJob, importJob],
   async handle(event, { done }) {
     if (event.type !== 'import.succeeded') return undefined;
@@ -274,8 +272,6 @@ export const mail = defineConsumer({
 });
 export const foreign = defineConsumer({
   name: 'billing',
-  inbox: { table: 'billing' },
-  onUnknownEvent: 'poison',
   events: {
     'export.succeeded': z.union([
       z.object({ rows: z.number() }),
@@ -293,10 +289,6 @@ export const resynced = deltaProjection({
   table: 'catalogue',
   change: () => ({ kind: 'skip' }),
   onGap: { fillOrResync: async ({ lastSequence }) => ({ writes: [], lastSequence }) },
-});
-export const rebuilt = () => rebuildProjections([catalogueRows, totals], backend);
-export const ownSdk = async (event: EventOf<typeof exportJob>) => ({
-  TransactItems: await transactItems(inboxWrite('mine', event, { table: 'mine' }), onAws()),
 });
 
 export function placeOrder() {

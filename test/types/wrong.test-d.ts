@@ -151,11 +151,11 @@ it('rejects invalid consumers and projections', () => {
   // @ts-expect-error handle and projections together
   defineConsumer({ name: 'c', events: shipJob, projections: [], async handle() { } });
   // @ts-expect-error neither of them
-  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob });
+  defineConsumer({ name: 'c', events: shipJob });
   // @ts-expect-error a type that this job never has
-  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? undefined : undefined; } });
+  defineConsumer({ name: 'c', events: shipJob, async handle(event) { return event.type === 'ship.succeded' ? undefined : undefined; } });
   // @ts-expect-error data before the type is known
-  defineConsumer({ name: 'c', inbox: { table: 'c' }, events: shipJob, async handle(event) { return event.data.parcels ? undefined : undefined; } });
+  defineConsumer({ name: 'c', events: shipJob, async handle(event) { return event.data.parcels ? undefined : undefined; } });
   // @ts-expect-error change must return skip explicitly
   snapshotProjection({ events: shipJob, name: 's', table: 't', change(event) { if (event.type === 'ship.failed') return { kind: 'skip' }; } });
   // @ts-expect-error an unknown value for onGap

@@ -16,8 +16,8 @@ export interface JobEvent<Type extends string = string, Data = unknown> {
   readonly trace: string | undefined;
   /** Whether a replay published the event again. */
   readonly replay: boolean;
-  /** The name of the replay, and the consumers that process the event once more under that name. */
-  readonly replayAs?: { readonly name: string; readonly for: readonly string[] };
+  /** The name of the replay, if it has one. A consumer processes the event once more for each name. */
+  readonly replayAs?: string;
   readonly job: JobIdentity & { readonly incarnation: string; readonly version: number };
   /** Numbers the events of a job from 1, without gaps. */
   readonly sequence: number;
@@ -49,7 +49,7 @@ export function createJobEvent(
     time: getCommitTime(envelope),
     trace: envelope.traceparent,
     replay: envelope.replay === true,
-    ...readReplay(envelope),
+    ...(envelope.replayas !== undefined && { replayAs: envelope.replayas }),
     sequence: envelope.sequence,
     file: readResult(envelope),
     job: {
@@ -61,11 +61,6 @@ export function createJobEvent(
       version: envelope.version,
     },
   };
-}
-
-function readReplay({ replayas, replayfor }: Envelope): Pick<JobEvent, 'replayAs'> {
-  if (replayas === undefined || replayfor === undefined) return {};
-  return { replayAs: { name: replayas, for: replayfor.split(',') } };
 }
 
 function readResult(envelope: Envelope): ObjectInfo | undefined {

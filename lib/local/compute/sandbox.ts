@@ -103,7 +103,7 @@ function wrapStore(store: Store, sandbox: SandboxContext, random: Random): Store
       return store.commit(writes, scope);
     },
     query: (table, query) => requestPages(sandbox, store.query(table, query), query),
-    scan: (table, segment) => streamItems(sandbox, 'dynamodb', store.scan(table, segment)),
+    scan: (table) => streamItems(sandbox, 'dynamodb', store.scan(table)),
   };
 }
 

@@ -89,7 +89,7 @@ export class ChangeStream {
   }
 }
 
-export function hashPartitionKey(value: unknown): number {
+function hashPartitionKey(value: unknown): number {
   return Number.parseInt(sha256(String(value)).slice(0, 8), 16);
 }
 

@@ -16,7 +16,7 @@ import {
   type TableReference,
 } from '../../ports/table.ts';
 import { applyWrite, copyRow, evaluateCondition } from './apply-write.ts';
-import { type ChangeStream, hashPartitionKey, type RowChange } from './change-stream.ts';
+import type { ChangeStream, RowChange } from './change-stream.ts';
 import { checkIndexKeys, MemoryIndex } from './memory-index.ts';
 import { type CommitHooks, type HeldRow, RowHeldError } from './open-transaction.ts';
 
@@ -130,14 +130,9 @@ export class MemoryStore implements Store {
     for (const row of index.query(query)) yield copyRow(row);
   }
 
-  async *scan(table: string, options: Parameters<Store['scan']>[1]): AsyncIterable<Row> {
-    const { segment, totalSegments, after } = options;
-    const { rows, partitionKey } = this.#getTable(table);
-    const entries = [...rows]
-      .filter(([, { key }]) => hashPartitionKey(key[partitionKey.name]) % totalSegments === segment)
-      .sort(([a], [b]) => compareUtf8(a, b));
-    for (const [id, { row }] of entries)
-      if (after === undefined || compareUtf8(id, serializeKey(after)) > 0) yield copyRow(row);
+  async *scan(table: string): AsyncIterable<Row> {
+    const entries = [...this.#getTable(table).rows].sort(([a], [b]) => compareUtf8(a, b));
+    for (const [, { row }] of entries) yield copyRow(row);
   }
 
   /** Like {@link read}, but synchronous. */

@@ -64,7 +64,7 @@ export class RacingStore implements Store {
 
   readonly knows: Store['knows'] = (table) => this.#store.knows(table);
   readonly read: Store['read'] = (table, key) => this.#store.read(table, key);
-  readonly scan: Store['scan'] = (table, position) => this.#store.scan(table, position);
+  readonly scan: Store['scan'] = (table) => this.#store.scan(table);
 
   /** It takes no scope, because a request that is under way can arrive after the end of its invocation. */
   async commit(writes: readonly Write[]): Promise<CommitResult> {

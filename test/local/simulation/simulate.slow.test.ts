@@ -164,7 +164,6 @@ describe('a simulation', () => {
       consumers: [
         defineConsumer({
           name: 'books',
-          inbox: { table: 'own' },
           events: pay,
           uses: [own],
           handle: async (_, { done }) => done({ writes: [write('paid')] }),

@@ -56,7 +56,6 @@ export const consumers = [
 function defineLogger(name: LoggerName) {
   return defineConsumer({
     name,
-    inbox: { table: consumerTable },
     events: jobsByLogger[name],
     uses: [consumerTable],
     handle: async (event, { done }) => done({ writes: [buildLogWrite(name, event)] }),
