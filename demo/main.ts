@@ -67,7 +67,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   });
   const report = await buildReport(result);
   print(`\n${formatReport(report)}`);
-  print('\nNext: read demo/payouts.ts, or run "npm start" and crash a worker yourself.');
+  print('\nNext: read demo/payouts.ts, or run "npm start" to see jobs in the console.');
 
   if (out !== undefined) {
     const paths = await saveResults(result, out).catch((error: Error) => {

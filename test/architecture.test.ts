@@ -45,7 +45,7 @@ const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   starter: [],
   examples: [],
   infra: ['functions'],
-  demo: ['functions', 'lib/cli/progress.ts', 'lib/cli/console.ts', 'lib/console/playground'],
+  demo: ['functions', 'lib/cli/progress.ts', 'lib/cli/commands.ts'],
   scripts: ['functions', 'lib/cli/progress.ts', 'lib/console/bundle-page.ts'],
   bench: ['bench/peers', 'lib', 'scripts', 'test'],
   'bench/peers': [],
@@ -98,7 +98,7 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   hono: ['dev', 'console'],
   '@hono/': ['dev', 'console'],
   valibot: ['dev', 'console'],
-  'p-limit': ['dev', 'console'],
+  'p-limit': ['dev'],
   chokidar: ['dev'],
 };
 

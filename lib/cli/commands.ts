@@ -21,8 +21,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'console',
-    summary:
-      'Open a web page that shows and changes the jobs and queues of a deployment or a playground',
+    summary: 'Open a web page that shows and changes the jobs and queues of a deployment',
     load: async () => (await import('./console.ts')).consoleCommand,
   },
   {

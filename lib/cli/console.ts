@@ -1,24 +1,18 @@
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { createProjectPlayground, type Playground } from '../console/playground/playground.ts';
-import { PlaygroundSession } from '../console/playground/session.ts';
 import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';
 import { environmentVariables } from '../core/resources.ts';
 import { seconds } from '../core/time.ts';
-import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { systemClock } from '../invocation/system-clock.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
+import { connect, locateDeployment } from './deployment.ts';
 import { findRunningDev } from './dev-files.ts';
-import { usageError } from './errors.ts';
-
-export const serverOptions = {
-  port: { type: 'string', value: 'N', default: '0', help: 'the port, or 0 for a free one' },
-  open: { type: 'boolean', default: true, help: "print the URL, but don't open a browser" },
-} as const;
+import { connectToDev } from './dev-source.ts';
+import { addChecks } from './jobs-submit.ts';
 
 const consoleOptions = {
   stack: { type: 'string', value: 'NAME', help: 'show this CloudFormation stack' },
@@ -28,66 +22,45 @@ const consoleOptions = {
   config: {
     type: 'string',
     value: 'FILE',
-    help: 'run this config in a playground, or use its schemas and its postgres for a deployment',
+    help: 'use the schemas and the postgres of this config for a deployment',
   },
-  ...serverOptions,
+  port: { type: 'string', value: 'N', default: '0', help: 'the port, or 0 for a free one' },
+  open: { type: 'boolean', default: true, help: "print the URL, but don't open a browser" },
 } as const;
 
-type Terminal = Omit<Shell, 'cwd' | 'nodeCommand'>;
-type ServerOptions = OptionValues<typeof serverOptions>;
 type ConsoleOptions = OptionValues<typeof consoleOptions>;
 
 export const consoleCommand = defineCommand({
   options: consoleOptions,
-  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, the
-"lanekeeper dev" that runs in this folder, or a playground, which runs your config in memory with a manual clock and
-faults. With only --config, it is always the playground.`,
+  notes: `It shows the first of these: the stack of --stack, the deployment in the LANEKEEPER_* variables, or the
+"lanekeeper dev" that runs in this folder.`,
   async run(shell, options) {
     const devUrl = await findDevConsole(shell, options);
     if (devUrl !== undefined) return showDevConsole(shell, devUrl, options);
-    if (isDeploymentMeant(shell, options))
-      return serve(shell, await openDeployment(shell, options), options);
-    if (options.write)
-      throw usageError(
-        '--write is for a deployment, so it needs --stack or the LANEKEEPER_* variables',
-      );
-    const file = findConfigFile(options.config, shell.cwd);
-    const config = await loadConfig(pathToFileURL(file));
-    const createPlayground = () => createProjectPlayground(config, basename(dirname(file)));
-    return servePlayground(shell, createPlayground, options);
+    return serve(shell, await openDeployment(shell, options), options);
   },
 });
 
 /** `lanekeeper dev` serves a console itself, at the URL of its services. */
 async function findDevConsole({ env, cwd }: Shell, options: ConsoleOptions) {
-  if ((options.stack ?? options.endpoint ?? options.region ?? options.config) !== undefined)
-    return undefined;
+  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return undefined;
   const url = env[environmentVariables.dev];
   if (!url) return env[environmentVariables.tables] ? undefined : findRunningDev(cwd)?.url;
   // The variable outlives `dev`, so check that it answers.
-  await (await import('./dev-source.ts')).connectToDev(url);
+  await connectToDev(url);
   return url;
 }
 
-async function showDevConsole(shell: Shell, url: string, options: ServerOptions) {
+async function showDevConsole(shell: Shell, url: string, options: ConsoleOptions) {
   shell.print(url);
-  shell.log('This is the console of lanekeeper dev. For a playground, pass --config.');
+  shell.log('This is the console of lanekeeper dev.');
   using redirectPage = options.open ? openBrowser(url, shell.env) : undefined;
   // The browser must read the page before it is deleted.
   if (redirectPage !== undefined) await systemClock.sleep(seconds(10));
   return 'succeeded' as const;
 }
 
-function isDeploymentMeant({ env }: Shell, options: ConsoleOptions): boolean {
-  if ((options.stack ?? options.endpoint ?? options.region) !== undefined) return true;
-  const isPlaygroundMeant = options.config !== undefined && !options.write;
-  return !isPlaygroundMeant && env[environmentVariables.tables] !== undefined;
-}
-
 async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<ConsoleSource> {
-  // These modules load the AWS SDK, which would slow down the start of a playground.
-  const { connect, locateDeployment } = await import('./deployment.ts');
-  const { addChecks } = await import('./jobs-submit.ts');
   const deployment = await connect(shell, options);
   const { source } = options.config ? await addChecks(deployment, options.config) : deployment;
   return {
@@ -97,17 +70,8 @@ async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<Co
   };
 }
 
-export async function servePlayground(
-  shell: Terminal,
-  createPlayground: () => Playground,
-  options: ServerOptions,
-) {
-  await using session = new PlaygroundSession(createPlayground);
-  return await serve(shell, session, options);
-}
-
 /** Serves the console until Ctrl-C. */
-async function serve(shell: Terminal, source: ConsoleSource, options: ServerOptions) {
+async function serve(shell: Shell, source: ConsoleSource, options: ConsoleOptions) {
   const port = parseInteger('--port', options.port, { min: 0, max: 65_535 });
   await using server = await startConsoleServer(source, { port });
   const interrupt = shell.waitForInterrupt();

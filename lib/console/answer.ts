@@ -7,7 +7,7 @@ import type { ConsoleSource } from './source.ts';
 /** What the server returns for a page. */
 export interface Answer<Data> {
   readonly data: Data;
-  /** When it was read, on the clock of the source. In the playground, that is not the real time. */
+  /** When it was read, on the clock of the source. */
   readonly now: Instant;
   /** What it cost in DynamoDB. Reads in memory cost nothing, so they have none. */
   readonly readUnits: number | undefined;

@@ -52,7 +52,7 @@ function describeMessage(message: StoredMessage, now: Instant) {
 }
 
 /** Returns the job key of a command or an event, or else the `id` in a body. */
-export function findLabel(body: string): string | undefined {
+function findLabel(body: string): string | undefined {
   const { jobkey, id } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
   const label = jobkey ?? id;
   return typeof label === 'string' ? label : undefined;

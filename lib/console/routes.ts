@@ -24,8 +24,7 @@ import { readQueue, readQueues } from '../operations/queues/queues.ts';
 import { readSchedules } from '../operations/schedules.ts';
 import type { Source } from '../operations/source.ts';
 import { intervals, readAnswer } from './answer.ts';
-import { listTableRows, listWaitingMessages } from './memory.ts';
-import { playgroundRequestSchema } from './playground/requests.ts';
+import { listTableRows, listWaitingMessages, type Memory } from './memory.ts';
 import * as schemas from './schemas.ts';
 import { validate } from './schemas.ts';
 import { type ConsoleSource, describeSource } from './source.ts';
@@ -109,19 +108,17 @@ function createQueueRoutes(consoleSource: ConsoleSource) {
 
 function createMemoryRoutes(consoleSource: ConsoleSource) {
   const answer = createAnswerer(consoleSource);
-  const getMemory = () => consoleSource.memory ?? refuse('the playground and "lanekeeper dev"');
-  const getPlayground = () => consoleSource.playground ?? refuse('the playground');
+  function getMemory(): Memory {
+    if (consoleSource.memory !== undefined) return consoleSource.memory;
+    throw permanent('request-invalid', 'this exists only in "lanekeeper dev" without --endpoint');
+  }
   return new Hono()
     .get('/messages', (c) =>
       answer(c, intervals.list, ({ backend }) =>
         listWaitingMessages(getMemory(), backend.clock.now()),
       ),
     )
-    .get('/tables', (c) => answer(c, intervals.list, () => listTableRows(getMemory())))
-    .get('/playground', (c) => answer(c, intervals.list, () => getPlayground().describe()))
-    .post('/playground', validate('json', playgroundRequestSchema), (c) =>
-      reply(c, getPlayground().handle(c.req.valid('json'))),
-    );
+    .get('/tables', (c) => answer(c, intervals.list, () => listTableRows(getMemory())));
 }
 
 /** A preview changes nothing, so a read-only console has it too. It contains the command for the terminal. */
@@ -165,10 +162,6 @@ function createAnswerer(consoleSource: ConsoleSource) {
 async function reply<Body>(c: Context, body: Promise<Body>) {
   const response: Response = c.json((await body) as object);
   return response as Response & TypedResponse<Body, 200, 'json'>;
-}
-
-function refuse(sources: string): never {
-  throw permanent('request-invalid', `this exists only in ${sources}`);
 }
 
 function toRefusal(error: Error): Refusal {

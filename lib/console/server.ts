@@ -34,8 +34,6 @@ export async function startConsoleServer(
 ): Promise<ConsoleServer> {
   const { token = createToken(), routes } = settings;
   const server = createServer();
-  // The playground's clock stands still while a handler may be waiting for an open socket. This hides the page's own.
-  server.on('connection', (socket) => socket.unref());
   const port = await listen(server, settings.port ?? 0);
 
   const app = new Hono<{ Bindings: HttpBindings }>({ strict: false });
@@ -48,7 +46,7 @@ export async function startConsoleServer(
   app.route('/:token/api', createApi(source));
   app.route('/:token', createPageRoutes());
 
-  // The playground runs the user's handlers in this process, so Hono must not replace the global Request and Response.
+  // With --config, the user's code runs in this process, so Hono must not replace the global Request and Response.
   server.on('request', getRequestListener(app.fetch, { overrideGlobalObjects: false }));
   return {
     url: `http://127.0.0.1:${port}/${token}/`,

@@ -1,10 +1,9 @@
 import type { Source } from '../operations/source.ts';
 import type { Memory } from './memory.ts';
-import type { PlaygroundSession } from './playground/session.ts';
 
-/** What a console shows: the playground, `lanekeeper dev` or a deployment. */
+/** What a console shows: `lanekeeper dev` or a deployment. */
 export interface ConsoleSource {
-  /** Every request calls this, because a reset of the playground and a reload of `dev` replace the source. */
+  /** Every request calls this, because a reload of `dev` replaces the source. */
   getSource(): Source;
   /** Without this, the server refuses every action. */
   readonly canWrite: boolean;
@@ -21,7 +20,6 @@ export interface ConsoleSource {
   };
   /** Only services in memory can list their waiting messages and their tables. */
   readonly memory?: Memory | undefined;
-  readonly playground?: PlaygroundSession;
 }
 
 export type SourceDescription = ReturnType<typeof describeSource>;

@@ -60,7 +60,7 @@ import { createTestClock } from './time/test-clock.ts';
 import type { ActivityCounter } from './time/time-driver.ts';
 import { VirtualClock } from './time/virtual-clock.ts';
 
-/** Internal options for the simulation and the console. */
+/** Internal options for the simulation and for tests. */
 export interface SimulationHooks {
   /** Returns how long the next call to a service takes. */
   readonly latency?: () => Duration | undefined;

@@ -13,7 +13,7 @@ export interface Preview {
   readonly isPossible: boolean;
   /** What the operator must type first: the name of the source, or a number of jobs. @default nothing */
   readonly confirmation?: string | undefined;
-  /** The same action for the terminal. The playground has none. */
+  /** The same action for the terminal. @default there is no such command */
   readonly command?: string | undefined;
 }
 
@@ -38,8 +38,7 @@ export function formatCommand(
   name: string,
   args: readonly string[] = [],
   options: CommandOptions = {},
-): string | undefined {
-  if (commandOptions === undefined) return undefined;
+): string {
   const own = Object.entries(options).flatMap(([flag, value]) => {
     if (!value) return [];
     if (value === true) return [`--${flag}`];

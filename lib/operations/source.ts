@@ -4,16 +4,16 @@ import type { Notification } from '../jobs/steps/notifications.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { QueueAdmin } from '../ports/queue-admin.ts';
 
-/** What the console and the command line read and change: the playground, `lanekeeper dev` or a deployment. */
+/** What the console and the command line read and change: `lanekeeper dev` or a deployment. */
 export interface Source {
-  readonly kind: 'playground' | 'dev' | 'deployment';
+  readonly kind: 'dev' | 'deployment';
   /** The name of the stack or the project. The operator types it to confirm a change that can't be undone. */
   readonly name: string;
   readonly backend: Backend;
   readonly queues: QueueAdmin;
   readonly catalog: Catalog;
-  /** The options with which a command reaches this source, such as `--stack shop`. @default no command can reach it */
-  readonly commandOptions?: readonly string[] | undefined;
+  /** The options with which a command reaches this source, such as `--stack shop`. */
+  readonly commandOptions: readonly string[];
   /** @default nothing can be submitted, notified or corrected, because the project's config is not loaded */
   readonly checks?: JobChecks | undefined;
   /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */

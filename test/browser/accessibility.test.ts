@@ -1,8 +1,6 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createShopPlayground } from '../../demo/shop/playground.ts';
-import { PlaygroundSession } from '../../lib/console/playground/session.ts';
 import type { ConsoleSource } from '../../lib/console/source.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { type Scene, sceneAddresses, startScene } from './scene.ts';
@@ -58,15 +56,13 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
     expect(await findProblems(page)).toEqual([]);
   });
 
-  it('the playground with its tutorial, and a job with a very long key', async () => {
-    await using session = new PlaygroundSession(createShopPlayground);
-    await session.handle({ kind: 'run-sample', index: 0 });
-    const page = await open(session, 'workers');
-    const problems = await findProblems(page);
-    const { local, playground } = session.environment;
-    const [invoice] = playground.settings.jobs ?? [];
+  it('lanekeeper dev, and a job with a very long key', async () => {
+    await using ownScene = await startScene();
     const key = 'x'.repeat(120);
-    if (invoice) await local.jobs.submit(invoice, { key, input: { shop: key, amount: '1.00' } });
+    const input = { sellerId: key, cents: 100, iban: 'DE02' };
+    await ownScene.local.jobs.submit(ownScene.jobs.payout, { key, input });
+    const page = await open(ownScene.dev, 'overview');
+    const problems = await findProblems(page);
 
     for (const name of ['Jobs', key]) {
       await page.getByRole('link', { name, exact: true }).first().click();
@@ -109,7 +105,7 @@ async function open(source: ConsoleSource, address: string): Promise<Page> {
   const url = await serve(source);
   const page = await openTab();
   await page.goto(url + address);
-  await page.locator('main :is(.card:not(.tutorial), .banner)').first().waitFor();
+  await page.locator('main :is(.card, .banner)').first().waitFor();
   await page.evaluate(axe.source);
   return page;
 }

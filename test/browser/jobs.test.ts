@@ -1,15 +1,15 @@
-// What the pages show and do in the same way for every source. These tests use the playground for its manual clock.
+// What the pages show and do in the same way for every source. These tests run on a manual clock.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { JobSummary } from '../../lib/operations/jobs/views.ts';
 import { useBrowser } from './open-console.ts';
 import type { Input } from './payouts.config.ts';
-import { startPlayground } from './sources.ts';
+import { startOnManualClock } from './sources.ts';
 
 const openTab = useBrowser();
 
 async function start() {
-  const payouts = await startPlayground();
+  const payouts = await startOnManualClock();
   onTestFinished(() => payouts[Symbol.asyncDispose]());
   return { payouts, page: await openTab() };
 }
@@ -102,7 +102,7 @@ describe('the page of a group', () => {
     await payouts.submit('holder', { seller: 'ada', plan: 'confirm' }, { reason: 'notification' });
     await payouts.sendPoison('webhooks', 'ada', 'first');
     const body = '{"note":"second"}';
-    await payouts.session.handle({ kind: 'send', queue: 'webhooks.fifo', group: 'ada', body });
+    await payouts.local.queue('webhooks.fifo').send(JSON.parse(body), { group: 'ada' });
     await payouts.advance(30);
     await page.goto(`${payouts.url}group?name=seller&key=ada`);
     const failure = page.locator('.chain').getByText('address-unknown');
@@ -131,7 +131,7 @@ describe('the page of a job', () => {
 
     await payouts.act({ kind: 'retry', job: first });
     const second = await payouts.waitForJob('a', { reason: 'retry', generation: 2 });
-    payouts.session.environment.local.faults.crash({ at: 'claim', when: 'after' });
+    payouts.local.faults.crash({ at: 'claim', when: 'after' });
     await payouts.act({ kind: 'retry', job: second });
     await payouts.advance(600);
     await page.getByText(/^It succeeded/).waitFor();
@@ -149,6 +149,21 @@ describe('the page of a job', () => {
     await page.getByRole('row', { name: /^Taken over from attempt 3/ }).waitFor();
     await page.getByRole('button', { name: /^reserve/ }).click();
     await panel.getByText('"reserved 42 EUR"').waitFor();
+  });
+
+  it('shows the refused write of a worker that froze and lost its job', async () => {
+    const { payouts, page } = await start();
+    const frozen = payouts.local.faults.freeze({ at: 'complete', when: 'before' });
+    await payouts.submit('a', {}, { status: 'running' });
+    await payouts.advance(600);
+    frozen.thaw();
+    await payouts.advance(10);
+
+    await page.goto(payouts.url + payouts.toJobPage('a'));
+
+    await page.getByRole('button', { name: 'Attempt 1 worker stopped' }).waitFor();
+    await page.getByRole('button', { name: 'Attempt 2 succeeded' }).waitFor();
+    await page.getByRole('row', { name: /^Write refused/ }).waitFor();
   });
 
   it('changes nothing if it shows a state that is over', async () => {
@@ -200,7 +215,6 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
       [payouts.toJobPage(key)]: [key, `rejected ${note}`, `BankError ${note}`, `"note": "${note}"`],
       [`group?${new URLSearchParams({ name: 'seller', key: seller })}`]: [key, seller, note],
       'queue?name=webhooks': [seller, note],
-      workers: [key, seller, note],
     };
 
     for (const [address, texts] of Object.entries(expected)) {

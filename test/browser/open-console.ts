@@ -1,3 +1,5 @@
+import type { HttpBindings } from '@hono/node-server';
+import { Hono } from 'hono';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { startConsoleServer } from '../../lib/console/server.ts';
@@ -45,9 +47,18 @@ export function useBrowser(): (options?: BrowserContextOptions) => Promise<Page>
 
 /** Serves a source until the current test ends, and returns its URL. Call it before you open the tab, which then closes first. */
 export async function serve(source: ConsoleSource): Promise<string> {
-  const server = await startConsoleServer(source);
+  const server = await serveOnManualClock(source);
   onTestFinished(async () => server[Symbol.asyncDispose]());
   return server.url;
+}
+
+/** A manual clock stands still while a handler may be waiting for an open socket. So this server hides those of the page. */
+export function serveOnManualClock(source: ConsoleSource) {
+  const routes = new Hono<{ Bindings: HttpBindings }>().use((c, next) => {
+    c.env.incoming.socket.unref();
+    return next();
+  });
+  return startConsoleServer(source, { routes });
 }
 
 /** Posts to the console's server as its page does. */

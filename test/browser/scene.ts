@@ -1,12 +1,9 @@
 import { type Duration, hours, minutes, seconds } from 'lanekeeper';
 import type { ConsoleSource } from '../../lib/console/source.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
-import { assembleParts } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
-import { type LocalEnvironment, startEnvironment } from '../../lib/local/start-local.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
-import { createJobChecks } from '../../lib/operations/job-checks.ts';
+import type { LocalEnvironment } from '../../lib/local/index.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import { startLocalSource } from '../support/local-source.ts';
 import { defineMarketplace } from './scene-jobs.ts';
 
 /** An address for each page. */
@@ -29,21 +26,22 @@ export type Scene = Awaited<ReturnType<typeof startScene>>;
 
 /** Runs a marketplace in memory until it has every kind of problem. Its clock then stands still. */
 export async function startScene() {
-  const market = defineMarketplace((duration) => local.backend.clock.sleep(duration));
-  const config = { jobs: Object.values(market.jobs), queues: Object.values(market.queues) };
-  const parts = assembleParts<string>({
-    ...config,
+  const market = defineMarketplace(
+    (duration): Promise<void> => local.backend.clock.sleep(duration),
+  );
+  const { local, dev } = startLocalSource({
+    jobs: Object.values(market.jobs),
+    queues: Object.values(market.queues),
     workers: 4,
     now: new Date('2026-12-01T16:52:00Z'),
   });
-  const local: LocalEnvironment<string> = startEnvironment(parts);
   await causeProblems(local, market);
 
-  const queues = createMemoryQueueAdmin(() => parts.queueWorkers.values());
+  const { queues } = dev.getSource();
   const deployment: Source = {
+    ...dev.getSource(),
     kind: 'deployment',
     name: 'payouts-prod',
-    backend: local.backend,
     queues: {
       ...queues,
       async describe(address) {
@@ -51,8 +49,6 @@ export async function startScene() {
         throw new Error('AccessDenied: your role lacks sqs:GetQueueAttributes');
       },
     },
-    catalog: describeCatalog(config),
-    checks: createJobChecks(config.jobs),
     commandOptions: ['--stack', 'payouts-prod'],
   };
   const place = { account: '123456789012', region: 'eu-central-1' };
@@ -60,17 +56,16 @@ export async function startScene() {
     readOnly: { getSource: () => deployment, canWrite: false, ...place },
     writable: { getSource: () => deployment, canWrite: true, ...place },
     dev: {
-      getSource: () => ({ ...deployment, kind: 'dev', name: 'payouts', commandOptions: [] }),
-      canWrite: true,
+      ...dev,
       getLoadState: () => ({ loadedAt: local.clock.now() - minutes(2), loadError: undefined }),
-      memory: {
-        store: parts.store,
-        listTables: () => [],
-        listQueues: () => [...parts.queueWorkers.values()].map(({ queue }) => queue),
-      },
     },
   } satisfies Record<string, ConsoleSource>;
-  return { local, ...sources, [Symbol.asyncDispose]: () => local[Symbol.asyncDispose]() };
+  return {
+    local,
+    jobs: market.jobs,
+    ...sources,
+    [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),
+  };
 }
 
 async function causeProblems(

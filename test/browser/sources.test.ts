@@ -5,14 +5,9 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { SourceDescription } from '../../lib/console/source.ts';
 import { post, useBrowser } from './open-console.ts';
-import { type Payouts, startDeployment, startDev, startPlayground } from './sources.ts';
+import { type Payouts, startDeployment, startDev } from './sources.ts';
 
 const openTab = useBrowser();
-
-describe('the playground', () => {
-  const getPayouts = useSource(startPlayground);
-  testEverySource(getPayouts, 'in memory');
-});
 
 describe('lanekeeper dev', () => {
   const getPayouts = useSource(startDev);

@@ -1,12 +1,11 @@
-// Runs payouts.config.ts behind each of the three sources of the console.
+// Runs payouts.config.ts behind each source of the console, and on a manual clock.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { seconds } from 'lanekeeper';
 import { expect, vi } from 'vitest';
 import type { Answer } from '../../lib/console/answer.ts';
-import { createProjectPlayground } from '../../lib/console/playground/playground.ts';
-import { PlaygroundSession } from '../../lib/console/playground/session.ts';
 import { startConsoleServer } from '../../lib/console/server.ts';
 import { toMessageGroupId } from '../../lib/core/ids.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
@@ -14,34 +13,30 @@ import type { JobDetails, JobSummary } from '../../lib/operations/jobs/views.ts'
 import type { QueueView } from '../../lib/operations/queues/views.ts';
 import { startRunningStack } from '../aws/support/running-stack.ts';
 import { runCli, spawnCli } from '../support/cli.ts';
-import { post } from './open-console.ts';
+import { startLocalSource } from '../support/local-source.ts';
+import { post, serveOnManualClock } from './open-console.ts';
 import config, { definePayouts, type Input } from './payouts.config.ts';
 
 type Send = (queue: string, group: string, body: string) => Promise<void>;
 
 export type Payouts = ReturnType<typeof connect> & AsyncDisposable;
 
-export async function startPlayground() {
-  const payouts = definePayouts((duration, signal) =>
-    session.environment.local.clock.sleep(duration, signal),
+export async function startOnManualClock() {
+  const { local, dev } = startLocalSource(
+    definePayouts((duration, signal): Promise<void> => local.clock.sleep(duration, signal)),
   );
-  const session: PlaygroundSession = new PlaygroundSession(() =>
-    createProjectPlayground(payouts, 'payouts'),
-  );
-  const server = await startConsoleServer(session);
-  const advance = async (seconds: number) =>
-    void (await session.handle({ kind: 'advance', seconds }));
-  const send: Send = async (queue, group, body) => {
-    await session.handle({ kind: 'send', queue: `${queue}.fifo`, group, body });
-  };
+  const server = await serveOnManualClock(dev);
+  const advance = (count: number) => local.clock.advance(seconds(count));
+  const send: Send = (queue, group, body) =>
+    local.queue(`${queue}.fifo`).send(JSON.parse(body), { group });
   return Object.assign(
     connect(server.url, send, () => advance(1)),
     {
-      session,
+      local,
       advance,
       async [Symbol.asyncDispose]() {
         await server[Symbol.asyncDispose]();
-        await session[Symbol.asyncDispose]();
+        await local[Symbol.asyncDispose]();
       },
     },
   );

@@ -1,8 +1,6 @@
 // A part of `npm run docs -- pictures`: takes the screenshots of the console in docs/images.
 
 import { chromium } from 'playwright-core';
-import { createShopPlayground } from '../../demo/shop/playground.ts';
-import { PlaygroundSession } from '../../lib/console/playground/session.ts';
 import { startConsoleServer } from '../../lib/console/server.ts';
 import type { ConsoleSource } from '../../lib/console/source.ts';
 import { findOrInstallChromium } from '../../scripts/console/chromium.ts';
@@ -13,9 +11,7 @@ await using browser = await chromium.launch({ executablePath: findOrInstallChrom
 await using scene = await startScene();
 await takePicture('overview', scene.readOnly, sceneAddresses.overview, 'Checked, and fine');
 await takePicture('group', scene.writable, sceneAddresses.group, 'The line');
-
-await using session = new PlaygroundSession(createShopPlayground);
-await takePicture('zombie', session, await finishTutorial(), 'Write refused');
+await takePicture('job', scene.dev, sceneAddresses.job, 'add-totals');
 
 /** @param text - appears when the page has loaded */
 async function takePicture(name: string, source: ConsoleSource, address: string, text: string) {
@@ -28,15 +24,4 @@ async function takePicture(name: string, source: ConsoleSource, address: string,
   await page.getByText(text, { exact: true }).waitFor();
   await page.evaluate('document.fonts.ready.then(() => {})');
   await page.screenshot({ path: `docs/images/console-${name}.webp`, quality: 75, fullPage: true });
-}
-
-/** Runs the playground's first tutorial, and returns the address at which it ends. */
-async function finishTutorial(): Promise<string> {
-  let address = '';
-  for (const _step of session.describe().tutorials[0]?.steps ?? []) {
-    address = (await session.handle({ kind: 'next-step' })).address ?? address;
-    // The clock stops when the step is done.
-    await session.handle({ kind: 'advance', seconds: 600 });
-  }
-  return address;
 }

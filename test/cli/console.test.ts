@@ -1,14 +1,37 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deploymentEnv, spawnCli, unreachableEndpoint } from '../support/cli.ts';
+import { deploymentEnv, runCli, spawnCli, unreachableEndpoint } from '../support/cli.ts';
 import { createCliDeployment, createQueuedJob, readJobRow } from './deployment.ts';
 
 const config = 'test/cli/count.config.ts';
 
+/** Returns the variables of a deployment that doesn't answer. */
+function createUnreachableEnv(target: string) {
+  return deploymentEnv({
+    tables: { jobs: 'jobs', messages: 'messages' },
+    bucket: 'results',
+    targets: { [target]: `${unreachableEndpoint}/1/${target}.fifo` },
+  });
+}
+
 describe('lanekeeper console', () => {
+  it.each([[[]], [['--write']], [['--config', resolve(config)]]])(
+    'names dev and --stack if it has nothing to show, with the options %j',
+    async (flags) => {
+      const cwd = mkdtempSync(join(tmpdir(), 'console-'));
+      onTestFinished(() => rmSync(cwd, { recursive: true }));
+
+      expect(await runCli(['console', ...flags], { cwd })).toEqual({
+        code: 2,
+        stdout: '',
+        stderr: expect.stringMatching(/Pass --stack.*start "lanekeeper dev"/),
+      });
+    },
+  );
+
   it('passes its token to the browser in a private file, which it deletes at the end', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'browser-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -18,8 +41,8 @@ describe('lanekeeper console', () => {
       writeFileSync(join(folder, name), `#!/bin/sh\nprintf %s "$*" > '${argsFile}'`, {
         mode: 0o700,
       });
-    await using cli = spawnCli(['console', '--config', config], {
-      env: { PATH: folder, DISPLAY: ':0' },
+    await using cli = spawnCli(['console', '--endpoint', unreachableEndpoint], {
+      env: { ...createUnreachableEnv('commands-count'), PATH: folder, DISPLAY: ':0' },
     });
 
     const [url, token = ''] = await cli.waitForOutput(/http\S+\/(\S+)\/(?=\n)/);
@@ -56,11 +79,7 @@ describe('lanekeeper console for a deployment', () => {
     ['the endpoint is unreachable', 'commands-count', /Could not read.*ECONNREFUSED/],
     ['the variables name no job and no queue', 'events', /Could not read any job or queue/],
   ])('says on the page that %s, and stops at Ctrl-C', async (_, target, alert) => {
-    const env = deploymentEnv({
-      tables: { jobs: 'jobs', messages: 'messages' },
-      bucket: 'results',
-      targets: { [target]: `${unreachableEndpoint}/1/${target}.fifo` },
-    });
+    const env = createUnreachableEnv(target);
     await using page = await openConsole(['--endpoint', unreachableEndpoint], env);
 
     const overview = await (await fetch(`${page.url}api/overview`)).text();

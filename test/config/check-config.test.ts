@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
-import { createProjectPlayground } from '../../lib/console/playground/playground.ts';
 import { createDevPlan } from '../../lib/dev/plan.ts';
 import {
   type Config,
@@ -144,7 +143,6 @@ describe('a config is refused', () => {
     await expect(simulate({ ...config, seeds: 1, async scenario() {} })).rejects.toThrow(message);
     expect(() => createDevPlan(config)).toThrow(message);
     expect(() => describeConfig(config)).toThrow(message);
-    expect(() => createProjectPlayground(config, 'shop')).toThrow(message);
   });
 
   it('with the files of its definitions, if the caller knows them', () => {

@@ -1,23 +1,25 @@
 import { request } from 'node:http';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createShopPlayground } from '../../demo/shop/playground.ts';
-import { PlaygroundSession } from '../../lib/console/playground/session.ts';
 import { type ConsoleServer, startConsoleServer } from '../../lib/console/server.ts';
+import { defineJob } from '../../lib/index.ts';
+import { startLocalSource } from '../support/local-source.ts';
+
+const order = defineJob({ name: 'order', input: v.object({ shop: v.string() }), async run() {} });
 
 describe('the console server', () => {
-  let session: PlaygroundSession;
+  const { local, store, dev } = startLocalSource({ jobs: [order] });
   let server: ConsoleServer;
   let url: URL;
   beforeAll(async () => {
-    session = new PlaygroundSession(createShopPlayground);
-    server = await startConsoleServer(session);
+    server = await startConsoleServer(dev);
     url = new URL(server.url);
   });
   afterAll(async () => {
     await server[Symbol.asyncDispose]();
-    await session[Symbol.asyncDispose]();
+    await local[Symbol.asyncDispose]();
   });
 
   const post = (
@@ -33,14 +35,14 @@ describe('the console server', () => {
     });
 
   it('puts a new random token into its URL at every start', async () => {
-    await using other = await startConsoleServer(session);
+    await using other = await startConsoleServer(dev);
 
     expect(server.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/[\w-]{22}\/$/);
     expect(new URL(other.url).pathname).not.toBe(url.pathname);
   });
 
   it('fails to start on a port that is in use', async () => {
-    const start = startConsoleServer(session, { port: Number(url.port) });
+    const start = startConsoleServer(dev, { port: Number(url.port) });
 
     await expect(start).rejects.toMatchObject({ code: 'port-taken' });
   });
@@ -101,31 +103,26 @@ describe('the console server', () => {
   });
 
   it('accepts a body that is sent in chunks', async () => {
-    const response = await post('playground', new Blob(['{"kind":"pause"}']).stream());
+    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito"}}';
 
-    expect(await response.json()).toEqual({});
+    const response = await post('previews/job', new Blob([body]).stream());
+
+    expect(await response.json()).toMatchObject({ isPossible: true });
   });
 
   it('performs no action for a GET, another origin or an HTML form', async () => {
-    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito","amount":"1"}}';
+    const body = '{"kind":"submit","name":"order","key":"a","input":{"shop":"Quito"}}';
     const get = await fetch(`${url}api/actions/job?${encodeURIComponent(body)}`);
     const otherOrigin = await post('actions/job', body, { origin: 'http://127.0.0.1:1' });
     const form = await post('actions/job', body, { 'content-type': 'text/plain' });
 
     expect([get.status, otherOrigin.status, form.status]).toEqual([404, 403, 415]);
-    expect(session.environment.parts.store.all('jobs')).toEqual([]);
+    expect(store.all('jobs')).toEqual([]);
   });
 
   it.each([
-    ['playground', '{"kind":"fly"}', 'but received "fly"'],
-    ['playground', 'invalid JSON', 'Malformed JSON'],
-    ['playground', '{"kind":"advance","seconds":-1}', '"seconds" is invalid'],
-    ['playground', '{"kind":"start-tutorial","index":9}', 'must be below 4, got 9'],
-    [
-      'playground',
-      '{"kind":"inject","fault":{"kind":"freeze","worker":"x"}}',
-      '"x" no longer exists',
-    ],
+    ['actions/job', '{"kind":"fly"}', 'but received "fly"'],
+    ['actions/job', 'invalid JSON', 'Malformed JSON'],
     ['actions/job', '{"kind":"cancel","job":{"id":"a"}}', '"job.generation" is invalid'],
   ])('explains why it refuses %s %s', async (path, body, message) => {
     const response = await post(path, body);
@@ -137,7 +134,7 @@ describe('the console server', () => {
 
   it('refuses a deeply nested input before it stores anything', async () => {
     const deep = '['.repeat(20_000) + ']'.repeat(20_000);
-    const input = `{"shop":"Quito","amount":"1","more":${deep}}`;
+    const input = `{"shop":"Quito","more":${deep}}`;
 
     const response = await post(
       'actions/job',
@@ -145,6 +142,6 @@ describe('the console server', () => {
     );
 
     expect(await response.json()).toHaveProperty('error');
-    expect(session.environment.parts.store.all('jobs')).toEqual([]);
+    expect(store.all('jobs')).toEqual([]);
   });
 });

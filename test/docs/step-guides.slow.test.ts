@@ -373,6 +373,7 @@ describe('"Run a job every night"', () => {
     const schedules = await listSchedules({
       kind: 'dev',
       name: '',
+      commandOptions: [],
       backend: local.backend,
       catalog,
     });

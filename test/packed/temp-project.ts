@@ -91,13 +91,11 @@ export class TempProject {
     return output;
   }
 
-  /** Starts the console with the project's config, and returns its page. */
+  /** Starts `lanekeeper dev`, and returns the page of its console. */
   async fetchConsolePage(): Promise<string> {
-    const args = ['console', '--no-open', '--config', 'lanekeeper.config.ts'];
-    using child = spawn('node_modules/.bin/lanekeeper', args, this.#options);
-    const errors = child.stderr.toArray();
-    for await (const url of child.stdout) return await (await fetch(String(url))).text();
-    throw new Error((await errors).join(''));
+    await using dev = this.startDev();
+    const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
+    return await (await fetch(url)).text();
   }
 
   /** Starts `lanekeeper dev` where it finds no program but Node, no credentials and no other variable. */

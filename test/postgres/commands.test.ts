@@ -125,14 +125,6 @@ describe('lanekeeper postgres', () => {
   });
 });
 
-it('lanekeeper console refuses to relay a real outbox into a playground', async () => {
-  const shop = await createShop();
-
-  const { code, stderr } = await shop.start(['console', '--no-open']).result;
-
-  expect([code, stderr]).toEqual([1, expect.stringContaining('Run "lanekeeper dev"')]);
-});
-
 describe('the doctor', () => {
   const listCodes = (facts: DatabaseFacts) => listDatabaseFindings(facts).map(({ code }) => code);
 

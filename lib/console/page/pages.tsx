@@ -1,6 +1,5 @@
-import { Activity, Calendar, Cpu, Inbox, List, type LucideIcon, Send, Table2 } from 'lucide-preact';
+import { Activity, Calendar, Inbox, List, type LucideIcon, Send, Table2 } from 'lucide-preact';
 import type { ComponentType } from 'preact';
-import type { SourceDescription } from '../source.ts';
 import { looks } from './components/looks.ts';
 import { Title } from './components/title.tsx';
 import { EventsPage } from './events/events-page.tsx';
@@ -12,7 +11,6 @@ import { GroupsPage } from './lines/groups-page.tsx';
 import { LimitsPage } from './lines/limits-page.tsx';
 import { TablesPage } from './memory/tables-page.tsx';
 import { OverviewPage } from './overview/overview-page.tsx';
-import { WorkersPage } from './playground/workers-page.tsx';
 import { QueuePage } from './queues/queue-page.tsx';
 import { QueuesPage } from './queues/queues-page.tsx';
 import { SchedulesPage } from './schedules/schedules-page.tsx';
@@ -24,8 +22,8 @@ interface Page {
   readonly menu?: { readonly label: string; readonly Icon: LucideIcon };
   /** The page whose item in the menu stands for this one. */
   readonly parent?: string;
-  /** @default every source has it in its menu */
-  readonly sources?: readonly SourceDescription['kind'][];
+  /** The menu has such a page only if the services are in memory. */
+  readonly needsMemory?: boolean;
 }
 
 export const pages: readonly Page[] = [
@@ -45,13 +43,7 @@ export const pages: readonly Page[] = [
     name: 'tables',
     Content: TablesPage,
     menu: { label: 'Tables', Icon: Table2 },
-    sources: ['playground', 'dev'],
-  },
-  {
-    name: 'workers',
-    Content: WorkersPage,
-    menu: { label: 'Workers', Icon: Cpu },
-    sources: ['playground'],
+    needsMemory: true,
   },
 ];
 

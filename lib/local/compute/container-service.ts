@@ -1,4 +1,4 @@
-import type { SQSEvent, SQSRecord } from 'aws-lambda';
+import type { SQSEvent } from 'aws-lambda';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
 import type { Receiver } from '../../ports/receiver.ts';
 import { type QueueHandler, Worker } from '../../worker/worker.ts';
@@ -7,11 +7,7 @@ import type { MemoryQueue } from '../sqs/fifo-queue.ts';
 import { createMemoryReceiver } from '../sqs/memory-receiver.ts';
 import { runInSandbox } from '../time/test-clock.ts';
 import { AlarmSet } from '../time/virtual-clock.ts';
-import {
-  createSandbox,
-  type LambdaFunctionSettings,
-  type SandboxStatus,
-} from './lambda-function.ts';
+import { createSandbox, type LambdaFunctionSettings } from './lambda-function.ts';
 import { wrapReceiver } from './sandbox.ts';
 
 interface ServiceSettings extends Omit<LambdaFunctionSettings<SQSEvent, unknown>, 'timeout'> {
@@ -25,7 +21,7 @@ interface Container {
   readonly name: string;
   readonly gate: FaultGate;
   readonly worker: Worker;
-  readonly runningEvents: Set<SQSEvent>;
+  runningCalls: number;
 }
 
 const restartDelay = seconds(1);
@@ -54,7 +50,7 @@ export class ContainerService {
   /** Whether any handler can make progress while the clock stands still. */
   isBusy(hasOpenResource = false): boolean {
     return [...this.#containers].some(
-      ({ gate, runningEvents }) => runningEvents.size > 0 && gate.canProgress(hasOpenResource),
+      ({ gate, runningCalls }) => runningCalls > 0 && gate.canProgress(hasOpenResource),
     );
   }
 
@@ -63,15 +59,6 @@ export class ContainerService {
     return [...this.#containers].every(
       ({ gate, worker }) => gate.state === 'frozen' || !worker.hasMessages(),
     );
-  }
-
-  sandboxes(): readonly SandboxStatus<SQSEvent>[] {
-    return [...this.#containers].map(({ name, gate, runningEvents }) => {
-      const Records: SQSRecord[] = [...runningEvents].flatMap((event) => event.Records);
-      const status = { name, worker: gate.worker, event: { Records }, hasTimedOut: false };
-      if (gate.state === 'frozen') return { ...status, state: 'frozen' };
-      return { ...status, state: Records.length > 0 ? 'working' : 'idle' };
-    });
   }
 
   stop(): void {
@@ -84,8 +71,8 @@ export class ContainerService {
     const { queue, concurrency, createHandler } = this.#settings;
     const { name, gate, backend, context } = createSandbox(this.#settings, number, starts);
     const worker = new Worker(backend, { concurrency });
-    const container: Container = { name, gate, worker, runningEvents: new Set() };
-    const handler = trackEvents(createHandler(backend, gate), container);
+    const container: Container = { name, gate, worker, runningCalls: 0 };
+    const handler = countCalls(createHandler(backend, gate), container);
     const receiver = this.#addLongPolling(wrapReceiver(createMemoryReceiver(queue), context));
     this.#containers.add(container);
     gate.onKill(() => this.#replace(container, starts));
@@ -124,14 +111,15 @@ export class ContainerService {
   }
 }
 
-function trackEvents(handler: QueueHandler, { gate, runningEvents }: Container): QueueHandler {
+function countCalls(handler: QueueHandler, container: Container): QueueHandler {
+  const { gate } = container;
   return async (event, context) => {
-    runningEvents.add(event);
+    container.runningCalls += 1;
     try {
       gate.beginInvocation();
       return await runInSandbox(gate, () => handler(event, context));
     } finally {
-      runningEvents.delete(event);
+      container.runningCalls -= 1;
     }
   };
 }

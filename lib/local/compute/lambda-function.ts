@@ -32,25 +32,14 @@ export interface LambdaFunctionSettings<Event, Response> {
   readonly onEffect?: EffectListener | undefined;
 }
 
-export interface SandboxStatus<Event> {
-  /** For example `relay 1`, and `relay 1 (2)` for its replacement. */
-  readonly name: string;
-  readonly worker: number;
-  readonly state: 'idle' | 'working' | 'frozen';
-  /** Whether the sandbox was frozen at its timeout, and so became a zombie. */
-  readonly hasTimedOut: boolean;
-  /** The event of the last invocation. */
-  readonly event: Event | undefined;
-}
-
 interface Sandbox<Event, Response> {
+  /** For example `relay 1`, and `relay 1 (2)` for its replacement. */
   readonly name: string;
   readonly gate: FaultGate;
   readonly handler: Handler<Event, Response>;
   /** Counts this sandbox and the earlier ones of its worker. */
   readonly coldStarts: number;
   isRunning: boolean;
-  event?: Event;
 }
 
 /**
@@ -78,7 +67,6 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     if (sandbox === undefined) throw new Error(`${this.name} is throttled: all workers are busy`);
     activity.count += 1;
     sandbox.isRunning = true;
-    sandbox.event = event;
     sandbox.gate.resume();
     try {
       return await this.#runWithTimeout(sandbox, event);
@@ -98,16 +86,6 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
   isBusy(hasOpenResource = false): boolean {
     const running = this.#sandboxes.filter(({ isRunning }) => isRunning);
     return [...running, ...this.#zombies].some(({ gate }) => gate.canProgress(hasOpenResource));
-  }
-
-  sandboxes(): readonly SandboxStatus<Event>[] {
-    return [...this.#sandboxes, ...this.#zombies].map((sandbox) => {
-      const { name, gate, event } = sandbox;
-      const hasTimedOut = this.#zombies.has(sandbox);
-      const status = { name, worker: gate.worker, event, hasTimedOut };
-      if (gate.state === 'frozen') return { ...status, state: 'frozen' };
-      return { ...status, state: hasTimedOut || sandbox.isRunning ? 'working' : 'idle' };
-    });
   }
 
   /** Kills all sandboxes, which also cancels their alarms. */

@@ -80,10 +80,7 @@ export function describeNotification(kind: NotifyResult['kind']): Outcome {
 
 export function describeSkip({ kind }: JobSource, job: JobRow | undefined): Outcome {
   if (kind === 'deployment')
-    return createOutcome(
-      'refused',
-      'A wait can be skipped only in "lanekeeper dev" and in the playground.',
-    );
+    return createOutcome('refused', 'A wait can be skipped only in "lanekeeper dev".');
   if (job === undefined) return missing;
   return canSkip(job)
     ? createOutcome('done', 'The wait is over.')

@@ -4,7 +4,7 @@ import type { Duration } from '../../../core/time.ts';
 import { formatAge, formatDistance } from '../../../operations/format.ts';
 import { formatFullTime, formatTime } from '../format.ts';
 
-/** The source's time when the page was read. The browser's clock won't do, because the playground has its own. */
+/** The source's time when the page was read. All ages count from it, so they match the data that is shown. */
 export const NowContext = createContext(0);
 
 export const useNow = (): number => useContext(NowContext);

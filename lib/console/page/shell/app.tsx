@@ -4,7 +4,6 @@ import { api, readBody } from '../api.ts';
 import { Banner, ErrorBanner } from '../components/banner.tsx';
 import { NowContext } from '../components/time.tsx';
 import { findPage } from '../pages.tsx';
-import { TutorialPanel } from '../playground/tutorial-panel.tsx';
 import { UpdatesContext, useUpdatesState } from '../updates.ts';
 import { usePoll } from '../use-poll.ts';
 import { Header } from './header.tsx';
@@ -63,7 +62,6 @@ function Frame() {
             <pre>{source.loadError}</pre>
           </Banner>
         )}
-        {source.kind === 'playground' && <TutorialPanel />}
         <ReportReadContext.Provider value={reportRead}>
           <page.Content key={pageKey} />
         </ReportReadContext.Provider>
@@ -79,9 +77,7 @@ function useFocusAfterNavigation(pageKey: string) {
   useLayoutEffect(() => {
     if (lastKey.current === pageKey) return;
     lastKey.current = pageKey;
-    // The button of a tutorial opens pages too, and must keep the focus for the next step.
-    if (!main.current?.contains(document.activeElement))
-      main.current?.focus({ preventScroll: true });
+    main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [pageKey]);
   return main;

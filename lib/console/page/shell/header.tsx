@@ -4,7 +4,6 @@ import type { Duration } from '../../../core/time.ts';
 import { formatAge, formatCount } from '../../../operations/format.ts';
 import { Time } from '../components/time.tsx';
 import { SubmitButton } from '../job/job-buttons.tsx';
-import { PlaygroundControls } from '../playground/controls.tsx';
 import { useUpdates } from '../updates.ts';
 import type { LastRead } from './loaded.tsx';
 import { useSource } from './source.ts';
@@ -15,7 +14,6 @@ export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
   return (
     <header class="header">
       <SourceName />
-      {source.kind === 'playground' && <PlaygroundControls />}
       {source.kind === 'dev' && (
         <>
           {source.loadedAt !== undefined && (

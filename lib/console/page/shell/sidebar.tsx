@@ -6,7 +6,7 @@ import { pages } from '../pages.tsx';
 import { useSource } from './source.ts';
 
 export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }) {
-  const { kind } = useSource();
+  const { isInMemory } = useSource();
   const menuElement = useRef<HTMLDivElement>(null);
   // On a phone, the menu is one row that scrolls.
   useEffect(() => {
@@ -26,9 +26,9 @@ export function Sidebar({ current, onSkip }: { current: string; onSkip(): void }
         <SearchField />
         <div class="menu" ref={menuElement}>
           {pages.map(
-            ({ name, menu, sources }) =>
+            ({ name, menu, needsMemory }) =>
               menu &&
-              (sources?.includes(kind) ?? true) && (
+              (isInMemory || !needsMemory) && (
                 <a key={name} href={name} aria-current={name === current ? 'page' : undefined}>
                   <menu.Icon />
                   {menu.label}

@@ -1,7 +1,6 @@
 import { useSource } from './source.ts';
 
 const pills = {
-  playground: { label: 'Playground', tone: 'blue' },
   dev: { label: 'dev', tone: 'green' },
   deployment: { label: 'Deployed', tone: 'amber' },
 } as const;

@@ -4,5 +4,5 @@ import type { SourceDescription } from '../../source.ts';
 
 export const SourceContext = createContext(undefined as unknown as SourceDescription);
 
-/** What the console shows: the playground, `lanekeeper dev` or a deployment. */
+/** What the console shows: `lanekeeper dev` or a deployment. */
 export const useSource = (): SourceDescription => useContext(SourceContext);

@@ -1,0 +1,34 @@
+import type { ConsoleSource } from '../../lib/console/source.ts';
+import { assembleParts, listUserTables } from '../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
+import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
+import { describeCatalog } from '../../lib/operations/catalog.ts';
+import { createJobChecks } from '../../lib/operations/job-checks.ts';
+import type { Source } from '../../lib/operations/source.ts';
+
+/**
+ * Starts what `startLocal` starts, and presents it to the console as `lanekeeper dev` would, but on a manual clock.
+ *
+ * It calls the two halves of `startLocal` itself, because the console also needs the queues and the store inside.
+ */
+export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
+  const parts = assembleParts(settings);
+  const local = startEnvironment<string>(parts);
+  const { store, queueWorkers } = parts;
+  const source: Source = {
+    kind: 'dev',
+    name: 'payouts',
+    backend: local.backend,
+    queues: createMemoryQueueAdmin(() => queueWorkers.values()),
+    catalog: describeCatalog(settings),
+    checks: createJobChecks(settings.jobs ?? []),
+    commandOptions: [],
+  };
+  const memory = {
+    store,
+    listTables: () => listUserTables(settings),
+    listQueues: () => [...queueWorkers.values()].map(({ queue }) => queue),
+  };
+  const dev = { getSource: () => source, canWrite: true, memory } satisfies ConsoleSource;
+  return { local, store, dev };
+}
