@@ -19,12 +19,6 @@ export interface BatchSettings {
    */
   readonly margin?: Duration;
   /**
-   * Whether the handler reports the records or throws if every one of them failed, was deferred or was not started.
-   *
-   * @default 'report', because Lambda slows down after an error, which delays other groups too
-   */
-  readonly allFailed?: 'report' | 'throw';
-  /**
    * Receives the telemetry events.
    *
    * @default the backend's observer. Without a backend, each failure is logged as a line of JSON
@@ -35,7 +29,6 @@ export interface BatchSettings {
 export const batchSettingNames: SettingNames<BatchSettings> = {
   concurrency: true,
   margin: true,
-  allFailed: true,
   observe: true,
 };
 
@@ -61,14 +54,12 @@ export function resolveBatchPolicy(
   settings: BatchSettings,
   { clock, observe, functionLimits }: BatchEnvironment,
 ): BatchPolicy {
-  const { concurrency = 10, allFailed = 'report' } = settings;
+  const { concurrency = 10 } = settings;
   const margin = settings.margin ?? functionLimits?.margin ?? durations.margin;
   if (!Number.isSafeInteger(concurrency) || concurrency < 1)
     throw settingFailure(`concurrency must be an integer of at least 1, got ${concurrency}`);
   if (!Number.isFinite(margin) || margin <= 0)
     throw settingFailure(`margin must be a duration above 0, got ${margin}`);
-  if (allFailed !== 'report' && allFailed !== 'throw')
-    throw settingFailure(`allFailed must be 'report' or 'throw', got ${JSON.stringify(allFailed)}`);
   if (functionLimits !== undefined) assertRules(marginRules(margin, functionLimits));
-  return { concurrency, margin, allFailed, clock, observe: ignoreObserverErrors(observe) };
+  return { concurrency, margin, clock, observe: ignoreObserverErrors(observe) };
 }

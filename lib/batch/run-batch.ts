@@ -59,9 +59,9 @@ type AcknowledgedOutcome =
       /** The message was processed before, so it had no effect this time. */
       readonly duplicate?: true;
     }
-  /** The message is now stored in the dead-letter queue, or with its parked group. */
+  /** The message is now stored in the dead-letter queue. */
   | {
-      readonly kind: 'dead-lettered' | 'parked';
+      readonly kind: 'dead-lettered';
       readonly failure: Failure;
       readonly attempt: number;
     };
@@ -124,7 +124,7 @@ type Group<M> = [M, ...M[]];
  * Returns the messages that were not acknowledged, in the order of the batch. It returns before Lambda's timeout, even
  * if a handler is still running.
  *
- * @throws Failure `margin-too-long` if the margin leaves no time to work, or `all-failed` with `allFailed: 'throw'`
+ * @throws Failure `margin-too-long` if the margin leaves no time to work
  */
 export async function runBatch<M>(
   policy: BatchPolicy,
@@ -150,12 +150,7 @@ export async function runBatch<M>(
   endUnfinishedMessages(run);
   run.invocationScope.close();
 
-  const { messages } = batch;
-  const unacknowledged = messages.filter((message) => !isAcknowledged(run.outcomes.get(message)));
-  const isNoneAcknowledged = messages.length > 0 && unacknowledged.length === messages.length;
-  if (isNoneAcknowledged && policy.allFailed === 'throw')
-    throw permanent('all-failed', `all ${messages.length} records failed or have to wait`);
-  return unacknowledged;
+  return batch.messages.filter((message) => !isAcknowledged(run.outcomes.get(message)));
 }
 
 /** The three steps by which a batch ends before Lambda's timeout. */
@@ -233,9 +228,7 @@ async function runGroup<M>(run: BatchRun<M>, group: Group<M>, pace: Pace): Promi
 
 /** A message without an outcome is never acknowledged. */
 export function isAcknowledged(outcome: Outcome | undefined): outcome is AcknowledgedOutcome {
-  return (
-    outcome?.kind === 'done' || outcome?.kind === 'dead-lettered' || outcome?.kind === 'parked'
-  );
+  return outcome?.kind === 'done' || outcome?.kind === 'dead-lettered';
 }
 
 /** Checks both the timer and the clock, because a timer can fire a little early or much too late. */

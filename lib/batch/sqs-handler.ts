@@ -8,7 +8,7 @@ import type { Visibility } from '../ports/visibility.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
 import { type Outcome, runBatch } from './run-batch.ts';
-import { isFifoRecord, type Message, parseSqsEvent, queueName } from './sqs-messages.ts';
+import { isFifoRecord, type Message, parseSqsEvent } from './sqs-messages.ts';
 import { createGroupDelayer, createWorkerDelayer } from './visibility.ts';
 
 /** A Lambda handler for an SQS queue. Its event source mapping needs `ReportBatchItemFailures`. */
@@ -38,18 +38,18 @@ interface SqsEnvironment extends BatchEnvironment {
  * redeliver.
  *
  * The handlers of queues, jobs and consumers differ only in how they process one message. `createProcessor` is
- * called once per invocation, so invocations share no state. It gets the queue's name, and may throw to refuse it.
+ * called once per invocation, so invocations share no state.
  */
 export function createSqsHandler(
   settings: BatchSettings,
   environment: SqsEnvironment,
-  createProcessor: (queue: string | undefined, batch: readonly Message<string>[]) => ProcessMessage,
+  createProcessor: (batch: readonly Message<string>[]) => ProcessMessage,
 ): SqsHandler {
   const policy = resolveBatchPolicy(settings, environment);
   const { visibility } = environment;
   return traceInvocation(policy.observe, async (event, lambdaContext) => {
     const messages = parseSqsEvent(event);
-    const processMessage = createProcessor(messages[0] && queueName(messages[0]), messages);
+    const processMessage = createProcessor(messages);
     const worker = findWorkerLink(lambdaContext);
     const maxReceiveCount = findMaxReceiveCount(worker, environment.functionLimits);
     const unacknowledged = await runBatch(policy, lambdaContext, {

@@ -70,7 +70,7 @@ function checkRecord(record: SQSRecord, index: number): void {
 }
 
 /**
- * Turns a body that middleware has parsed back into text, which parsers, dead letters and parked messages need. If that
+ * Turns a body that middleware has parsed back into text, which parsers and dead letters need. If that
  * is impossible, the SQS handler fails the message.
  */
 function restoreBodyText(record: SQSRecord): SQSRecord {

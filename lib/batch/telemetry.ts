@@ -49,10 +49,9 @@ function createOutcomeEvent(
       const { attempt, failure } = outcome;
       return { ...fields, kind: 'message-failed', attempt, failure };
     }
-    case 'dead-lettered':
-    case 'parked': {
+    case 'dead-lettered': {
       const { failure, attempt } = outcome;
-      return { ...fields, kind: `message-${outcome.kind}`, failure, attempt };
+      return { ...fields, kind: 'message-dead-lettered', failure, attempt };
     }
     case 'deferred':
     case 'not-started':

@@ -81,7 +81,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'queues list',
-    summary: 'Count the messages, dead letters and parked groups of each queue',
+    summary: 'Count the messages and dead letters of each queue',
     load: async () => (await import('./queues.ts')).queuesList,
   },
   {
@@ -98,26 +98,6 @@ export const commands: readonly CommandEntry[] = [
     name: 'resume',
     summary: 'Let Lambda read a paused queue again',
     load: async () => (await import('./pause.ts')).resume,
-  },
-  {
-    name: 'groups list',
-    summary: 'List parked message groups',
-    load: async () => (await import('./groups.ts')).groupsList,
-  },
-  {
-    name: 'groups show',
-    summary: 'Show a group and its parked messages',
-    load: async () => (await import('./groups.ts')).groupsShow,
-  },
-  {
-    name: 'groups release',
-    summary: 'Process the parked messages of a group in order, and reopen it',
-    load: async () => (await import('./groups.ts')).groupsRelease,
-  },
-  {
-    name: 'groups drop',
-    summary: 'Drop the parked messages of a group, and reopen it',
-    load: async () => (await import('./groups.ts')).groupsDrop,
   },
   {
     name: 'dead-letters list',

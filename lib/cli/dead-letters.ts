@@ -82,7 +82,7 @@ export const deadLettersRedrive = defineCommand({
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
-  notes: `Each message keeps its group and body. It arrives after all current messages of its group, including parked ones.
+  notes: `Each message keeps its group and body. It arrives after all current messages of its group.
 It is sent first and then deleted, so a crash in between can leave a duplicate.
 
 ${visitNotes}`,

@@ -19,17 +19,16 @@ export const queuesList = defineCommand({
     const queues = await readQueues(source);
     const problems = new Set<string>();
     function formatCell<Value>(section: Section<Value>, format: (value: Value) => string | number) {
-      if (section.kind === 'failed') problems.add(section.reason);
-      if (section.kind === 'failed') return '?';
-      return `${format(section.value)}${section.kind === 'cut-off' ? '+' : ''}`;
+      if (section.kind !== 'failed') return format(section.value);
+      problems.add(section.reason);
+      return '?';
     }
-    const rows = queues.map(({ name, kind, messages, deadLetters, parked, reading }) => ({
+    const rows = queues.map(({ name, kind, messages, deadLetters, reading }) => ({
       queue: name,
       kind,
       waiting: formatCell(messages, ({ waiting }) => waiting),
       'in flight': formatCell(messages, ({ inFlight }) => inFlight),
       'dead letters': formatCell(deadLetters, (count) => count ?? ''),
-      'parked groups': formatCell(parked, ({ length }) => length),
       state: formatCell(reading, (state) => (state === 'unmapped' ? 'no mapping' : state)),
     }));
     printList(queues, rows.length > 0 ? formatTable(rows) : ['the deployment names no queue']);

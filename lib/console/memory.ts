@@ -13,7 +13,6 @@ import {
   resolveTable,
   type TableReference,
 } from '../ports/table.ts';
-import { releaseAttribute } from '../queue/release-request.ts';
 
 export interface Memory {
   readonly store: MemoryStore;
@@ -45,9 +44,8 @@ export function listWaitingMessages(memory: Memory, now: Instant) {
 }
 
 function describeMessage(message: StoredMessage, now: Instant) {
-  const { id, body, dedupId, attributes, receiveCount, visibleAt } = message;
-  const isRelease = attributes?.[releaseAttribute] !== undefined;
-  const label = isRelease ? 'release' : (findLabel(body) ?? dedupId);
+  const { id, body, dedupId, receiveCount, visibleAt } = message;
+  const label = findLabel(body) ?? dedupId;
   return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };
 }
 

@@ -19,7 +19,6 @@ import { readOverview } from '../operations/overview.ts';
 import { readPostgres } from '../operations/postgres.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
 import { listDeadLetters } from '../operations/queues/dead-letters.ts';
-import { readParkedGroupData } from '../operations/queues/parked-groups.ts';
 import { readQueue, readQueues } from '../operations/queues/queues.ts';
 import { readSchedules } from '../operations/schedules.ts';
 import type { Source } from '../operations/source.ts';
@@ -85,16 +84,13 @@ function createReadRoutes(consoleSource: ConsoleSource) {
 }
 
 function createQueueRoutes(consoleSource: ConsoleSource) {
-  const { list, detail } = intervals;
+  const { list } = intervals;
   const answer = createAnswerer(consoleSource);
   return (
     new Hono()
       .get('/queues', (c) => answer(c, list, readQueues))
       .get('/queue', validate('query', schemas.queueQuery), (c) =>
         answer(c, list, (source) => readQueue(source, c.req.valid('query').name)),
-      )
-      .get('/queue/group-data', validate('query', schemas.parkedGroupQuery), (c) =>
-        answer(c, detail, (source) => readParkedGroupData(source, c.req.valid('query'))),
       )
       // It is a POST, because SQS hides the dead letters from others while they are listed.
       .post('/dead-letters', validate('json', schemas.deadLettersRequest), (c) =>

@@ -32,7 +32,6 @@ export const jobQuery = v.object({ id: jobId, countsAllChildren: v.optional(v.li
 export const groupQuery = v.object({ name: text, key: text });
 export const limitsQuery = v.object({ name: optionalText, key: optionalText });
 export const queueQuery = v.object({ name: text });
-export const parkedGroupQuery = v.object({ queue: text, group: text });
 export const deadLettersRequest = v.object({ queue: text });
 export const jobsQuery = v.object({
   tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'] as const)),
@@ -77,14 +76,6 @@ export const bulkSelection = v.object({
 export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });
 
 export const queueAction = v.variant('kind', [
-  v.object({
-    kind: v.picklist(['release', 'drop']),
-    queue: text,
-    group: text,
-    messages: v.picklist(['all', 'first']),
-    version: text,
-    reason: optionalText,
-  }),
   v.object({
     kind: v.picklist(['redrive', 'purge']),
     queue: text,

@@ -158,7 +158,7 @@ function createConsumerHandler(
     settings.projections === undefined
       ? createCustomHandler(consumer, settings, permissions)
       : createProjectionHandler(consumer);
-  return createSqsHandler(settings, policy.backend, (queue, batch) =>
-    createMessageProcessor(policy, handler, queue, batch),
+  return createSqsHandler(settings, policy.backend, (batch) =>
+    createMessageProcessor(policy, handler, batch),
   );
 }

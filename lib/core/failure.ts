@@ -35,8 +35,8 @@ export class Failure extends Error {
  * - `give-up`: no retry can help. A job fails, and a message is poison.
  * - `retry-uncounted`: the work had to stop through no fault of its own. It is tried again if it is still needed, and
  *   no failure is counted, but a job uses up one of its 100 interruptions. Its codes are `deadline`, `invocation-over`,
- *   `attempt-closed`, `superseded` and `cancelled`, and `behind-parked`, which appears only in telemetry. In a
- *   worker there are also `shutdown` and `message-lost`, which use up nothing.
+ *   `attempt-closed`, `superseded` and `cancelled`. In a worker there are also `shutdown` and `message-lost`, which use
+ *   up nothing.
  */
 export type FailureAction = 'retry' | 'wait' | 'give-up' | 'retry-uncounted';
 

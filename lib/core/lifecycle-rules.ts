@@ -10,7 +10,7 @@ interface LifecycleRule {
   readonly storageClasses: readonly (string | undefined)[];
 }
 
-const ownPrefixes: readonly string[] = ['inputs/', 'results/', 'parked/', storedNames.prefix];
+const ownPrefixes: readonly string[] = ['inputs/', 'results/', storedNames.prefix];
 
 /** Lists lanekeeper's prefixes whose objects a rule deletes, or moves to where they must be restored before a read. */
 export function findLostPrefixes(rule: LifecycleRule): readonly string[] {

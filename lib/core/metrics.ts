@@ -19,7 +19,6 @@ export interface MetricDimensions {
 export const symptoms = {
   MessagesWait: ['queue-waiting', 'queue-backlog', 'queue-without-workers'],
   DeadLetters: ['queue-dead-letters', 'message-dead-lettered'],
-  GroupsAreParked: ['group-parked'],
   FunctionsFail: ['function-errors', 'function-throttled', 'function-near-timeout'],
   WritesAreRefused: ['write-refused'],
   JobsNeedAttention: [

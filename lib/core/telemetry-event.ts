@@ -23,10 +23,6 @@ export interface TelemetryEvents {
   'message-failed': MessageFields & { attempt: number | undefined; failure: Failure };
   /** A poison message was sent to the dead-letter queue. */
   'message-dead-lettered': MessageFields & { attempt: number; failure: Failure };
-  /** A poison message, or a message behind it, was stored in its parked group. */
-  'message-parked': MessageFields & { attempt: number; failure: Failure };
-  /** An operator dropped a parked message without processing it. */
-  'message-dropped': MessageFields & { reason: string };
   /** A redriven dead letter was processed. Look for the reason why it failed, and check that it was fixed. */
   'message-redriven': MessageFields;
   /** A message returns later, and no failure is counted. `blockedBy` is the id of a message that it waits for. */
@@ -37,14 +33,6 @@ export interface TelemetryEvents {
   'not-found-retried': MessageFields & { attempt: number | undefined; failure: Failure };
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
   'batch-split': MessageFields & { size: number; failure: Failure };
-  /** A group was parked. Its messages are stored in order until an operator releases it. */
-  'group-parked': GroupFields;
-  /** A parked group was reopened. */
-  'group-released': GroupFields;
-  /** A release message had no effect: it was repeated or forged, or its handler lacks the table `messages`. */
-  'release-ignored': MessageFields & {
-    reason: 'unknown-request' | 'already-released' | 'no-table';
-  };
 
   /** A worker's request to SQS failed. It is sent again, unless SQS has refused a receipt handle. */
   'queue-request-failed': {
@@ -175,13 +163,6 @@ export interface MessageFields {
   sequenceNumber: string | undefined;
 }
 
-/** Identifies the parked group of a {@link TelemetryEvent}. */
-interface GroupFields {
-  queue: string;
-  groupId: string;
-  parkedCount: number;
-}
-
 /** Identifies the job and the attempt of a {@link TelemetryEvent}. */
 export interface JobFields {
   job: JobId;
@@ -231,9 +212,6 @@ export const metricNames = [
   'not-found-retried',
   'response-lost',
   'row-malformed',
-  'group-parked',
-  'group-released',
-  'message-dropped',
   'gap-seen',
   'gap-filled',
   'gap-resynced',

@@ -21,7 +21,6 @@ const outcomes: Partial<Record<TelemetryEvent['kind'], string>> = {
   'message-deferred': 'continues later',
   'message-duplicate': 'was delivered again, without effect',
   'message-dead-lettered': 'was dead-lettered',
-  'message-parked': 'was parked',
 };
 
 interface RunningMessage {

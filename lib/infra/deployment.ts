@@ -44,7 +44,7 @@ export class Deployment {
   readonly scope: Construct;
   readonly plan: Plan;
   readonly jobsTable: dynamodb.ITable | undefined;
-  /** Holds failure counts, inbox entries, parked groups, the history of jobs, and how far each schedule has come. */
+  /** Holds failure counts, inbox entries, the history of jobs, and how far each schedule has come. */
   readonly messagesTable: dynamodb.Table;
   /** The jobs table, the messages table and the user's tables, by their logical names. */
   readonly tables: Readonly<Record<string, HandlerTable>>;

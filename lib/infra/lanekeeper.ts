@@ -59,7 +59,7 @@ import { restrictDeletes } from './storage/storage.ts';
  * new Lanekeeper(stack, 'Jobs', { config: 'lanekeeper.config.ts' });
  */
 export class Lanekeeper extends Construct implements ILanekeeper {
-  /** Holds large inputs, results and large parked messages. */
+  /** Holds large inputs and results. */
   readonly bucket: s3.IBucket;
   readonly alarms: readonly cloudwatch.Alarm[];
   readonly dashboard: cloudwatch.Dashboard | undefined;

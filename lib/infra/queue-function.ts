@@ -18,7 +18,7 @@ import { addRules, listKeyRules, listLocationRules } from './checks/existing-res
 import { checkQueueSenders } from './checks/queue-senders.ts';
 import { adaptToEmulator } from './emulator.ts';
 import type { Lanekeeper } from './lanekeeper.ts';
-import { createAlarms, defineParkingAlarm, defineQueueAlarms } from './monitoring/alarms.ts';
+import { createAlarms, defineQueueAlarms } from './monitoring/alarms.ts';
 import { formatDimensions, getConstructName } from './monitoring/metrics.ts';
 import { explainMissingAlarms, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
@@ -98,11 +98,7 @@ export class QueueFunction extends Construct {
 
     if (isMonitored(props)) {
       this.function.addEnvironment(environmentVariables.metrics, formatDimensions(this, id));
-      const alarms = {
-        ...defineQueueAlarms(worker, fifo),
-        ...(countsFailures && fifo && defineParkingAlarm(this)),
-      };
-      this.alarms = createAlarms(this, alarms, props);
+      this.alarms = createAlarms(this, defineQueueAlarms(worker, fifo), props);
     } else {
       explainMissingAlarms(this, props);
     }
@@ -127,6 +123,6 @@ function listStatements(id: string, { tables: userTables = {}, messageState }: Q
   return [
     ...allowHandling(id),
     ...Object.keys(userTables).map((name) => allowUserTable(name, 'write')),
-    ...(messageState ? allowMessageState(id, inboxNames) : []),
+    ...(messageState ? allowMessageState(inboxNames) : []),
   ];
 }

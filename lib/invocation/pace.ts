@@ -5,7 +5,7 @@ import type { Clock } from '../ports/clock.ts';
  * Decides whether more work fits into an invocation, by how long the work before it took.
  *
  * With a timeout of a minute, a second message of 40 seconds would be cut off and run again, and a partner would get
- * its request twice. The first piece of work always fits. Messages, jobs, steps and parked messages all use this rule.
+ * its request twice. The first piece of work always fits. Messages, jobs and steps all use this rule.
  */
 export class Pace {
   readonly #clock: Clock;

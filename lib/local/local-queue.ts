@@ -1,16 +1,13 @@
 import { readDeadLetterReason } from '../batch/sqs-messages.ts';
 import { permanent } from '../core/failure.ts';
-import { toMessageGroupId } from '../core/ids.ts';
 import type { Json } from '../core/json.ts';
 import { targets } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue, type Jsonable } from '../core/values.ts';
 import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
-import { type ReleaseRequest, storeReleaseRequest } from '../queue/release-request.ts';
 import type { LocalParts } from './assemble.ts';
 import { MemoryQueue } from './sqs/fifo-queue.ts';
-import { toMessageInput } from './sqs/queue-messages.ts';
 
 /** Lets a test send to one of your own queues and inspect it. */
 export interface LocalQueue<In = unknown> {
@@ -29,8 +26,6 @@ export interface LocalQueue<In = unknown> {
    * policy moved the message, or if the message had no space for it.
    */
   deadLetters(): readonly { group: string; body: string; code: string; reason: string }[];
-  /** Requests the release of a group if it is parked. By default, all its messages are processed again. */
-  release(group: string, request?: Partial<ReleaseRequest>): Promise<void>;
 }
 
 /** Returns the messages that wait where a target of `createPostgres` leads. */
@@ -84,12 +79,5 @@ export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | str
         const code = String(readDeadLetterReason(attributes)['code'] ?? '');
         return { group, body, code, reason: parseDeadLetterReason(attributes, dedupId).reason };
       }),
-    async release(group, options = {}) {
-      checkRequestFields('release', options, { messages: true, dropReason: true });
-      const request: ReleaseRequest = { messages: 'all', ...options };
-      const location = { queue: name, groupId: toMessageGroupId(group) };
-      const message = await storeReleaseRequest(parts, location, request);
-      if (message !== undefined) queue.send(toMessageInput(message));
-    },
   };
 }

@@ -123,8 +123,7 @@ function defineHandlerQueue(
   return {
     ...own,
     ...createQueuePair(shared, name, own.timeout, maxReceiveCount),
-    createHandler: (backend) =>
-      callFactory(name, factory, { ...backend, queueName: name, functionLimits }),
+    createHandler: (backend) => callFactory(name, factory, { ...backend, functionLimits }),
   };
 }
 

@@ -5,11 +5,11 @@ import { type Alert, type Findings, reportUnreadable } from './findings.ts';
 import { checkFailedJobs, checkGroups, checkOverdue, type NameIndexes } from './jobs/alerts.ts';
 import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
 import type { JobTotals, Overview } from './jobs/views.ts';
-import { describeGroupLines, findGroups } from './lines/groups.ts';
+import { describeGroupLine } from './lines/group-lines.ts';
+import { findGroups } from './lines/groups.ts';
 import { readLimit } from './lines/limits.ts';
 import { checkPostgres } from './postgres.ts';
 import { checkQueues } from './queues/queues.ts';
-import type { ParkedGroupView } from './queues/views.ts';
 import { checkSchedules } from './schedules.ts';
 import { countItems, found, joinSections, listItems, mapSection, type Section } from './section.ts';
 import type { Source } from './source.ts';
@@ -18,15 +18,13 @@ const severities: readonly Alert['severity'][] = ['error', 'warning', 'unknown']
 
 /** Lists what needs attention and the checks that passed, with the oldest lines, the counts of jobs, and the limits. */
 export async function readOverview(source: Source): Promise<Overview> {
-  const queues = checkQueues(source);
   const events = checkEvents(source);
   const [{ findings, ...jobs }, ...others] = await Promise.all([
     readJobParts(
       source,
-      queues.then(({ parked }) => parked),
       events.then(({ alerts }) => alerts.length > 0),
     ),
-    queues,
+    checkQueues(source),
     events,
     checkSchedules(source),
     checkPostgres(source),
@@ -50,7 +48,6 @@ function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
 
 async function readJobParts(
   source: Source,
-  readingParked: Promise<readonly ParkedGroupView[]>,
   areEventsLate: Promise<boolean>,
 ): Promise<Omit<Overview, keyof Findings> & { readonly findings: readonly Findings[] }> {
   const {
@@ -59,16 +56,14 @@ async function readJobParts(
   } = source;
   // A project without jobs has no table for them.
   if (catalog.jobs.length === 0) return { findings: [], groups: found([]), jobs: [], limits: [] };
-  const [names, held, unchecked, parked] = await Promise.all([
+  const [names, held, unchecked] = await Promise.all([
     Promise.all(catalog.jobs.map(({ name }) => readIndexes(store, name))),
     readDue(store, 'held'),
     readDue(store, 'check'),
-    readingParked,
   ]);
   const blocked = joinSections(names.map((each) => each.blocked));
-  const holdups = { held, blocked, parked };
   const [fronts, failed, limits] = await Promise.all([
-    findGroups(source, holdups, 5),
+    findGroups(source, { held, blocked }, 5),
     checkFailedJobs(source, names),
     readLimits(source, blocked),
   ]);
@@ -79,8 +74,8 @@ async function readJobParts(
     now,
   );
   return {
-    findings: [checkGroups(fronts, holdups, await areEventsLate, now), failed, overdue],
-    groups: mapSection(fronts, (value) => describeGroupLines(source, value, holdups)),
+    findings: [checkGroups(fronts, held, await areEventsLate, now), failed, overdue],
+    groups: mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now))),
     jobs: names.map(countTotals),
     limits,
   };

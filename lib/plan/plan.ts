@@ -143,7 +143,7 @@ function planWorker(
 ): PlannedWorker {
   const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
   const id = formatId[kind](name);
-  const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(id, worker, jobs);
+  const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(worker, jobs);
   const sendsTo = {
     ...access.targets,
     ...(worker.usesPostgres && wakeUpTargets),
@@ -194,14 +194,14 @@ function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access
   };
 }
 
-function findHandlerAccess(id: string, worker: WorkerDescription, jobs: Project['jobs']): Access {
+function findHandlerAccess(worker: WorkerDescription, jobs: Project['jobs']): Access {
   const usedJobs = selectJobs(jobs, worker.usedJobs);
   const { kind, name, fillsGaps } = worker;
   return {
     tables: [tables.messages, ...(usedJobs.length > 0 || fillsGaps ? [tables.jobs] : [])],
     targets: listCommandTargets(usedJobs),
     statements: [
-      ...allowMessageState(id, kind === 'consumer' ? [name] : []),
+      ...allowMessageState(kind === 'consumer' ? [name] : []),
       ...allowCalls(usedJobs, formatWorker(worker)),
       ...(fillsGaps ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
     ],

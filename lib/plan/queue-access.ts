@@ -3,13 +3,7 @@
 import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
 import { durations, tables } from '../core/resources.ts';
 import { add, type Duration, multiply, seconds, zero } from '../core/time.ts';
-import {
-  allowNamed,
-  allowObjects,
-  allowTable,
-  ownQueueName,
-  type Statement,
-} from './statements.ts';
+import { allowNamed, allowTable, ownQueueName, type Statement } from './statements.ts';
 
 export const pollActions: readonly string[] = [
   'sqs:ReceiveMessage',
@@ -28,19 +22,14 @@ export function allowHandling(id: string): Statement[] {
 }
 
 /**
- * Lets a handler count failures, use its inbox, and park and release its groups.
+ * Lets a handler count failures and use its inbox.
  *
  * @param inboxNames - inboxes besides the one that is named after the queue. A consumer's has the consumer's name
  */
-export function allowMessageState(id: string, inboxNames: readonly string[] = []): Statement[] {
+export function allowMessageState(inboxNames: readonly string[] = []): Statement[] {
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
-  const ownRows = [`failures#${ownQueueName}#*`, `group#${ownQueueName}#*`, ...inboxes];
-  return [
-    allowTable(tables.messages, ['read', 'put', 'update', 'delete', 'query'], ownRows),
-    ...allowObjects([`parked/${ownQueueName}/*`], ['put', 'read', 'delete']),
-    // A very long release replaces its message before that reaches the queue's maxReceiveCount.
-    ...allowNamed(['sqs:SendMessage'], 'queue', [id]),
-  ];
+  const ownRows = [`failures#${ownQueueName}#*`, ...inboxes];
+  return [allowTable(tables.messages, ['read', 'put', 'update'], ownRows)];
 }
 
 /** Fills in the defaults for a queue and its function. */

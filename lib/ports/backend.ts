@@ -26,8 +26,6 @@ export interface Backend {
   readonly withMetrics?: ((observe: Observer) => Observer) | undefined;
   /** The limits of the function and its queue, if they are known. */
   readonly functionLimits?: FunctionLimits | undefined;
-  /** The queue that invokes the function, if it is known before the first event, as in the local environment. */
-  readonly queueName?: string | undefined;
   /** Tells the relay, the timer and the sweeper about the deployed jobs, since they load no definitions. */
   readonly readDeployedJobs?: (() => Promise<DeployedJobs>) | undefined;
 }

@@ -2,7 +2,7 @@ import { isFailure, permanent, unavailable } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { type Duration, days, seconds } from '../core/time.ts';
 
-/** Stores results, large inputs and large parked messages: S3 on AWS. It never overwrites an object. */
+/** Stores results and large inputs: S3 on AWS. It never overwrites an object. */
 export interface Bucket {
   readonly name: string;
   /**

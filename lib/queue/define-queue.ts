@@ -14,14 +14,14 @@ import {
   type QueueSettings,
   queueSettingNames,
 } from './fifo-handler.ts';
-import { requireFifoQueue, resolveInbox } from './options.ts';
+import { resolveInbox } from './options.ts';
 
 /**
  * Defines a queue and the code that processes its messages. List the result in the `queues` of your config.
  *
  * It takes the settings of `fifoHandler` with a backend, and those of the queue and its function.
  *
- * @throws Failure `setting-unknown`, `setting-invalid` or `fifo-queue-needed`
+ * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
  * import { defineQueue } from 'lanekeeper';
  *
@@ -44,11 +44,10 @@ export function defineQueue<Body, In = unknown, const Used extends Usable = neve
   const names = { ...queueSettingNames, ...definitionSettingNames, fifo: true };
   checkSettingNames<object>('defineQueue', settings, names);
   const definition = resolveDefinition('queue', settings, [resolveInbox(settings.inbox)?.table]);
-  const { name, fifo = true, poison } = settings;
+  const { name, fifo = true } = settings;
   const owner = `queue "${name}"`;
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo of ${owner} must be true or false, got ${JSON.stringify(fifo)}`);
-  if (poison === 'park' && !fifo) requireFifoQueue(name, "poison: 'park'");
   checkQueueSettings(settings);
   return Object.freeze<Queue<In>>({
     kind: 'queue',

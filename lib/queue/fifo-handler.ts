@@ -14,8 +14,7 @@ import type { ClassifyError } from '../core/classify/classify-error.ts';
 import { settingFailure } from '../core/failure.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { type HandlerContext, hasTimeLeft } from '../invocation/handler-context.ts';
-import { findClock } from '../invocation/system-clock.ts';
-import type { Backend, Observer } from '../ports/backend.ts';
+import type { Backend } from '../ports/backend.ts';
 import { checkUses, type Permissions, type Usable } from '../tables/uses.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
 import { createBatchProcessor } from './handle-batch.ts';
@@ -32,7 +31,6 @@ import {
   type QueueContext,
   type UsesSetting,
 } from './queue-context.ts';
-import { findRequestId, ignoreReleaseMessage } from './release-request.ts';
 
 /** Options of {@link fifoHandler} without a backend: your code, how it gets its bodies, and how its batches run. */
 export type FifoHandlerSettings<Body> = BatchSettings &
@@ -127,21 +125,19 @@ export function createQueueHandler<Body, Used>(
     parse: createParser(settings, policy.retry.classify),
     ...bindCode(settings, (message) => message as Message<Body>, policy.backend, permissions),
   };
-  return createSqsHandler(settings, policy.backend, (queue, batch) =>
-    createMessageProcessor(policy, handler, queue, batch),
+  return createSqsHandler(settings, policy.backend, (batch) =>
+    createMessageProcessor(policy, handler, batch),
   );
 }
 
 function createPlainHandler<Body>(settings: FifoHandlerSettings<Body>): SqsHandler {
   const observe = settings.observe ?? consoleObserver;
   const parse = createParser(settings);
-  const createProcessor = (single: MessageHandler<unknown>) =>
-    createPlainProcessor(single, observe);
-  return createSqsHandler(settings, { observe }, (_, batch) => {
+  return createSqsHandler(settings, { observe }, (batch) => {
     if (settings.handleBatch === undefined)
-      return createProcessor({ parse, handle: settings.handle.bind(settings) });
+      return createPlainProcessor({ parse, handle: settings.handle.bind(settings) });
     const handler = { parse, handleBatch: settings.handleBatch.bind(settings) };
-    return createBatchProcessor({ handler, batch, observe }, createProcessor);
+    return createBatchProcessor({ handler, batch, observe }, createPlainProcessor);
   });
 }
 
@@ -153,14 +149,8 @@ function createParser<Body>(parser: BodyParser<Body>, classify?: ClassifyError) 
 }
 
 /** Without a backend, only the user's handler runs. A message that is not done stays in its queue. */
-function createPlainProcessor(handler: MessageHandler<unknown>, observe: Observer): ProcessMessage {
+function createPlainProcessor(handler: MessageHandler<unknown>): ProcessMessage {
   return async (message, context) => {
-    if (findRequestId(message) !== undefined)
-      return ignoreReleaseMessage(
-        { clock: findClock(context.context), observe },
-        message,
-        'no-table',
-      );
     const parsed = await handler.parse(message, context);
     if (parsed === undefined) return { kind: 'done' };
     if (!hasTimeLeft(context) && !handler.hasResult?.(parsed)) return { kind: 'not-started' };

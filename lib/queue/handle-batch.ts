@@ -25,7 +25,6 @@ import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import { findInboxId, isDuplicate } from './inbox.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { MessageHandler } from './process-message.ts';
-import { findRequestId } from './release-request.ts';
 
 /** The user's code, if it takes several messages together. */
 export interface BatchHandler extends Pick<MessageHandler, 'onDuplicate'> {
@@ -176,10 +175,10 @@ class GroupBatch {
     if (outcome.kind !== 'done' || (hadResult && outcome.duplicate)) this.results.clear();
   }
 
-  /** Returns the messages that may share a call with this one. A message from a parked group has none. */
+  /** Returns the messages that may share a call with this one. */
   findFollowers({ record }: Message<unknown>): readonly Message<string>[] {
     const start = this.messages.findIndex((message) => message.record === record);
-    if (start === -1 || this.#isSplit) return [];
+    if (this.#isSplit) return [];
     const end = this.messages.findIndex((message, index) => index >= start && !canShare(message));
     return this.messages.slice(start + 1, end === -1 ? undefined : end);
   }
@@ -237,9 +236,7 @@ class GroupBatch {
 
 /** A redelivered message runs alone, so that a timeout or a crash is counted against the message that caused it. */
 const canShare = (message: Message<string>): boolean =>
-  readReceiveCount(message.record) === 1 &&
-  typeof message.body === 'string' &&
-  findRequestId(message) === undefined;
+  readReceiveCount(message.record) === 1 && typeof message.body === 'string';
 
 const noTimeFailure = (): Failure =>
   new Failure('deadline', 'no time was left to call handleBatch, so the message is redelivered', {

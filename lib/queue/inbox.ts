@@ -34,19 +34,15 @@ export interface Completion {
   readonly message: Message<unknown>;
   /** The user's own writes, from `done({ writes })`. */
   readonly writes: readonly unknown[];
-  /** If the message was parked: the writes that remove it from its group. */
-  readonly removal?: readonly Write[];
 }
 
 type CompletionResult =
   | { readonly kind: 'committed' | 'duplicate' }
-  /** Only with `removal`: the parked group has changed since it was read, for example by a newer release. */
-  | { readonly kind: 'superseded' }
   /** The user's writes can't be committed. */
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** DynamoDB takes 100 writes in a transaction, and up to 3 are our own. */
-const maxWrites = 97;
+/** DynamoDB takes 100 writes in a transaction, and one of them is the inbox entry. */
+const maxWrites = 99;
 
 /**
  * Commits the user's writes in one transaction with the message's inbox entry.
@@ -76,7 +72,7 @@ export async function commitMessage(
 
 async function commitPrepared(
   delivery: Delivery,
-  { message, removal = [] }: Completion,
+  { message }: Completion,
   prepared: readonly PreparedWrite[],
 ): Promise<CompletionResult> {
   const { backend, context, inbox } = delivery;
@@ -85,16 +81,15 @@ async function commitPrepared(
   const inboxWrites = isRecorded
     ? [buildInboxWrite(inboxLocation(delivery, message), backend.clock.now(), inbox?.retention)]
     : [];
-  const all = [...removal, ...inboxWrites, ...writes];
+  const all = [...inboxWrites, ...writes];
   if (all.length === 0) return { kind: 'committed' };
   const send = (transaction: readonly Write[]) =>
     tryCommit(backend, transaction, context.invocationScope);
   const commit = await commitWithSubmissions(all, send);
   if (commit.kind === 'committed') return { kind: 'committed' };
   // After a lost response, the inbox entry that refuses the commit is the one that it has just written.
-  if (commit.wasResent && commit.index === 0 && removal.length === 0) return { kind: 'committed' };
-  if (commit.index < removal.length) return { kind: 'superseded' };
-  const refused = prepared[commit.index - removal.length - inboxWrites.length];
+  if (commit.wasResent && commit.index === 0) return { kind: 'committed' };
+  const refused = prepared[commit.index - inboxWrites.length];
   if (refused === undefined) return { kind: 'duplicate' };
   const { message: text, facts } = describeRefusal('done', refused);
   return { kind: 'failed', failure: transient('condition-failed', text, { facts }) };

@@ -23,8 +23,6 @@ export interface DeliverySettings<Body = unknown> {
    * What happens to a poison message: one that failed permanently or has used up `retry.maxAttempts`.
    *
    * - `dead-letter` sends it to the dead-letter queue, with the reason, and continues with its group.
-   * - `park` stores it and all later messages of its group, in order, until an operator releases the group.
-   *   It needs a FIFO queue.
    * - `block` leaves it at the head of its group until the queue's own redrive policy applies.
    *
    * @default 'dead-letter'
@@ -38,7 +36,7 @@ export interface DeliverySettings<Body = unknown> {
 }
 
 /** The values of {@link DeliverySettings.poison}. */
-export type PoisonPolicy = 'dead-letter' | 'park' | 'block';
+export type PoisonPolicy = 'dead-letter' | 'block';
 
 /** How often a failed message is retried, and after which delays. */
 export interface RetrySettings {
@@ -61,7 +59,7 @@ export interface RetrySettings {
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
    * It counts from the first such error, but not from before the third receive, and starts anew after `retryLater`.
-   * Without the table `messages`, and in the release of a parked group, it counts from the first receive.
+   * Without the table `messages`, it counts from the first receive.
    *
    * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` should be higher. If the handler
    * knows of a lower one, from lanekeeper/infra or `startWorker`, the delays grow so that the receives last.
@@ -125,7 +123,7 @@ export interface DeliveryPolicy {
   readonly retry: RetryPolicy;
   readonly poison: PoisonPolicy;
   readonly inbox: InboxPolicy | undefined;
-  /** Without this table, SQS's receive count stands in for the failure count, and no group can be released. */
+  /** Without this table, SQS's receive count stands in for the failure count. */
   readonly hasMessagesTable: boolean;
 }
 
@@ -148,10 +146,6 @@ export function resolveDeliveryPolicy(
   const inbox = resolveInbox(settings.inbox);
   const observe = chooseObserver(backend, settings.observe);
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
-  if (poison === 'park') {
-    requireFifoQueue(backend.queueName, "poison: 'park'");
-    requireTable(tables.messages, "poison: 'park'", backend);
-  }
   if (inbox !== undefined) requireTable(inbox.table, 'inbox', backend);
   return {
     permissions,
@@ -171,10 +165,8 @@ export function checkDeliverySettings({ poison, inbox, retry }: DeliverySettings
 }
 
 function resolvePoison(poison: PoisonPolicy = 'dead-letter'): PoisonPolicy {
-  if (['dead-letter', 'park', 'block'].includes(poison)) return poison;
-  throw settingFailure(
-    `poison must be 'dead-letter', 'park' or 'block', got ${JSON.stringify(poison)}`,
-  );
+  if (poison === 'dead-letter' || poison === 'block') return poison;
+  throw settingFailure(`poison must be 'dead-letter' or 'block', got ${JSON.stringify(poison)}`);
 }
 
 /** @throws Failure `setting-unknown` or `setting-invalid` */
@@ -226,15 +218,6 @@ export function requireDeadLetterTarget({ sender }: Backend): void {
     'target-missing',
     `the backend has no target "${targets.deadLetters}" for messages that can't be processed. Pass the URL of the dead-letter queue to onAws, or let lanekeeper/infra set it`,
     { facts: { target: targets.deadLetters } },
-  );
-}
-
-/** Refuses a standard queue for a setting that relies on order. @throws Failure `fifo-queue-needed` */
-export function requireFifoQueue(queue: string | undefined, setting: string): void {
-  if (queue === undefined || queue.endsWith('.fifo')) return;
-  throw permanent(
-    'fifo-queue-needed',
-    `${setting} needs a FIFO queue, but "${queue}" is a standard queue. Use a FIFO queue, or remove the setting`,
   );
 }
 

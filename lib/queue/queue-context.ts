@@ -44,7 +44,7 @@ export interface QueueContext<in Used = never> extends HandlerContext {
   /** Reads the tables in `uses`. */
   readonly tables: Tables<Used>;
   /**
-   * Return this to end the message with up to 97 writes. They are committed in one transaction with the message's inbox
+   * Return this to end the message with up to 99 writes. They are committed in one transaction with the message's inbox
    * entry, so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and is retried.
    *
    * If the handler calls it and doesn't return the result, the message fails with `answer-not-returned`.
@@ -87,7 +87,7 @@ export type MessageCode<Item, Context = QueueContext, Answer = MessageAnswer> =
        * {@link BatchPromise} for its results.
        *
        * If it throws for several messages, no failure is counted, and it is called again for each of them alone.
-       * Redelivered messages and those of a parked group always come alone.
+       * Redelivered messages always come alone.
        */
       handleBatch(messages: readonly Item[], context: Context): BatchPromise<Answer>;
       readonly handle?: never;

@@ -32,7 +32,6 @@ const alwaysLogged: ReadonlySet<TelemetryEvent['kind']> = new Set([
   'early-send-failed',
   'events-replayed',
   'lease-expired',
-  'release-ignored',
 ] as const);
 
 /**

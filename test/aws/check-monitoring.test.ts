@@ -30,12 +30,12 @@ async function putMetric(Namespace: string, MetricName: string, dimensions: obje
 
 async function putAlarm(construct: string, changes: Partial<PutMetricAlarmInput> = {}) {
   const command = new PutMetricAlarmCommand({
-    AlarmName: `${construct}/GroupsAreParked`,
-    AlarmDescription: 'See docs/reference/alarms.md#parked-groups',
+    AlarmName: `${construct}/WritesAreRefused`,
+    AlarmDescription: 'See docs/reference/alarms.md#refused-writes',
     AlarmActions: [topic],
     OKActions: [topic],
     Namespace: 'lanekeeper',
-    MetricName: 'GroupsAreParked',
+    MetricName: 'WritesAreRefused',
     Statistic: 'Sum',
     Period: 300,
     EvaluationPeriods: 1,
@@ -53,7 +53,7 @@ beforeAll(async () => {
 
 describe('the doctor’s check of alarms', () => {
   async function check(construct: string) {
-    const monitoring = { construct, alarms: ['GroupsAreParked'] };
+    const monitoring = { construct, alarms: ['WritesAreRefused'] };
     const { findings } = await runDoctor({ ...deployment.settings, monitoring });
     return findings;
   }
@@ -75,18 +75,18 @@ describe('the doctor’s check of alarms', () => {
 
   it('names the consumer behind an alarm that fires', async () => {
     const construct = uniqueName();
-    await putMetric('lanekeeper', 'group-parked', { construct });
-    await putMetric('lanekeeper', 'group-parked', { construct, source: 'consumer-audit' });
+    await putMetric('lanekeeper', 'write-refused', { construct });
+    await putMetric('lanekeeper', 'write-refused', { construct, source: 'consumer-audit' });
     await putMetric('lanekeeper', 'gap-seen', { construct, source: 'consumer-mail' });
     // LocalStack evaluates a new alarm in the background. Its metric has no data, and that must not end the state below.
     await putAlarm(construct, { TreatMissingData: 'breaching' });
-    const AlarmName = `${construct}/GroupsAreParked`;
+    const AlarmName = `${construct}/WritesAreRefused`;
     await cloudWatch.send(
       new SetAlarmStateCommand({ AlarmName, StateValue: 'ALARM', StateReason: 'test' }),
     );
 
     expect((await check(construct)).map(({ message }) => message)).toEqual([
-      `the alarm "${AlarmName}" is firing (in the last 3 hours: group-parked in consumer-audit). See docs/reference/alarms.md#parked-groups`,
+      `the alarm "${AlarmName}" is firing (in the last 3 hours: write-refused in consumer-audit). See docs/reference/alarms.md#refused-writes`,
     ]);
   });
 });

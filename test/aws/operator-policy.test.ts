@@ -19,12 +19,6 @@ const payout = defineJob({
   schedules: { nightly: { cron: '0 0 * * *', input: '' } },
   run: fail,
 });
-const webhooks = defineQueue({
-  name: 'webhooks',
-  schema: z.number(),
-  poison: 'park',
-  handle: fail,
-});
 const mails = defineQueue({ name: 'mails', schema: z.number(), handle: fail });
 
 /** No call of this test needs these, but a stack's outputs, a missing object and a race do. */
@@ -35,7 +29,7 @@ const unusedActions = [
 ];
 
 it("allows the calls of the console's pages and actions in the operator's policies, and no others", async () => {
-  await using stack = await startRunningStack({ jobs: [payout], queues: [webhooks, mails] });
+  await using stack = await startRunningStack({ jobs: [payout], queues: [mails] });
   const { source } = stack;
   const api = createApi({ getSource: () => source, canWrite: true });
   const calls = recordCalls(stack.prefix);
@@ -56,8 +50,9 @@ it("allows the calls of the console's pages and actions in the operator's polici
     return call(`/actions/${path}`, action);
   }
 
-  for (const target of ['queue-webhooks', 'queue-mails'])
-    await source.backend.sender.send(target, [{ id: '1', groupId: parseGroupId('A'), body: '1' }]);
+  await source.backend.sender.send('queue-mails', [
+    { id: '1', groupId: parseGroupId('A'), body: '1' },
+  ]);
   const { id } = await act('job', {
     kind: 'submit',
     name: 'payout',
@@ -66,7 +61,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
   });
   const next = await act('job', { kind: 'submit', name: 'payout', key: 'b', input: '' });
   const countAlerts = async () => (await call('/overview')).data.alerts.length;
-  await expect.poll(countAlerts, { timeout: 100_000 }).toBe(4);
+  await expect.poll(countAlerts, { timeout: 100_000 }).toBe(3);
   await stack.stopWorkers();
 
   const pages = ['jobs', 'counts', 'groups', 'limits', 'queues', 'schedules', 'events'];
@@ -77,14 +72,12 @@ it("allows the calls of the console's pages and actions in the operator's polici
     'search?text=a',
   ];
   for (const page of [...pages, ...details]) await call(`/${page}`);
-  const { parked } = (await call('/queue/group-data?queue=webhooks&group=A')).data;
   await call('/dead-letters', { queue: 'mails' });
 
   await act('job', { kind: 'retry', job: { id, generation: 1, status: 'failed' } });
   await act('job', { kind: 'cancel', job: { id: next.id, generation: 0, status: 'waiting' } });
   await followUpJob(source.backend, next.id, { kind: 'refused', reason: 'too large' });
   await act('queue', { kind: 'resend' });
-  await act('queue', { ...parked, kind: 'release', messages: 'all' });
   await act('queue', { kind: 'redrive', queue: 'mails', until: Number.MAX_SAFE_INTEGER });
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });

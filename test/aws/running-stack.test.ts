@@ -38,7 +38,7 @@ it('shows the dead letter of a standard queue in the overview and in "queues lis
   const redrive = await runCli(['dead-letters', 'redrive', 'mails'], { env });
 
   expect(splitLines(list.stdout)).toEqual([
-    expect.stringMatching(/^QUEUE +KIND +WAITING +IN FLIGHT +DEAD LETTERS +PARKED GROUPS +STATE$/),
+    expect.stringMatching(/^QUEUE +KIND +WAITING +IN FLIGHT +DEAD LETTERS +STATE$/),
     expect.stringMatching(/^mails +queue +0 +\d +1 +0 +no mapping$/),
     expect.stringMatching(/^greet +job +\d +\d +0 +0 +no mapping$/),
   ]);

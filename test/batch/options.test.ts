@@ -20,7 +20,6 @@ describe('settings', () => {
     { settings: { concurrency: Number.NaN }, expectedText: 'got NaN' },
     { settings: { margin: zero }, expectedText: 'got 0' },
     { settings: { margin: ms(Number.NaN) }, expectedText: 'got NaN' },
-    { settings: { allFailed: 'shrug' as 'throw' }, expectedText: 'got "shrug"' },
   ])(
     'for batches are refused at start if they are invalid: $expectedText',
     ({ settings, expectedText }) => {
@@ -64,7 +63,7 @@ describe('settings', () => {
 });
 
 describe('a handler without a backend', () => {
-  it.each([{ retry: { maxUnavailable: 1_000 } }, { poison: 'park' }, { inbox: {} }])(
+  it.each([{ retry: { maxUnavailable: 1_000 } }, { poison: 'block' }, { inbox: {} }])(
     'refuses %j instead of ignoring it',
     (setting) => {
       expect(() => fifoHandler({ ...validSettings, ...setting })).toThrow(

@@ -129,31 +129,8 @@ describe('a batch', () => {
     ]);
   });
 
-  it.each([
-    ['throws if every record failed', { fails: ['A1', 'B1'], throws: true }],
-    ['does not throw if one record is done', { fails: ['A1'], throws: false }],
-  ])('with allFailed set to throw, %s', async (_, { fails, throws }) => {
-    const handler = fifoHandler({
-      parse,
-      observe: silent,
-      allFailed: 'throw',
-      async handle({ id }) {
-        if (fails.includes(id)) throw new Error(id);
-      },
-    });
-
-    const response = handler(sqsEvent('A1', 'A2', 'B1'), contextWithoutDeadline);
-
-    if (throws)
-      await expect(response).rejects.toMatchObject({
-        code: 'all-failed',
-        message: expect.stringContaining('3 records'),
-      });
-    else expect(failedIds(await response)).toEqual(['A1', 'A2']);
-  });
-
   it('does not throw if it is empty', async () => {
-    const handler = fifoHandler({ parse, allFailed: 'throw', handle: async () => {} });
+    const handler = fifoHandler({ parse, handle: async () => {} });
 
     expect(failedIds(await handler(sqsEvent(), contextWithoutDeadline))).toEqual([]);
   });

@@ -14,25 +14,23 @@ import type { AttemptSettings } from '../support/count-job.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 
-/** Each body is the message's duration in seconds. A negative one fails until the bug is fixed. */
-async function startReports(settings: { concurrency?: number; poison?: 'park' } = {}) {
+/** Each body is the message's duration in seconds. */
+async function startReports(settings: { concurrency?: number } = {}) {
   const starts: { group: string; invocation: string }[] = [];
-  const bug = { isFixed: false };
   const createHandler = (backend: Backend) =>
     fifoHandler(
       {
         ...settings,
         schema: z.number(),
         async handle({ body, groupId }, { context }) {
-          if (body < 0 && !bug.isFixed) throw permanent('bug', 'it fails until the bug is fixed');
           starts.push({ group: groupId, invocation: context.awsRequestId });
-          await backend.clock.sleep(seconds(Math.abs(body)));
+          await backend.clock.sleep(seconds(body));
         },
       },
       backend,
     );
   const local = await startLocal({ handlers: { 'reports.fifo': createHandler } });
-  return { ...local, reports: local.queue('reports.fifo'), starts, bug };
+  return { ...local, reports: local.queue('reports.fifo'), starts };
 }
 
 describe('messages that take a large part of the timeout', () => {
@@ -62,18 +60,6 @@ describe('messages that take a large part of the timeout', () => {
     await local.runUntilIdle();
 
     expect(local.starts).toHaveLength(5);
-  });
-
-  it('start once each in the release of a parked group', async () => {
-    await using local = await startReports({ poison: 'park' });
-    for (const body of [-40, 40, 40, 40]) await local.reports.send(body, { group: 'A' });
-    await local.runUntilIdle();
-    local.bug.isFixed = true;
-
-    await local.reports.release('A');
-    await local.runUntilIdle();
-
-    expect(local.starts).toHaveLength(4);
   });
 
   it('do not hold back the quick messages of a group that runs beside them', async () => {

@@ -94,7 +94,7 @@ describe("an error of the user's code", () => {
   it.each([
     ['at once', createError({ name: 'TimeoutError' })],
     ['after maxUnavailable', sdkError('InternalServerError', 500)],
-  ])('parks its group %s, before a later message can overtake it', async (_, error) => {
+  ])('blocks its group %s, before a later message can overtake it', async (_, error) => {
     const handled: string[] = [];
     async function handle({ body }: { body: string }) {
       if (body === 'broken') throw error;
@@ -102,7 +102,8 @@ describe("an error of the user's code", () => {
     }
     await using local = await startLocal({
       handlers: {
-        'q.fifo': (backend) => fifoHandler({ schema: v.string(), poison: 'park', handle }, backend),
+        'q.fifo': (backend) =>
+          fifoHandler({ schema: v.string(), poison: 'block', handle }, backend),
       },
     });
     await local.queue('q.fifo').send('broken', { group: 'g' });
@@ -110,7 +111,7 @@ describe("an error of the user's code", () => {
 
     await local.clock.advance(days(3));
 
-    expect(local.telemetry('group-parked')).toHaveLength(1);
+    expect(local.queue('q.fifo').waiting()).toHaveLength(2);
     expect(handled).toEqual([]);
   });
 

@@ -35,12 +35,6 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
   it.each([
     ['job, with its data', sceneAddresses.job, 'Show input and output', 'at buildTarget'],
     [
-      'queue, with the bodies of a parked group',
-      sceneAddresses.queue,
-      'Show failure',
-      'T-po-20931',
-    ],
-    [
       'queue, with its dead letters',
       sceneAddresses['dead-letters'],
       'Show failures',

@@ -96,30 +96,6 @@ describe('the page of a group', () => {
       await page.getByText('This group has no open job').waitFor();
     },
   );
-
-  it('drops the parked message that failed, and does not blame the next one for its failure', async () => {
-    const { payouts, page } = await start();
-    await payouts.submit('holder', { seller: 'ada', plan: 'confirm' }, { reason: 'notification' });
-    await payouts.sendPoison('webhooks', 'ada', 'first');
-    const body = '{"note":"second"}';
-    await payouts.local.queue('webhooks.fifo').send(JSON.parse(body), { group: 'ada' });
-    await payouts.advance(30);
-    await page.goto(`${payouts.url}group?name=seller&key=ada`);
-    const failure = page.locator('.chain').getByText('address-unknown');
-    await failure.waitFor();
-    await page.getByText('Failed 1 time: {"note":"first"}').waitFor();
-
-    await page.getByRole('button', { name: 'Drop the first' }).click();
-    await page.getByLabel('Reason').fill('sent again');
-    await page.getByLabel('to confirm').fill('payouts');
-    await page.getByRole('dialog').locator('[type=submit]').click();
-    await page.getByRole('region', { name: 'Result' }).getByRole('status').waitFor();
-    await payouts.advance(30);
-
-    await page.getByText('Dropped (sent again): {"note":"first"}').waitFor();
-    await page.getByText(`Not tried yet: ${body}`).waitFor();
-    expect(await failure.count()).toBe(0);
-  });
 });
 
 describe('the page of a job', () => {
@@ -208,13 +184,12 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
     ) as [string, string, string];
     await payouts.submit(key, { seller, note, plan: 'fail' }, { status: 'failed' });
     await payouts.submit('next', { seller }, { reason: 'turn' });
-    await payouts.sendPoison('webhooks', seller, note);
+    await payouts.sendPoison(seller, note);
     const expected = {
       overview: [key, seller],
       jobs: [key, seller],
       [payouts.toJobPage(key)]: [key, `rejected ${note}`, `BankError ${note}`, `"note": "${note}"`],
       [`group?${new URLSearchParams({ name: 'seller', key: seller })}`]: [key, seller, note],
-      'queue?name=webhooks': [seller, note],
     };
 
     for (const [address, texts] of Object.entries(expected)) {

@@ -77,14 +77,13 @@ export function definePayouts(sleep: (duration: Duration, signal: AbortSignal) =
 
   return {
     jobs: [payout, review, transfer, letter],
-    queues: [defineFailingQueue('mails', 'dead-letter'), defineFailingQueue('webhooks', 'park')],
+    queues: [defineFailingQueue('mails')],
   };
 }
 
-function defineFailingQueue(name: string, poison: 'dead-letter' | 'park') {
+function defineFailingQueue(name: string) {
   return defineQueue({
     name,
-    poison,
     schema: v.object({ note: v.string() }),
     async handle({ body }) {
       throw permanent('address-unknown', `unknown ${body.note}`);

@@ -94,7 +94,7 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
   const webhooks = defineQueue({
     name: 'webhooks',
     schema: Message,
-    poison: 'park',
+    poison: 'block',
     async handle() {},
   });
   const mails = defineQueue({

@@ -78,7 +78,7 @@ async function causeProblems(
     await local.clock.advance(then);
   }
 
-  // A payout waits for a confirmation, whose webhook is parked. The seller's later payouts wait behind it.
+  // A payout waits for a confirmation, whose webhook blocks its group. The seller's later payouts wait behind it.
   await pay('po-20874', 'seller-4821', minutes(1));
   await pay('po-20931', 'seller-4821', minutes(6), { cents: 250_000 });
   for (const ref of ['T-po-20931', 'T-po-20874'])

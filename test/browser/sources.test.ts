@@ -72,8 +72,7 @@ describe('a deployment on an emulator', () => {
     await payouts.submit('busy', { plan: 'retry', note }, { reason: 'retry' });
     await payouts.submit('rejected', { seller, plan: 'fail', note }, { status: 'failed' });
     await payouts.submit('behind', { seller, note }, { reason: 'turn' });
-    for (const queue of ['mails', 'webhooks'] as const)
-      await payouts.sendPoison(queue, seller, note);
+    await payouts.sendPoison(seller, note);
     const page = await openTab();
     const bodies: string[] = [];
     await page.route('**/api/**', async (route) => {
@@ -84,7 +83,6 @@ describe('a deployment on an emulator', () => {
     const withData = [
       ...['paid', 'busy', 'rejected'].map((key) => payouts.toJobPage(key)),
       `group?name=seller&key=${seller}`,
-      'queue?name=webhooks',
       'queue?name=mails',
     ];
     const others = [
@@ -167,7 +165,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
 
   it('leads from the overview to the dead letter of a plain queue', async () => {
     const payouts = getPayouts();
-    await payouts.sendPoison('mails', 'ada', 'the-body');
+    await payouts.sendPoison('ada', 'the-body');
     const page = await openTab();
     await page.goto(payouts.url);
 

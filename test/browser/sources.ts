@@ -126,14 +126,14 @@ function connect(url: string, send: Send, letTimePass?: () => Promise<void>) {
       });
       return waitForJob(key, state);
     },
-    /** Sends a message that fails, and waits until it is a dead letter or parked. */
-    async sendPoison(queue: 'mails' | 'webhooks', group: string, note: string) {
+    /** Sends a message that fails, and waits until it is a dead letter. */
+    async sendPoison(group: string, note: string) {
       const count = async () => {
-        const { deadLetters, parked } = await read<QueueView>(`queue?name=${queue}`);
-        return queue === 'mails' ? Object(deadLetters).value : Object(parked).value.length;
+        const { deadLetters } = await read<QueueView>('queue?name=mails');
+        return Object(deadLetters).value;
       };
       const before = await count();
-      await send(queue, group, JSON.stringify({ note }));
+      await send('mails', group, JSON.stringify({ note }));
       await waitFor(async () => expect(await count()).toBe(before + 1));
     },
   };

@@ -80,7 +80,7 @@ describe('wrong usage', () => {
     ['jobs erase a b', /^usage-wrong: --reason TEXT is required/],
     ['jobs notify a b --name c', /^usage-wrong: --name NAME and --id ID are required/],
     ['jobs notify a b --name c --id d --data yes', /^usage-wrong: --data must be JSON .* got yes/],
-    ['groups drop orders A', /^usage-wrong: --reason TEXT is required/],
+    ['jobs erase count a', /^usage-wrong: --reason TEXT is required/],
     ['outbox drop e', /^usage-wrong: EVENT must be an id .* got "e"/],
     ['pause count --wait 0.5', /^usage-wrong: --wait must be an integer/],
     ['replay --group G --as x', /^usage-wrong: --as needs --for/],
@@ -91,7 +91,7 @@ describe('wrong usage', () => {
     ['doctor --stack x --endpoint localhost:4566', /^setting-malformed: .*got "localhost:4566"/],
     ['console --no-open --config none.ts', /^config-missing: there is no file .*none\.ts/],
     ['dev --host 1', /^usage-wrong: Unknown option '--host' \(see "lanekeeper dev --help"\)/],
-    ['groups show orders -7', /^usage-wrong: Unknown option '-7'. Put arguments .* after --/],
+    ['jobs show count -7', /^usage-wrong: Unknown option '-7'. Put arguments .* after --/],
   ])('"%s" prints one line and exits with 2', async (commandLine, message) => {
     const { code, stdout, stderr } = await runCli(commandLine.split(' '));
 

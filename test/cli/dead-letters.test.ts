@@ -6,7 +6,7 @@ import { parseDeadLetterReason } from '../../lib/queue/dead-letter.ts';
 import { splitLines } from '../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
-const queue = await createOrdersQueue('dead-letter');
+const queue = await createOrdersQueue();
 const deadLetters = (...args: readonly string[]) => queue.lanekeeper('dead-letters', ...args);
 
 describe('lanekeeper dead-letters', () => {

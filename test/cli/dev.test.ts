@@ -145,10 +145,8 @@ describe('lanekeeper dev --endpoint', () => {
 
     const sent = await runCli(['queues', 'send', name, 'hello', '--group', 'bob'], { cwd });
     const listed = await runCli(['dead-letters', 'list', name], { cwd });
-    const released = await runCli(['groups', 'release', name, 'bob'], { cwd });
 
     expect([sent.code, listed.code]).toEqual([0, 0]);
-    expect(released.stdout).toContain(`The group bob of ${name} is not parked`);
     await cli.waitForOutput(new RegExp(`^${name}  1 done`, 'm'));
   });
 

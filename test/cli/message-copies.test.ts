@@ -29,9 +29,9 @@ const send = (QueueUrl: string, MessageAttributes: typeof typed, StringValue = t
     }),
   );
 
-/** Sends a message that fails, and returns the queue once its poison policy has been applied. */
-async function failMessage(poison: 'dead-letter' | 'park', attributes: typeof typed) {
-  const queue = await createOrdersQueue(poison);
+/** Sends a message that fails, and returns the queue once the message is a dead letter. */
+async function failMessage(attributes: typeof typed) {
+  const queue = await createOrdersQueue();
   queue.poisonBodies.add('A1');
   await send(queue.url, attributes);
   await queue.drain();
@@ -43,13 +43,10 @@ describe.each([
   ['attributes of every type', typed],
   ['ten attributes', ten],
 ])('a message with %s', (_, attributes) => {
-  it.each([
-    ['dead-letter', ['dead-letters', 'redrive', 'orders']],
-    ['park', ['groups', 'release', 'orders', 'A']],
-  ] as const)('keeps them through %s and back', async (poison, command) => {
-    const queue = await failMessage(poison, attributes);
+  it('keeps them through the dead-letter queue and back', async () => {
+    const queue = await failMessage(attributes);
 
-    await queue.lanekeeper(...command);
+    await queue.lanekeeper('dead-letters', 'redrive', 'orders');
     await queue.drain();
 
     const [first, second] = queue.records;
@@ -60,15 +57,6 @@ describe.each([
 });
 
 describe('the trace header', () => {
-  it('stays with a message that is parked and released', async () => {
-    const queue = await failMessage('park', typed);
-
-    await queue.lanekeeper('groups', 'release', 'orders', 'A');
-    await queue.drain();
-
-    expect(queue.records[1]?.attributes.AWSTraceHeader).toBe(trace);
-  });
-
   // MiniStack drops the system attributes of a batch, so this test looks at the request.
   it('is sent to SQS with a copy, and so is the tenant for a standard queue', async () => {
     await using endpoint = await startStubEndpoint(() => ({ body: '{}' }));
@@ -89,7 +77,7 @@ describe('the trace header', () => {
 });
 
 it('does not blame SQS for a dead letter whose ten attributes left no space for the reason', async () => {
-  const queue = await failMessage('dead-letter', ten);
+  const queue = await failMessage(ten);
 
   const { stdout } = await queue.lanekeeper('dead-letters', 'list', 'orders', '--json');
 

@@ -3,7 +3,6 @@ import type { SQSRecord } from 'aws-lambda';
 import { onAws } from '../../lib/aws/index.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { fifoHandler, permanent } from '../../lib/index.ts';
-import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { QueueSource } from '../aws/support/queue-source.ts';
 import { readQueueArn } from '../aws/support/queues.ts';
 import { createTestResources } from '../aws/support/resources.ts';
@@ -11,7 +10,7 @@ import { deploymentEnv, emulatorEndpoint, runCli } from '../support/cli.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
 
 /** Creates the target `orders` with a dead-letter queue, and a handler that fails for the bodies in `poisonBodies`. */
-export async function createOrdersQueue(poison: PoisonPolicy) {
+export async function createOrdersQueue() {
   const { settings } = await createTestResources();
   const name = `${settings.bucket}-orders.fifo`;
   const deadLetterQueue = await createFifoQueue(`${settings.bucket}-orders-dead.fifo`);
@@ -29,7 +28,6 @@ export async function createOrdersQueue(poison: PoisonPolicy) {
   const handler = fifoHandler(
     {
       parse: String,
-      poison,
       async handle({ body, record }) {
         records.push(record);
         if (poisonBodies.has(body)) throw permanent('bad', `${body} is bad`);

@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { deploymentEnv, runCli } from '../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
-const orders = await createOrdersQueue('park');
+const orders = await createOrdersQueue();
 const send = (line: string) => orders.lanekeeper('queues', 'send', ...line.split(' '));
 
 async function receive(): Promise<string[]> {

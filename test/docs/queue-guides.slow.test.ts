@@ -3,7 +3,7 @@ import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import type { Queue } from '../../lib/definitions/definition.ts';
 import type { Table } from '../../lib/index.ts';
-import { hours, type Json } from '../../lib/index.ts';
+import { type Json, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
 import {
@@ -97,14 +97,13 @@ describe('"Retries and dead letters"', () => {
     expect(local.queue.deadLetters()).toHaveLength(1);
   });
 
-  it('holds a parked group, and sends it in order after its release', async () => {
+  it('blocks a group, and sends it in order once the server accepts it', async () => {
     const requests = fakeServer(422);
-    const edit = (code: string) => code.replace('schema:', "poison: 'park', schema:");
+    const edit = (code: string) => code.replace('schema:', "poison: 'block', schema:");
     await using local = await startQueue(loadHandler('orders.ts', { edit }), orders);
-    await local.clock.advance(hours(1));
+    await local.clock.advance(minutes(10));
     expect(requests).toHaveLength(1);
 
-    await local.queue.release('customer-7');
     await local.runUntilIdle();
 
     expect(requests.map(({ id }) => id)).toEqual(['first', 'first', 'second']);

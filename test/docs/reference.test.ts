@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { commands } from '../../lib/cli/commands.ts';
-import { durations, maxParkedMessages, sizeLimits } from '../../lib/core/resources.ts';
+import { durations, sizeLimits } from '../../lib/core/resources.ts';
 import { days, minutes } from '../../lib/core/time.ts';
 import { pages } from './pages.ts';
 
@@ -14,7 +14,6 @@ describe('docs/reference/limits.md', () => {
     ['The output of a job', `${sizeLimits.event / 1_024} KiB`],
     ['A progress note', `${sizeLimits.progress / 1_024} KiB`],
     ['An SQS message', `${sizeLimits.sqsMessage / 2 ** 20} MiB`],
-    ['Messages in a parked group', maxParkedMessages.toLocaleString('en')],
     ['All steps and waits of a job', `${sizeLimits.steps / 1_024} KiB`],
     ['The value of a step', `${sizeLimits.stepValue / 2 ** 20} MiB`],
     ["A value that is stored in the job's row", `${sizeLimits.inlineStepValue / 1_024} KiB`],

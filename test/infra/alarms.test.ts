@@ -16,7 +16,6 @@ import {
   entry,
   memoize,
   queueStack,
-  statefulWorkerStack,
   synthesizeWorker,
   toTemplate,
   unmonitoredStack,
@@ -44,7 +43,6 @@ describe('the alarms of a Lanekeeper', () => {
         MessagesWait: `${total('MessagesWait')} >= 1 in 1 of 3 × 300 s`,
         DeadLetters: `${total('DeadLetters')} + Sum(AWS/SNS NumberOfNotificationsFailed Events) >= 1 in 1 of 3 × 300 s`,
         FunctionsFail: `${total('FunctionsFail')} >= 1 in 1 of 3 × 300 s`,
-        GroupsAreParked: `${total('GroupsAreParked')} >= 1 in 300 s`,
         WritesAreRefused: `${total('WritesAreRefused')} >= 10 in 300 s`,
         JobsNeedAttention: `${total('JobsNeedAttention')} >= 1 in 1 of 15 × 300 s`,
         EventsAreLate: `${total('EventsAreLate')} >= 1 in 1 of 15 × 300 s`,
@@ -84,7 +82,6 @@ describe('the alarms of a Lanekeeper', () => {
       'MessagesWait',
       'DeadLetters',
       'FunctionsFail',
-      'GroupsAreParked',
       'DoctorFindsProblem',
       'DoctorDoesNotRun',
     ]);
@@ -105,12 +102,6 @@ describe('the alarms of a QueueFunction', () => {
       FunctionIsThrottled: 'Sum(AWS/Lambda Throttles OrdersWorkerFunction) >= 1 in 300 s',
       NearTimeout: 'Maximum(AWS/Lambda Duration OrdersWorkerFunction) >= 1080000 in 300 s',
     });
-  });
-
-  it('watch parked groups if it can park them', () => {
-    expect(describeAlarms(statefulWorkerStack().template)['GroupsAreParked']).toBe(
-      'Sum(lanekeeper GroupsAreParked Test/Orders) >= 1 in 300 s',
-    );
   });
 });
 
@@ -175,8 +166,8 @@ describe('monitoring', () => {
       metricName: 'write-refused',
       dimensions: { construct },
     });
-    expect(lanekeeper.metric('group-parked', { dimensionsMap: { source } })).toMatchObject({
-      metricName: 'group-parked',
+    expect(lanekeeper.metric('write-refused', { dimensionsMap: { source } })).toMatchObject({
+      metricName: 'write-refused',
       dimensions: { construct, source },
     });
   });

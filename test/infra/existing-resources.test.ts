@@ -222,9 +222,9 @@ describe('existing resources of a Lanekeeper', () => {
       withRule({ expiration }),
     ],
     [
-      'archives objects under parked/,',
+      'archives objects under inputs/,',
       withRule({
-        prefix: 'parked/a',
+        prefix: 'inputs/a',
         transitions: [{ storageClass: s3.StorageClass.GLACIER, transitionAfter: expiration }],
       }),
     ],

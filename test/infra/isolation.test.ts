@@ -5,7 +5,6 @@ import { canaryKey } from '../../lib/core/table-keys.ts';
 import { defineJob } from '../../lib/index.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { groupKey } from '../../lib/queue/parked-group.ts';
 import { listDataAccess } from './permissions.ts';
 import { createLanekeeper, customStack, defineEmptyJob, toTemplate } from './stacks.ts';
 
@@ -22,7 +21,6 @@ const isAllowed = (role: string, action: string, path: string): boolean =>
   );
 
 const [ownQueue, otherQueue] = ['ConsumerauditMessagesQueue', 'ConsumertotalsMessagesQueue'];
-const group = (queue: string) => groupKey({ queue, groupId: 'a' }).pk;
 const result = (job: string) => `results/${createJobId(job, 'a')}/file.txt`;
 const history = (job: string) => historyKey(createJobId(job, 'a'));
 const jobRow = (job: string) => jobRowKey(createJobId(job, 'a')).pk;
@@ -32,15 +30,13 @@ type Case = readonly [action: string, resource: string, own: string, foreign: st
 
 const casesByRole: Readonly<Record<string, readonly Case[]>> = {
   Consumeraudit: [
-    ['Query', 'TablesMessages', group(ownQueue), group(otherQueue)],
-    ['DeleteItem', 'TablesMessages', group(ownQueue), 'inbox#totals#1'],
+    ['GetItem', 'TablesMessages', 'inbox#audit#1', 'inbox#totals#1'],
     ['UpdateItem', 'TablesMessages', `failures#${ownQueue}#1`, `failures#${otherQueue}#1`],
     ['PutItem', 'TablesMessages', 'inbox#audit#1', history('copy')],
-    ['GetObject', 'ResultsBucket', `parked/${ownQueue}/1.json`, `parked/${otherQueue}/1.json`],
   ],
   Jobcopy: [
     ['DeleteItem', 'TablesJobs', `group#removed#${'0'.repeat(32)}`, 'group#admins'],
-    ['PutItem', 'TablesMessages', history('copy'), group(ownQueue)],
+    ['PutItem', 'TablesMessages', history('copy'), `failures#${ownQueue}#1`],
     ['PutItem', 'TablesMessages', history('copy'), history('copy-all')],
     ['PutObject', 'ResultsBucket', result('copy'), result('copy-all')],
     ['GetObject', 'ResultsBucket', result('copy'), result('mail')],

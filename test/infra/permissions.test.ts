@@ -20,7 +20,6 @@ const table = (name: string, ...actions: string[]) =>
   actions.map((action) => `dynamodb:${action} on Tables${name}`);
 const objects = (prefix: string, ...actions: string[]) =>
   actions.map((action) => `s3:${action} on ResultsBucket/${prefix}/*`);
-const messages = table('Messages', 'DeleteItem', 'GetItem', 'PutItem', 'UpdateItem');
 const jobs = table(
   'Jobs',
   'ConditionCheckItem',
@@ -63,13 +62,9 @@ describe('IAM permissions', () => {
       'a consumer to its queue and its message state',
       'ConsumerauditFunctionRole',
       [
-        ...messages,
-        ...table('Messages', 'Query'),
+        ...table('Messages', 'GetItem', 'PutItem', 'UpdateItem'),
         ...logs('Consumeraudit'),
-        ...objects('parked/ConsumerauditMessagesQueue', 'DeleteObject', 'GetObject', 'PutObject'),
-        listBucket,
         ...queue('Consumeraudit'),
-        'sqs:SendMessage on ConsumerauditMessagesQueue',
       ],
     ],
     [

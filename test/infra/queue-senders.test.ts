@@ -52,7 +52,7 @@ describe('a QueueFunction with fifo: false', () => {
       { FifoQueue: absent, DeduplicationScope: absent, FifoThroughputLimit: absent },
       2,
     );
-    expect(worker.alarms.map(({ node }) => node.id).join()).not.toMatch(/LongBacklog|Parked/);
+    expect(worker.alarms.map(({ node }) => node.id).join()).not.toMatch(/LongBacklog/);
   });
 
   it('lets a bucket notify it, once the queue has its policy', () => {

@@ -8,10 +8,8 @@ import {
   days,
   defineConsumer,
   defineJob,
-  fifoHandler,
   hours,
   minutes,
-  permanent,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
@@ -109,32 +107,4 @@ describe('an object that S3 does not find yet', () => {
 
     expect(Buffer.concat(chunks).toString()).toBe('text');
   });
-
-  it.each([
-    ['a while', minutes(15), 'group-released'],
-    ['good', days(9), 'message-dropped'],
-  ] as const)(
-    'delays the release of a message that is missing for %s',
-    async (_, duration, kind) => {
-      const handle = vi.fn(async () => {}).mockRejectedValueOnce(permanent('bug', 'not fixed yet'));
-      await using local = await startLocal({
-        handlers: {
-          'q.fifo': (backend) =>
-            fifoHandler({ schema: v.string(), poison: 'park', handle }, backend),
-        },
-      });
-      const queue = local.queue('q.fifo');
-      await queue.send('x'.repeat(500_000), { group: 'g' });
-      await local.runUntilIdle();
-      using _hidden = hideObjects(local, duration);
-
-      await queue.release('g');
-      await local.clock.advance(minutes(30));
-      await queue.release('g', { dropReason: 'it is lost' });
-      await local.clock.advance(minutes(1));
-
-      expect(local.telemetry(kind)).toHaveLength(1);
-      expect(handle).toHaveBeenCalledTimes(kind === 'group-released' ? 2 : 1);
-    },
-  );
 });

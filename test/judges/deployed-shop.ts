@@ -17,9 +17,8 @@ import { onAws } from '../../lib/aws/index.ts';
 import { readStackResources } from '../../lib/aws/stack-outputs.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { canaryKey } from '../../lib/core/table-keys.ts';
-import { type Backend, createJobs, type Job } from '../../lib/index.ts';
+import { createJobs, type Job } from '../../lib/index.ts';
 import { Lanekeeper } from '../../lib/infra/index.ts';
-import { storeReleaseRequest } from '../../lib/queue/release-request.ts';
 import { createRole, env, fromSources } from '../infra/company-stacks.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 import { type Call, createReplay, type Replay } from './replay.ts';
@@ -72,7 +71,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
 
 /** No job's status shows that these functions have finished. */
 const lastCalls = [
-  ['Queuereturns', /s3:DeleteObject/],
+  ['Queuereturns', /DeadLetters/],
   ['Queuewebhooks', /inbox#/],
   ['Consumeraudit', /PutItem/],
   ['Consumerlanekeeperbus', /PutEvents/],
@@ -91,8 +90,10 @@ export async function runShop(account: Account): Promise<void> {
   await Promise.all([
     account.invoke('Api', '"of-api"'),
     account.invoke('Caller', '"of-caller"'),
-    parkAndRelease(backend, String(targets['queue-returns'])),
     // These become dead letters.
+    backend.sender.send('queue-returns', [
+      { id: '1', groupId: parseGroupId('a'), body: '"large"' },
+    ]),
     ...['commands-chore', 'commands-lanekeeper-canary'].map((target) =>
       backend.sender.send(target, [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
     ),
@@ -109,18 +110,6 @@ export async function runShop(account: Account): Promise<void> {
     for (const [id, last] of lastCalls)
       expect(JSON.stringify(account.listRequests(id)), id).toMatch(last);
   }, patiently);
-}
-
-/** The message is so large that it is parked in the bucket. */
-async function parkAndRelease(backend: Backend, queueUrl: string): Promise<void> {
-  const group = { queue: queueUrl.replace(/.*\//, ''), groupId: parseGroupId('a') };
-  const body = JSON.stringify('x'.repeat(320_000));
-  await backend.sender.send('queue-returns', [{ id: '1', groupId: group.groupId, body }]);
-  const release = await vi.waitUntil(
-    () => storeReleaseRequest(backend, group, { messages: 'all' }),
-    patiently,
-  );
-  await backend.sender.send('queue-returns', [release]);
 }
 
 /** Replaces the names that CloudFormation has chosen by logical ids, as {@link ResolvedStack} has them. */

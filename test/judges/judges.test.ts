@@ -143,7 +143,6 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       'jobs show label of-api',
       'schedules list',
       'queues list',
-      'groups list',
       'dead-letters list chores',
       'outbox backlog',
     );

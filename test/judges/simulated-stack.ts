@@ -146,7 +146,7 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     ]),
     ...config.jobs.map(({ name }) => [`commands-${name}`, createWorker('Job', name)]),
     ...consumers.map(({ name }) => [name, createWorker('Consumer', name)]),
-    ...['parking', 'dead-lettering'].map((name) => [name, createHandler(name)]),
+    ...['blocking', 'dead-lettering'].map((name) => [name, createHandler(name)]),
   ]);
   return { stack, lanekeeper, actors };
 }

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours } from '../../lib/index.ts';
 import type { FaultPoint } from '../../lib/local/faults/fault-points.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contentionFailure } from '../../lib/ports/store.ts';
 import { commitWithRetry } from '../../lib/store/commit.ts';
-import { effects, sendAll, startOrders } from '../queue/parking-queue.ts';
+import { own } from '../support/tables.ts';
 
 const mailJob = defineJob({
   name: 'mail',
@@ -29,15 +29,25 @@ describe.each(['lambda', 'container'] as const)('transaction conflicts on %s', (
   );
 
   it('do not count against a message, whose writes are saved once', async () => {
-    const behaviour = { runs: [] as string[], bad: new Set<string>() };
-    const local = await startOrders(behaviour, { runOn });
+    let runs = 0;
+    const key = { pk: 'A', sk: 'list' };
+    const orders = defineQueue({
+      name: 'orders',
+      schema: v.string(),
+      uses: [own],
+      async handle({ body }, { done }) {
+        runs += 1;
+        return done({ writes: [{ update: own, key, append: { all: [body] } }] });
+      },
+    });
+    const local = await startLocal({ queues: [orders], runOn });
     for (let i = 0; i < 10; i++) local.faults.conflict('commit');
 
-    await sendAll(local, 'A1', 'A2');
+    for (const body of ['A1', 'A2']) await local.queue(orders).send(body, { group: 'A' });
     await local.clock.advance(hours(6));
 
-    expect(behaviour.runs.length).toBeGreaterThan(2);
-    expect(effects(local, 'A')).toEqual(['A1', 'A2']);
+    expect(runs).toBeGreaterThan(2);
+    expect(local.row('own', key)).toMatchObject({ all: ['A1', 'A2'] });
   });
 });
 

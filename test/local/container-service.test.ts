@@ -54,7 +54,7 @@ describe('a queue handler in a container', () => {
     expect(starts).toEqual(['A1 at 0', 'A1 at 600000', 'A2 at 603000']);
   });
 
-  it('parks a group, and releases it in order', async () => {
+  it('blocks a group, and continues it in order after a fix', async () => {
     const handled: string[] = [];
     let isBroken = true;
     const handle: Handle = async ({ body }) => {
@@ -62,14 +62,13 @@ describe('a queue handler in a container', () => {
       handled.push(body.name);
     };
     await using local = await startOrders(
-      (backend) => fifoHandler({ schema, handle, poison: 'park' }, backend),
+      (backend) => fifoHandler({ schema, handle, poison: 'block' }, backend),
       'A1',
       'A2',
       'B1',
     );
-    await local.runUntilIdle();
+    await local.clock.advance(minutes(1));
     isBroken = false;
-    await local.orders.release('A');
     await local.runUntilIdle();
 
     expect(handled).toEqual(['B1', 'A1', 'A2']);

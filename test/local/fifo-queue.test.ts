@@ -432,10 +432,10 @@ describe('a deduplication id', () => {
 
   it('lets the same body through when the id is new', () => {
     const { queue, receive } = createQueue();
-    queue.send({ body: 'x', group: 'A', dedupId: 'parked-once' });
+    queue.send({ body: 'x', group: 'A', dedupId: 'sent-once' });
     queue.delete(findHandle(receive(), 'x'));
 
-    queue.send({ body: 'x', group: 'A', dedupId: 'parked-again' });
+    queue.send({ body: 'x', group: 'A', dedupId: 'sent-again' });
 
     expect(queue.messages()).toMatchObject([{ body: 'x', group: 'A' }]);
   });

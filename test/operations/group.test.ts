@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, defineQueue, hours, permanent, seconds } from '../../lib/index.ts';
+import { defineJob, hours, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import type { GroupView } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
@@ -113,31 +113,6 @@ describe('the page of a group', () => {
       'transfer earlier waits for a slot of the limit bank',
     ]);
     expect(toWords(group.causes[3]?.detail)).toContain('The slot is taken by transfer slow.');
-  });
-
-  it('shows a parked message group of the same name as a hint, and says so if that can’t be read', async () => {
-    const webhooks = defineQueue({
-      name: 'webhooks',
-      schema: v.null(),
-      poison: 'park',
-      handle: () => Promise.reject(permanent('body-invalid', 'no')),
-    });
-    const { local, source, submit, readSeller } = startProject({ queues: [webhooks] });
-    await submit('first', 'confirm');
-    await local.queue(webhooks).send(null, { group: 'ada' });
-    await local.clock.advance(seconds(2));
-
-    const { parked, causes, line } = await readSeller();
-    const denied = await readGroup(denyReads(source, /webhooks/), { name: 'seller', key: 'ada' });
-
-    expect(requireValue(parked)).toMatchObject([
-      { queue: 'webhooks', messages: 1, code: 'body-invalid' },
-    ]);
-    expect(toWords(requireValue(parked)[0]?.detail)).toContain(
-      'If it carries the notification, fix the cause',
-    );
-    expect([causes.length, line.isStuck]).toEqual([2, true]);
-    expect(denied.parked).toEqual({ kind: 'failed', reason: 'access denied' });
   });
 
   it('has no cause for a group without open jobs', async () => {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../lib/index.ts';
+import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { readJobData } from '../../lib/operations/jobs/data.ts';
@@ -82,27 +82,6 @@ describe('the sentence on a job', () => {
 
     expect(toWords((await read('second')).sentence)).toContain(
       'If you do nothing, it waits for ever. Retry or cancel that job.',
-    );
-  });
-
-  it('names the parked group that may have the notification, also for the jobs behind', async () => {
-    const webhooks = defineQueue({
-      name: 'webhooks',
-      schema: v.null(),
-      poison: 'park',
-      handle: () => Promise.reject(permanent('body-invalid', 'no')),
-    });
-    const { local, source, submit, read } = startProject({ queues: [webhooks] });
-    await local.queue(webhooks).send(null, { group: 'ada' });
-    const id = await submit('first', 'confirm');
-    await submit('second');
-
-    for (const key of ['first', 'second'])
-      expect(toWords((await read(key)).sentence)).toContain(
-        'The queue webhooks has parked the group ada with "body-invalid"',
-      );
-    expect(toWords((await readJob(denyReads(source, /webhooks/), id)).sentence)).toContain(
-      'The parked groups could not be read (access denied).',
     );
   });
 

@@ -33,7 +33,6 @@ const listAlerts = ({ alerts }: Overview) =>
 const webhooks = defineQueue({
   name: 'webhooks',
   schema: v.string(),
-  poison: 'park',
   handle: () => Promise.reject(permanent('body-invalid', secret)),
 });
 
@@ -67,7 +66,7 @@ describe('the overview', () => {
     });
   });
 
-  it('reports held, retrying and parked groups, and failed jobs by their code', async () => {
+  it('reports held and retrying groups, dead letters, and failed jobs by their code', async () => {
     const { local, source, submit } = startProject({ queues: [webhooks] });
     await submit('held', 'fail');
     for (const [seller, plan] of [
@@ -83,11 +82,10 @@ describe('the overview', () => {
 
     expect(listAlerts(await readOverview(source))).toEqual([
       'ada has not moved for 65 min: It is held by payout held, which has failed with "iban-rejected" in the step "pay".',
-      'cy has not moved for 65 min: 1 job waits behind payout cy-1, which waits for the notification "confirmation". A queue has parked a group of the same name.',
       'bob has not moved for 65 min: 1 job waits behind payout bob-1, which waits for a retry, after "bank-busy" in the step "pay".',
-      expect.stringMatching(/^The queue webhooks has 1 parked group/),
       '1 payout job has failed: 1 with "iban-rejected", the latest 65 min ago.',
       '1 transfer job has failed: 1 with "bank-refused", the latest 65 min ago.',
+      expect.stringMatching(/^The queue webhooks has about 1 dead letter/),
     ]);
   });
 

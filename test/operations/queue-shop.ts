@@ -16,25 +16,22 @@ export const report = defineJob({
   run: async (job) => job.complete({}),
 });
 
-/** Starts a job, and two queues that fail for the bodies in `bad`: `webhooks` parks, and `mails` dead-letters. */
+/** Starts a job, and two queues that fail for the bodies in `bad`. */
 export function startShop() {
   const bad = new Set<string>();
   const runs: string[] = [];
-  const hooks = { onRun: async () => {} };
-  const define = (name: string, poison: 'park' | 'dead-letter') =>
+  const define = (name: string) =>
     defineQueue({
       name,
-      poison,
       schema: z.string(),
       async handle({ body }) {
         runs.push(body);
-        await hooks.onRun();
         if (bad.has(body)) throw permanent('bad', `secret ${body} is bad`);
       },
     });
   const config = {
     jobs: [report],
-    queues: [define('webhooks', 'park'), define('mails', 'dead-letter')],
+    queues: [define('webhooks'), define('mails')],
   };
   const parts = assembleParts(config);
   const local = startEnvironment<string>(parts);
@@ -64,7 +61,6 @@ export function startShop() {
     source,
     bad,
     runs,
-    hooks,
     work,
     send,
     fail,

@@ -92,25 +92,6 @@ describe('a message that kills its process', () => {
     expect([...local.processed].sort()).toEqual(['B1', 'C1', 'D1']);
   });
 
-  it('parks its group, ends a release that it kills too, and is released after a fix', async () => {
-    await using local = await startOrders(['A1!', 'A2'], { poison: 'park' });
-    expect(await local.runUntilIdle({ timeout: hours(1) })).toEqual({ kind: 'idle' });
-
-    await local.orders.release('A');
-    expect(await local.runUntilIdle({ timeout: hours(1) })).toEqual({ kind: 'idle' });
-    expect(local.bug.attempts).toHaveLength(12);
-    expect(local.row('messages', { pk: 'group#orders.fifo#A', sk: 'state' })).toMatchObject({
-      state: 'parked',
-      parkedCount: 2,
-      code: 'crashed',
-    });
-
-    local.bug.isFixed = true;
-    await local.orders.release('A');
-    await local.runUntilIdle();
-    expect([...local.processed]).toEqual(['A1!', 'A2']);
-  });
-
   it('blocks its group with the policy block, until a fix is deployed', async () => {
     await using local = await startOrders(['A1!', 'A2', 'B1'], { poison: 'block' });
     await local.clock.advance(hours(2));

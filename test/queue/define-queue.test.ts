@@ -53,8 +53,7 @@ describe('a defined queue', () => {
   it.each([
     [{ name: 'orders.fifo' }, '1 to 64 letters, digits and dashes, got "orders.fifo"'],
     [{ fifo: 'no' }, 'fifo of queue "orders" must be true or false, got "no"'],
-    [{ fifo: false, poison: 'park' }, "poison: 'park' needs a FIFO queue"],
-    [{ poison: 'drop' }, "poison must be 'dead-letter', 'park' or 'block'"],
+    [{ poison: 'drop' }, "poison must be 'dead-letter' or 'block'"],
     [{ retry: { maxAttempts: 0 } }, 'retry.maxAttempts must be an integer of at least 1'],
     [{ inbox: { consumer: 'orders' } }, 'unknown setting "inbox.consumer"'],
     [{ timeout: minutes(31) }, "Shorten it, or set runOn: 'container'"],

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type BatchPromise, done } from '../../lib/batch/answers.ts';
 import { type Duration, fifoHandler, minutes, seconds } from '../../lib/index.ts';
-import { releaseAttribute } from '../../lib/queue/release-request.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -62,14 +61,6 @@ describe('handleBatch without a backend', () => {
     });
     await handler({ Records: ['A1', 'A2'].map(record) }, contextWithoutDeadline);
     expect(saved).toEqual(['A1', 'A2']);
-  });
-
-  it('never gets a release message', async () => {
-    const { handler, calls } = createHandler();
-    const messageAttributes = { [releaseAttribute]: { dataType: 'String', stringValue: 'forged' } };
-    const Records = [record('A1'), { ...record('A2'), messageAttributes }, record('A3')];
-    await handler({ Records }, contextWithoutDeadline);
-    expect(calls).toEqual(['A1', 'A3']);
   });
 
   it('gets the messages of a standard queue together', async () => {

@@ -228,21 +228,6 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
     await local.run('A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3', 'A3']);
   });
-
-  it('parks a group from its poison message on, and releases it one by one', async () => {
-    await using local = await start(
-      async (names) =>
-        names[0] === 'A1' ? [undefined, permanent('bug', 'no'), undefined] : undefined,
-      { poison: 'park' },
-    );
-    await local.run('A1', 'A2', 'A3');
-    await local.run('A4');
-    expect(local.calls).toEqual(['A1 A2 A3']);
-
-    await local.orders.release('A');
-    await local.run('A5', 'A6');
-    expect(local.calls).toEqual(['A1 A2 A3', 'A2', 'A3', 'A4', 'A5 A6']);
-  });
 });
 
 describe('handleBatch at the deadline', () => {

@@ -128,9 +128,9 @@ describe('done with writes', () => {
     expect(backend.telemetry).toMatchObject([{ failure: { code: 'outage' } }]);
   });
 
-  it('takes at most 97 writes', async () => {
+  it('takes at most 99 writes', async () => {
     const backend = new QueueBackend(createTestClock());
-    const writes = Array.from({ length: 98 }, (_, i) => ({
+    const writes = Array.from({ length: 100 }, (_, i) => ({
       ...buildAddWrite(),
       key: { pk: `sum-${i}`, sk: 'sum' },
     }));
@@ -140,7 +140,7 @@ describe('done with writes', () => {
 
     expect(failed).toEqual([['A1']]);
     expect(backend.telemetry[0]).toMatchObject({
-      failure: { code: 'writes-too-many', message: expect.stringContaining('got 98') },
+      failure: { code: 'writes-too-many', message: expect.stringContaining('got 100') },
     });
     expect(atLimit.failed).toEqual([[]]);
   });

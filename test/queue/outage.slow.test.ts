@@ -32,8 +32,8 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream', 'lambda'])(
     // Messages that Lambda received during its own outage stay hidden for the visibility timeout.
     const hidden = service === 'lambda' ? minutes(6) : minutes(0);
 
-    it.each<PoisonPolicy>(['dead-letter', 'park', 'block'])(
-      'dead-letters, parks and loses nothing, and catches up in order within two minutes (poison %s)',
+    it.each<PoisonPolicy>(['dead-letter', 'block'])(
+      'dead-letters and loses nothing, and catches up in order within two minutes (poison %s)',
       async (poison) => {
         await using local = await startLocal({
           jobs: [fullPathJob],
@@ -58,7 +58,6 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream', 'lambda'])(
         expect(queue.deadLetters()).toEqual([]);
         expect(queue.waiting()).toEqual([]);
         expect(local.telemetry('message-dead-lettered')).toEqual([]);
-        expect(local.telemetry('message-parked')).toEqual([]);
         for (const group of groups)
           expect(local.row('own', { pk: group, sk: 'list' })).toMatchObject({
             all: Array.from({ length: 30 }, (_, minute) => `${group}${minute}`),

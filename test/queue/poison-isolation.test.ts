@@ -9,7 +9,7 @@ import {
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 
-type PoisonPolicy = 'dead-letter' | 'park' | 'block';
+type PoisonPolicy = 'dead-letter' | 'block';
 
 interface Run {
   readonly body: string;
@@ -58,7 +58,7 @@ async function sendAll(local: LocalEnvironment<'orders.fifo'>, ...bodies: readon
 const waiting = Array.from({ length: 9 }, (_, i) => `A${i + 2}`);
 
 describe.each([4, 10])('a poison message with maxAttempts %s', (maxAttempts) => {
-  it.each<PoisonPolicy>(['dead-letter', 'park', 'block'])(
+  it.each<PoisonPolicy>(['dead-letter', 'block'])(
     'costs the nine messages behind it no attempt and at most half as many receives (poison %s)',
     async (poison) => {
       const runs: Run[] = [];
@@ -86,17 +86,6 @@ describe.each([4, 10])('a poison message with maxAttempts %s', (maxAttempts) => 
         const extraReceives = behind.map(({ receives }) => receives - 1);
         expect(Math.max(...extraReceives)).toBeLessThanOrEqual(maxAttempts / 2);
         expect(queue.waiting()).toEqual([]);
-      }
-      if (poison === 'park') {
-        expect(tries).toHaveLength(maxAttempts);
-        expect(behind).toEqual([]);
-        expect(queue.waiting()).toEqual([]);
-        expect(queue.deadLetters()).toEqual([]);
-        expect(local.row('messages', { pk: 'group#orders.fifo#A', sk: 'state' })).toMatchObject({
-          state: 'parked',
-          parkedCount: 10,
-          code: 'handler-threw',
-        });
       }
       if (poison === 'block') {
         expect(tries.length).toBeGreaterThanOrEqual(maxAttempts);

@@ -1,18 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageAnswer } from '../../lib/batch/answers.ts';
-import { maxParkedMessages } from '../../lib/core/resources.ts';
-import { type Backend, fifoHandler, minutes, permanent } from '../../lib/index.ts';
+import { type Backend, fifoHandler, permanent } from '../../lib/index.ts';
 import type { SendResult } from '../../lib/ports/sender.ts';
 import { failureCountKey } from '../../lib/queue/backoff.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
-import { groupKey } from '../../lib/queue/parked-group.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
   failedIds,
   maxRandom,
   QueueBackend,
-  RecordingVisibility,
   sqsEvent,
   sqsRecord,
   standardQueue,
@@ -58,8 +55,6 @@ async function deliver(
   return { runs, failed: failedIds(await handler(event, contextWithoutDeadline)) };
 }
 
-const groupA = { queue: 'orders.fifo', groupId: 'A' };
-
 const count = (backend: QueueBackend, id = 'A1') =>
   backend.store.peek('messages', failureCountKey('orders.fifo', id))?.['count'];
 
@@ -102,46 +97,6 @@ describe('a message that fails permanently', () => {
 
     expect(failed).toEqual([]);
     expect(backend.sent).toMatchObject([{ entry: { groupId: 'A1' } }]);
-  });
-});
-
-describe('a message that parks its group', () => {
-  it('stays hidden for as long as the invocation can last, so that no other worker receives it', async () => {
-    const backend = new QueueBackend(createTestClock());
-
-    const { failed } = await deliver(bad, { backend, poison: 'park' });
-
-    expect(failed).toEqual([]);
-    expect(backend.visibility.timeouts).toEqual({ A1: minutes(31) });
-    expect(backend.store.peek('messages', groupKey(groupA))).toMatchObject({ state: 'parked' });
-  });
-
-  it.each(['lost', 'outage'] as const)(
-    'is not parked if extending its visibility ends as %s, because another worker may have it',
-    async (result) => {
-      const backend = new QueueBackend(createTestClock(), {
-        visibility: new RecordingVisibility(async () => result),
-      });
-
-      const { failed } = await deliver(bad, { backend, poison: 'park' });
-
-      expect(failed).toEqual(['A1', 'A2']);
-      expect(backend.store.peek('messages', groupKey(groupA))).toBeUndefined();
-    },
-  );
-});
-
-describe('a parked group that is nearly full', () => {
-  it('takes messages up to its limit, and leaves the rest of the batch in the queue', async () => {
-    const backend = new QueueBackend(createTestClock());
-    const key = groupKey(groupA);
-    const fields = { state: 'parked', parkedAt: 0, epoch: 1, parkedCount: maxParkedMessages - 1 };
-    await backend.store.commit([{ table: 'messages', key, when: [], kind: 'put', fields }]);
-
-    const { failed } = await deliver(bad, { backend, poison: 'park' });
-
-    expect(failed).toEqual(['A2']);
-    expect(backend.store.peek('messages', key)).toMatchObject({ parkedCount: maxParkedMessages });
   });
 });
 
@@ -223,7 +178,7 @@ describe('a fifoHandler', () => {
     [
       'an unknown poison policy',
       () => handler({ poison: 'drop' as PoisonPolicy }),
-      `poison must be 'dead-letter', 'park' or 'block', got "drop"`,
+      `poison must be 'dead-letter' or 'block', got "drop"`,
     ],
     [
       'dead letters without a target',

@@ -76,7 +76,7 @@ async function startVideos(videos: readonly Video[], settings: Settings = {}) {
 describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
   it('messages are not lost to the receives that they get behind others that poll', async () => {
     const videos = Array(12).fill({ readyAfter: minutes(20) });
-    await using local = await startVideos(videos, { runOn, poison: 'park' });
+    await using local = await startVideos(videos, { runOn });
 
     expect(await local.runUntilIdle({ timeout: hours(5) })).toEqual({ kind: 'idle' });
 
@@ -148,7 +148,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
   it.each([5, 10])(
     'messages outlast 20 minutes without DynamoDB with a maxReceiveCount of %i',
     async (maxReceiveCount) => {
-      await using local = await startVideos([{}, {}], { runOn, maxReceiveCount, poison: 'park' });
+      await using local = await startVideos([{}, {}], { runOn, maxReceiveCount, inbox: true });
       local.faults.outage('dynamodb', minutes(20));
 
       await local.runUntilIdle();
@@ -157,23 +157,16 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
     },
   );
 
-  it.each<[string, Video, string]>([
-    ['is never ready', { readyAfter: hours(1_000) }, 'received-too-often'],
-    ['crashes its process', { crashes: true }, 'crashed'],
-  ])('a message that %s parks its group at its last receive', async (_, video, code) => {
-    await using local = await startVideos([video, {}], {
+  it('a message that crashes its process becomes a dead letter with its reason at its last receive', async () => {
+    await using local = await startVideos([{ crashes: true }, {}, {}], {
       runOn,
       maxReceiveCount: 5,
-      poison: 'park',
     });
 
     await local.runUntilIdle();
 
-    expect(local.processed).toEqual([]);
-    expect(local.videos.deadLetters()).toEqual([]);
-    expect(local.row('messages', { pk: 'group#videos.fifo#customer-7', sk: 'state' })).toEqual(
-      expect.objectContaining({ state: 'parked', parkedCount: 2, code }),
-    );
+    expect(local.processed).toEqual([1, 2]);
+    expect(local.videos.deadLetters()).toMatchObject([{ body: '0', code: 'crashed' }]);
   });
 
   it('a message that is never ready becomes a dead letter with its reason, and takes no other with it', async () => {

@@ -128,34 +128,6 @@ describe('a partner that answers 503', () => {
 
     expect(partner.received).toEqual(['ada 2']);
   });
-
-  it('makes the release of a parked group wait', async () => {
-    const { local, partner, queue } = await startShop({ poison: 'park' });
-    partner.status = 422;
-    for (const body of ['ada 1', 'ada 2']) await queue.send(body, { group: 'ada' });
-    await local.runUntilIdle();
-
-    partner.status = 503;
-    await queue.release('ada');
-    await local.clock.advance(minutes(10));
-    partner.status = 200;
-    await local.runUntilIdle();
-
-    expect(partner.received).toEqual(['ada 1', 'ada 2']);
-  });
-
-  it('for longer than maxUnavailable ends a release, and the group stays parked', async () => {
-    const retry = { maxUnavailable: minutes(5) };
-    const { local, queue } = await startShop({ poison: 'park', retry });
-    await queue.send('ada 1', { group: 'ada' });
-    await local.runUntilIdle();
-
-    await queue.release('ada');
-
-    expect(await local.runUntilIdle({ timeout: minutes(10) })).toEqual({ kind: 'idle' });
-    expect(local.telemetry('group-parked')).toHaveLength(1);
-    expect(local.telemetry('group-released')).toEqual([]);
-  });
 });
 
 describe('two days after a message was sent', () => {

@@ -3,7 +3,6 @@ import { z } from 'zod';
 import { done, type MessageAnswer } from '../../lib/batch/answers.ts';
 import { type Backend, defineJob, fifoHandler, minutes, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -20,9 +19,8 @@ const malformedWrites = [
 ] as never;
 const timeout = minutes(5);
 
-async function startOrders(poison: PoisonPolicy, handle: () => Promise<MessageAnswer>) {
-  const createHandler = (backend: Backend) =>
-    fifoHandler({ parse: String, poison, handle }, backend);
+async function startOrders(handle: () => Promise<MessageAnswer>) {
+  const createHandler = (backend: Backend) => fifoHandler({ parse: String, handle }, backend);
   const local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
   await local.queue('orders.fifo').send(1, { group: 'A' });
   await local.runUntilIdle({ timeout });
@@ -34,19 +32,9 @@ describe('an unexpected error while lanekeeper commits writes', () => {
   const lastFailure = { attempt: 4, failure: { code: 'unexpected-error' } };
 
   it('is counted, so the message becomes a dead letter', async () => {
-    await using local = await startOrders('dead-letter', handle);
+    await using local = await startOrders(handle);
 
     expect(local.telemetry('message-dead-lettered')).toMatchObject([lastFailure]);
-  });
-
-  it('parks the group, and ends its release', async () => {
-    await using local = await startOrders('park', handle);
-    expect(local.telemetry('message-parked')).toMatchObject([lastFailure]);
-
-    await local.queue('orders.fifo').release('A');
-
-    expect(await local.runUntilIdle({ timeout })).toEqual({ kind: 'idle' });
-    expect(local.telemetry('message-failed').at(-1)).toMatchObject({ ...lastFailure, attempt: 5 });
   });
 });
 
@@ -65,7 +53,7 @@ it('counts an unexpected error at the end of a job as a failure, not as a crash'
 });
 
 it('dead-letters a message whose failure has a number as its code', async () => {
-  await using local = await startOrders('dead-letter', () =>
+  await using local = await startOrders(() =>
     Promise.reject(permanent(404 as never, 'no such order')),
   );
 

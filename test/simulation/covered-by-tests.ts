@@ -202,8 +202,4 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/job-edge-cases.test.ts',
     'counts no failure if all responses are lost, and the redelivered command finds the job ended',
   ],
-  'result queue/release-group failed': [
-    'test/queue/park-and-release.test.ts',
-    'retries its release if the handler hits an outage',
-  ],
 };

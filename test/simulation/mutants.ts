@@ -138,8 +138,7 @@ export const mutants: Mutants = {
       find: 'const commit = await commitWithSubmissions(all, send);',
       replace: `
         if (inboxWrites.length > 0 && all.length > 1) {
-          const first = await tryCommit(backend, [...removal, ...writes], context.invocationScope);
-          if (first.kind === 'refused' && first.index < removal.length) return { kind: 'superseded' };
+          const first = await tryCommit(backend, writes, context.invocationScope);
           if (first.kind === 'refused')
             return { kind: 'failed', failure: transient('condition-failed', 'a write was refused') };
           const second = await tryCommit(backend, inboxWrites, context.invocationScope);
@@ -155,63 +154,6 @@ export const mutants: Mutants = {
       file: 'lib/queue/inbox.ts',
       find: `\${consumer}#`,
       replace: '',
-    },
-  ],
-
-  // A release starts with the last parked message.
-  'release-out-of-order': [
-    {
-      file: 'lib/queue/parked-group.ts',
-      find: 'startAt: parkedPrefix, limit: 1',
-      replace: 'startAt: parkedPrefix',
-    },
-    {
-      file: 'lib/queue/parked-group.ts',
-      find: 'for await (const row of rows) return parseParkedMessage(row);',
-      replace:
-        'return (await Array.fromAsync(rows, (row) => parseParkedMessage(row))).findLast(Boolean);',
-    },
-  ],
-
-  // A release reopens its group after an empty query, without checking the epoch and the count of messages.
-  'unguarded-reopening': [
-    {
-      file: 'lib/queue/release-writes.ts',
-      find: '...update.when,',
-      replace: "...update.when.filter(({ guard }) => guard !== 'group-epoch'),",
-    },
-    {
-      file: 'lib/queue/release-writes.ts',
-      find: "{ kind: 'equals', field: 'parkedCount', value: 0, guard: 'group-empty' },",
-      replace: '',
-    },
-  ],
-
-  // A release message can say what to do, without an operator's row.
-  'release-message-trusted': [
-    {
-      file: 'lib/queue/release-request.ts',
-      find: '.test(id)) return undefined;',
-      replace:
-        '.test(id)) return { ...(await readGroup(store, location)), ...JSON.parse(id), id };',
-    },
-  ],
-
-  // A request for the first message means the one that is first whenever the request runs.
-  'first-message-not-named': [
-    {
-      file: 'lib/queue/release-group.ts',
-      find: '!isRequested(request, parkedMessage)',
-      replace: "request.messages === 'first' && hasProgressed",
-    },
-  ],
-
-  // A release that runs out of time ends, and leaves its group parked.
-  'release-not-continued': [
-    {
-      file: 'lib/queue/release-group.ts',
-      find: 'deferredOutcome(shortestDelay)',
-      replace: "{ kind: 'done' }",
     },
   ],
 

@@ -4,7 +4,6 @@ import type { ConstructResources } from '../../lib/aws/settings.ts';
 import { canaryJobName } from '../../lib/core/resources.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { groupKey } from '../../lib/queue/parked-group.ts';
 import { arn } from '../infra/company-stacks.ts';
 import type { AccessRequest } from '../judges/iam.ts';
 import type { Account } from './account.ts';
@@ -82,22 +81,14 @@ function listConsumerRules(
   inbox: string,
   queueUrl: string,
 ): readonly Rule[] {
-  const { rows, objects } = createBuilders(names);
+  const { rows } = createBuilders(names);
   const queue = queueUrl.replace(/.*\//, '');
-  const keys = [
-    `inbox#${inbox}#1`,
-    `inbox#${queue}#1`,
-    `failures#${queue}#1`,
-    groupKey({ queue, groupId: 'a' }).pk,
-  ];
+  const keys = [`inbox#${inbox}#1`, `inbox#${queue}#1`, `failures#${queue}#1`];
   return [
-    [
-      keys.flatMap((key) => rows('messages', key, 'GetItem PutItem UpdateItem DeleteItem Query')),
-      [id],
-    ],
-    [objects(`parked/${queue}/`, objectActions), [id]],
+    [keys.flatMap((key) => rows('messages', key, 'GetItem PutItem UpdateItem')), [id]],
+    [keys.flatMap((key) => rows('messages', key, 'DeleteItem Query')), []],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [id]],
-    ...listQueueRules(queueUrl, id, [id]),
+    ...listQueueRules(queueUrl, id, []),
   ];
 }
 

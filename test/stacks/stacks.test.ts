@@ -10,7 +10,6 @@ import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs, days, type Job, minutes } from '../../lib/index.ts';
 import { createJobId, jobRowKey, readJobRow } from '../../lib/jobs/job-row.ts';
 import { readText } from '../../lib/ports/bucket.ts';
-import { storeReleaseRequest } from '../../lib/queue/release-request.ts';
 import { lintTemplates } from '../infra/cfn-lint.ts';
 import {
   arn,
@@ -46,7 +45,7 @@ const scenarios: readonly Scenario[] = [
       const streamArn = await createExistingResources(account);
       await account.deploy(createExistingStack(account.createApp(), streamArn).stack);
       await submit(account, copy);
-      await parkAndReleaseOrder(account);
+      await processOrder(account);
       return [copy, archive];
     },
   },
@@ -192,19 +191,10 @@ async function submit(account: Account, job: TextJob): Promise<void> {
   await client.submit(job, { ...request, startAt: new Date(Date.now() + 1_000) });
 }
 
-/** The message is so large that it is parked in the bucket. */
-async function parkAndReleaseOrder(account: Account): Promise<void> {
+async function processOrder(account: Account): Promise<void> {
   const targets = { orders: arn('sqs', 'orders.fifo') };
   const backend = onAws({ ...(await readNames(account)), targets });
-  const group = { queue: 'orders.fifo', groupId: parseGroupId('a') };
-  await backend.sender.send('orders', [
-    { id: '1', groupId: group.groupId, body: longText.repeat(16) },
-  ]);
-  const release = await vi.waitUntil(
-    () => storeReleaseRequest(backend, group, { messages: 'all' }),
-    patiently,
-  );
-  await backend.sender.send('orders', [release]);
+  await backend.sender.send('orders', [{ id: '1', groupId: parseGroupId('a'), body: 'an order' }]);
   await vi.waitUntil(() => countRows(backend, 'inbox#orders.fifo#'), patiently);
 }
 

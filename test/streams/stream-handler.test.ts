@@ -122,7 +122,7 @@ describe('a Kinesis handler', () => {
     ]);
   });
 
-  it('reports or throws if every record failed, depending on allFailed', async () => {
+  it('responds even if every record failed', async () => {
     const event = kinesisEvent('A1', 'B1');
     const settings = {
       ...silent,
@@ -136,9 +136,6 @@ describe('a Kinesis handler', () => {
     expect(await streamHandler(settings)(event, context)).toEqual({
       batchItemFailures: [{ itemIdentifier: sequenceOf(event, 0) }],
     });
-    await expect(
-      streamHandler({ ...settings, allFailed: 'throw' })(event, context),
-    ).rejects.toMatchObject({ code: 'all-failed' });
   });
 
   it.each([

@@ -24,7 +24,6 @@ const job = {
   attemptId: 'A2',
 };
 const event = { at: testTime(7), target: 'events', event: 'e-1', failure };
-const group = { at: testTime(7), queue: 'orders.fifo', groupId: 'tenant-a', parkedCount: 1 };
 const gap = {
   at: testTime(7),
   projection: 'totals',
@@ -44,16 +43,11 @@ export const sampleEvents: {
   'message-duplicate': { ...message, kind: 'message-duplicate', duration: seconds(1) },
   'message-failed': { ...message, kind: 'message-failed', attempt: 2, failure },
   'message-dead-lettered': { ...message, kind: 'message-dead-lettered', attempt: 4, failure },
-  'message-parked': { ...message, kind: 'message-parked', attempt: 2, failure },
-  'message-dropped': { ...message, kind: 'message-dropped', reason: 'sent by mistake' },
   'message-redriven': { ...message, kind: 'message-redriven' },
   'message-deferred': { ...message, kind: 'message-deferred', blockedBy: 'm-0' },
   'message-not-started': { ...message, kind: 'message-not-started', blockedBy: undefined },
   'not-found-retried': { ...message, kind: 'not-found-retried', attempt: 2, failure },
   'batch-split': { kind: 'batch-split', ...message, size: 3, failure },
-  'group-parked': { ...group, kind: 'group-parked' },
-  'group-released': { ...group, kind: 'group-released' },
-  'release-ignored': { ...message, kind: 'release-ignored', reason: 'unknown-request' },
   'queue-request-failed': {
     kind: 'queue-request-failed',
     at: message.at,
@@ -146,8 +140,4 @@ const kinds = (...names: readonly TelemetryEvent['kind'][]) =>
   names.map((name) => sampleEvents[name]);
 
 /** Failures that are logged, but that no built-in metric counts. */
-export const uncountedFailures: readonly TelemetryEvent[] = kinds(
-  'message-failed',
-  'message-parked',
-  'job-failed',
-);
+export const uncountedFailures: readonly TelemetryEvent[] = kinds('message-failed', 'job-failed');

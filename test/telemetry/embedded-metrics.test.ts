@@ -26,7 +26,11 @@ function measure(event: TelemetryEvent, { observe } = onAws()): readonly string[
   return extractMetrics(printed);
 }
 
-const parked = ['group-parked shop 1', 'group-parked shop own 1', 'GroupsAreParked shop 1'];
+const deadLetter = [
+  'message-dead-lettered shop 1',
+  'message-dead-lettered shop own 1',
+  'DeadLetters shop 1',
+];
 
 describe('a monitored function', () => {
   it.each(metricNames)('counts %s once in total and once for its source', (kind) => {
@@ -44,7 +48,6 @@ describe('a monitored function', () => {
   });
 
   it.each([
-    ['group-parked', 'GroupsAreParked'],
     ['message-dead-lettered', 'DeadLetters'],
     ['write-refused', 'WritesAreRefused'],
     ['command-ignored', 'JobsNeedAttention'],
@@ -109,7 +112,7 @@ describe('a monitored function', () => {
   );
 
   it('gives a line the level and time that Lambda’s JSON format needs, and no field of the event', () => {
-    const event = sampleEvents['group-parked'];
+    const event = sampleEvents['message-dead-lettered'];
     measure(event);
 
     expect(JSON.parse(printed[0] ?? '')).toEqual({
@@ -118,8 +121,8 @@ describe('a monitored function', () => {
       timestamp: new Date(event.at).toISOString(),
       construct: 'shop',
       source: 'own',
-      'group-parked': 1,
-      GroupsAreParked: 1,
+      'message-dead-lettered': 1,
+      DeadLetters: 1,
     });
   });
 
@@ -127,8 +130,8 @@ describe('a monitored function', () => {
     const seen: TelemetryEvent[] = [];
     const observe = combineObservers(onAws().observe, (event) => void seen.push(event));
 
-    expect(measure(sampleEvents['group-parked'], onAws({ observe }))).toEqual(parked);
-    expect(seen).toEqual([sampleEvents['group-parked']]);
+    expect(measure(sampleEvents['message-dead-lettered'], onAws({ observe }))).toEqual(deadLetter);
+    expect(seen).toEqual([sampleEvents['message-dead-lettered']]);
   });
 
   it('writes metrics although the handler has an observer of its own that throws', async () => {
@@ -139,7 +142,7 @@ describe('a monitored function', () => {
       handlers: {
         'orders.fifo': (backend) =>
           fifoHandler(
-            { parse: String, poison: 'park', observe: fail, handle: fail },
+            { parse: String, observe: fail, handle: fail },
             { ...overrideBackend(backend, {}), withMetrics: onAws().withMetrics },
           ),
       },
@@ -148,7 +151,7 @@ describe('a monitored function', () => {
     await local.queue('orders.fifo').send({}, { group: 'a' });
     await local.runUntilIdle();
 
-    expect(extractMetrics(printed)).toEqual(parked);
+    expect(extractMetrics(printed)).toEqual(deadLetter);
   });
 
   it('writes metrics without a backend, if it is given the observer of one', async () => {
@@ -174,7 +177,7 @@ describe('a function without monitoring', () => {
   it('only logs', () => {
     vi.stubEnv('LANEKEEPER_METRICS', undefined);
 
-    expect(measure(sampleEvents['group-parked'])).toEqual([]);
+    expect(measure(sampleEvents['message-dead-lettered'])).toEqual([]);
     expect(printed).toHaveLength(1);
   });
 });

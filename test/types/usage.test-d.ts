@@ -130,7 +130,7 @@ export const orders = (own: Backend) =>
     {
       schema: Order,
       unwrap: 'sns',
-      poison: 'park',
+      poison: 'block',
       inbox: { table: 'orders', id: (order) => order.body.id },
       retry: {
         maxAttempts: 6,

@@ -13,7 +13,7 @@ import {
   toFinding,
 } from './finding.ts';
 
-/** Checks that no lifecycle rule of the bucket removes inputs, results or parked messages. */
+/** Checks that no lifecycle rule of the bucket removes inputs or results. */
 export async function checkLifecycle(context: DoctorContext): Promise<DoctorReport> {
   const bucket: Resource = { kind: 'bucket', id: resolveBucket(context.settings), names: [] };
   if (bucket.id === '') return { findings: [], checked: [] };

@@ -73,7 +73,6 @@ export function defineAlarms(deployment: Deployment): AlarmDefinitions {
   const { postgres } = deployment.plan;
   return {
     ...defineWorkerAlarms(scope, topic),
-    ...defineParkingAlarm(scope),
     ...(relay && { ...defineJobAlarms(scope), ...defineEventAlarms(scope) }),
     ...(timer && defineTimerAlarms(scope)),
     ...(schedules && defineScheduleAlarm(schedules)),
@@ -114,16 +113,6 @@ function defineWorkerAlarms(scope: Construct, topic: Deployment['topic']): Alarm
 function addUp(usingMetrics: Record<string, cloudwatch.IMetric>): cloudwatch.IMetric {
   const expression = Object.keys(usingMetrics).join(' + ');
   return new cloudwatch.MathExpression({ expression, usingMetrics });
-}
-
-export function defineParkingAlarm(scope: Construct): AlarmDefinitions {
-  return {
-    GroupsAreParked: {
-      metric: getTotal(scope, 'GroupsAreParked'),
-      runbook: 'parked-groups',
-      text: 'A message group was parked, so its messages are stored instead of processed. It stays parked after this alarm clears.',
-    },
-  };
 }
 
 function defineJobAlarms(scope: Construct): AlarmDefinitions {

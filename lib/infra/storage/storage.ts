@@ -60,7 +60,7 @@ export function getTableProps(props: SharedProps): Partial<dynamodb.TableProps> 
 }
 
 /**
- * Creates the bucket for inputs, results and large parked messages. Its objects never expire and can't be overwritten.
+ * Creates the bucket for inputs and results. Its objects never expire and can't be overwritten.
  */
 export function createResultBucket(scope: Construct, id: string, props: SharedProps): s3.IBucket {
   const bucket = createPrivateBucket(new Construct(scope, id), 'Bucket', props, {
@@ -124,7 +124,7 @@ function addCleanupLogGroup(stack: Stack): void {
   handler.addPropertyOverride('LoggingConfig.LogGroup', logGroupName);
 }
 
-/** Lets only the sweeper delete inputs and results. Parked messages are deleted by the function that replays them. */
+/** Lets only the sweeper delete inputs and results. */
 export function restrictDeletes(
   bucket: s3.IBucket,
   sweeper: lambda.Function,

@@ -52,7 +52,7 @@ export interface Inspector {
 /** Holds all state of one run, so that a plan can run again. An error from any method fails the run. */
 export interface ScenarioInstance<Action> {
   perform(action: Action): Promise<void>;
-  /** Does the work that needs an operator, such as releasing parked groups, once all faults are over. */
+  /** Does the work that needs an operator, such as retrying failed jobs, once all faults are over. */
   cleanUp?(): Promise<void>;
   /** Checks the end state. */
   check(): Promise<void>;

@@ -5,8 +5,7 @@ import { elapsed, type Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatAge, formatCount, formatDistance } from '../format.ts';
-import { describeGroupLine, type GroupFront, holdsAfterFailure } from '../lines/group-lines.ts';
-import { type Holdups, isParked } from '../lines/groups.ts';
+import { describeGroupLine, type GroupFront } from '../lines/group-lines.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, say, type Text } from '../text.ts';
@@ -33,13 +32,11 @@ const sampleSize = 10;
 /** @param areEventsLate - a failed job joins the partition `held` only once its event is published */
 export function checkGroups(
   fronts: Section<readonly GroupFront[]>,
-  { held, parked }: Holdups,
+  held: Section<readonly DueEntry[]>,
   areEventsLate: boolean,
   now: Instant,
 ): Findings {
-  const alerts = listItems(fronts).flatMap(
-    (front) => reportStuck(front, isParked(front, parked), now) ?? [],
-  );
+  const alerts = listItems(fronts).flatMap((front) => reportStuck(front, now) ?? []);
   if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
   if (held.kind === 'failed') return { alerts, checks: [] };
   const checks = [
@@ -68,9 +65,9 @@ export function checkGroups(
   return { alerts, checks };
 }
 
-function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): Alert | undefined {
+function reportStuck(front: GroupFront, now: Instant): Alert | undefined {
   const { name, key, holders, waiting } = front;
-  const { isStuck, since = now } = describeGroupLine(front, now, hasParkedGroup);
+  const { isStuck, since = now } = describeGroupLine(front, now);
   if (!isStuck) return undefined;
   const common = {
     kind: 'group',
@@ -93,12 +90,7 @@ function reportStuck(front: GroupFront, hasParkedGroup: boolean, now: Instant): 
   return {
     ...common,
     title: say`${key} has not moved for ${formatAge(elapsed(since, now))}`,
-    detail: joinSentences(
-      say`${subject}, which ${describeState(holder, now).predicate}.`,
-      hasParkedGroup &&
-        !holdsAfterFailure(holder) &&
-        say`A queue has parked a group of the same name.`,
-    ),
+    detail: say`${subject}, which ${describeState(holder, now).predicate}.`,
   };
 }
 

@@ -6,22 +6,13 @@ import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
 import { holdsAfterFailure } from '../lines/group-lines.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
-import { listParkedGroupsNamed } from '../queues/parked-groups.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { code, joinSentences, link, listParts, say, type Text, time } from '../text.ts';
+import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import {
-  findGroup,
-  findLimit,
-  formatKey,
-  linkGroup,
-  linkId,
-  linkLimit,
-  nameJob,
-} from './phrases.ts';
+import { findLimit, formatKey, linkGroup, linkId, linkLimit, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeRemoval, describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
@@ -55,7 +46,6 @@ export async function describeJob(
   ]);
   // A job that waits for its turn is held up by whatever holds up the job that has the turn.
   const first = blockers.turnHolder ?? job;
-  const parked = await describeParkedGroups(source, first);
   const now = clock.now();
   const { predicate, outlook } = describeState(job, now);
   const clause = job.reason === 'children' ? describeOpenChildren(children, job) : blockers.clause;
@@ -63,7 +53,6 @@ export async function describeJob(
     job: summarizeJob(job, now),
     sentence: joinSentences(
       say`It ${predicate}${clause}.`,
-      parked,
       describeRemoval(source, job) ??
         (first !== job && holdsAfterFailure(first)
           ? say`If you do nothing, it waits for ever. Retry or cancel that job.`
@@ -158,18 +147,6 @@ async function describeJobsBehindSlot(
         ? undefined
         : say`${slot}, with ${formatCount(waiting, 'job')} in line.`,
     (error) => say`${slot}, whose line could not be read (${formatError(error)}).`,
-  );
-}
-
-/** The notification for which a job waits may be in a parked message group that has the key of the job's group. */
-async function describeParkedGroups(source: JobSource, job: JobRow): Promise<Text | undefined> {
-  const group = findGroup(job);
-  if (job.waitsFor === undefined || group === undefined) return undefined;
-  return listParkedGroupsNamed(source, group.key).then(
-    ([parked]) =>
-      parked &&
-      say`The queue ${link(parked.queue, { kind: 'queue', name: parked.queue })} has parked the group ${parked.group} with ${code(parked.code)}, and the notification may be in it.`,
-    (error) => say`The parked groups could not be read (${formatError(error)}).`,
   );
 }
 

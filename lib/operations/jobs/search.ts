@@ -2,7 +2,6 @@ import { groupIndex } from '../../core/resources.ts';
 import { createJobId } from '../../jobs/job-row.ts';
 import { formatLine } from '../../jobs/lines/settings.ts';
 import { listGroupNames, listLimits } from '../catalog.ts';
-import { listParkedGroupsNamed } from '../queues/parked-groups.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { say } from '../text.ts';
@@ -14,7 +13,7 @@ import type { Match, SearchView } from './views.ts';
 /** Finds the jobs, groups and limits with exactly this key, or the job with this id. It reads one row for each name. */
 export function search(source: JobSource, text: string): Promise<SearchView> {
   return readSection(async () => {
-    const finders = [findJobs, findGroups, findLimits, findParkedGroups];
+    const finders = [findJobs, findGroups, findLimits];
     const matches = await Promise.all(text === '' ? [] : finders.map((find) => find(source, text)));
     return found(matches.flat());
   });
@@ -77,12 +76,4 @@ async function findLimits({ backend, catalog }: JobSource, key: string): Promise
         .map(find),
     )
   ).flat();
-}
-
-async function findParkedGroups(source: JobSource, key: string): Promise<readonly Match[]> {
-  return (await listParkedGroupsNamed(source, key)).map(({ queue: name }) => ({
-    title: say`${key}`,
-    detail: say`A parked group of the queue ${name}`,
-    to: { kind: 'queue', name },
-  }));
 }

@@ -6,7 +6,6 @@ import type { Json } from '../../core/json.ts';
 import type { Duration, Instant } from '../../core/time.ts';
 import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
 import type { Findings } from '../findings.ts';
-import type { ParkedGroupView } from '../queues/views.ts';
 import type { Section } from '../section.ts';
 import type { JobTab, LinkTarget, Text } from '../text.ts';
 import type { Offer, SeenJob } from './requests.ts';
@@ -203,8 +202,6 @@ export interface GroupView {
   readonly lastEnded: JobSummary | undefined;
   /** The line, what its holder waits for, and what that waits for. It is empty if the group has no open job. */
   readonly causes: readonly Cause[];
-  /** The message groups of the same name that queues have parked. They may or may not be a cause. */
-  readonly parked: Section<readonly ParkedHint[]>;
 }
 
 /** One reason why a group doesn't move. Each cause in a list explains the one before it. */
@@ -214,12 +211,6 @@ export interface Cause {
   /** Ends with what happens if you do nothing. */
   readonly detail: Text;
   readonly offers: readonly Offer[];
-}
-
-/** A parked message group with the key of a group of jobs. It may hold the notification for which a job waits. */
-export interface ParkedHint extends ParkedGroupView {
-  readonly title: Text;
-  readonly detail: Text;
 }
 
 export interface LimitsQuery {

@@ -52,12 +52,11 @@ export async function readGroupFronts(
   return { fronts: fronts.flat(), isCutOff };
 }
 
-/** @param isParked - whether a queue has parked a message group of the same name */
-export function describeGroupLine(front: GroupFront, now: Instant, isParked: boolean): GroupLine {
+export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
   const needsHelp =
-    holder !== undefined && (isParked || holdsAfterFailure(holder) || hasRetriedLong(holder, now));
+    holder !== undefined && (holdsAfterFailure(holder) || hasRetriedLong(holder, now));
   return {
     name,
     key,

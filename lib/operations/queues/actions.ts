@@ -4,15 +4,11 @@ import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';
 import { applyPauseAction, previewPauseAction } from './pause.ts';
 import { applyDeadLetterAction, previewDeadLetterAction } from './redrive.ts';
-import { applyGroupAction, previewGroupAction } from './release.ts';
 import type { QueueAction } from './views.ts';
 
 /** Says what an action would do. It changes nothing, and receives no message. */
 export function previewQueueAction(source: Source, action: QueueAction): Promise<Preview> {
   switch (action.kind) {
-    case 'release':
-    case 'drop':
-      return previewGroupAction(source, action);
     case 'redrive':
     case 'purge':
       return previewDeadLetterAction(source, action);
@@ -29,9 +25,6 @@ export function previewQueueAction(source: Source, action: QueueAction): Promise
 /** Performs an action. The same request a second time has no further effect. */
 export function applyQueueAction(source: Source, action: QueueAction): Promise<Outcome> {
   switch (action.kind) {
-    case 'release':
-    case 'drop':
-      return applyGroupAction(source, action);
     case 'redrive':
     case 'purge':
       return applyDeadLetterAction(source, action);

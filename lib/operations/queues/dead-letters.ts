@@ -6,7 +6,6 @@ import type { QueueAdmin } from '../../ports/queue-admin.ts';
 import { copyAttributes, parseDeadLetterReason } from '../../queue/dead-letter.ts';
 import { type Found, found } from '../section.ts';
 import { findQueue, type QueueSource } from './find-queue.ts';
-import { shortenBody } from './parked-groups.ts';
 import type { DeadLetterView } from './views.ts';
 
 /** Which dead letters to visit. All filters must match, and the bounds of the time are inclusive. */
@@ -123,6 +122,13 @@ async function* receiveAll(queues: QueueAdmin, arn: string, receiptHandles: Map<
       return { record, isRepeat };
     });
   }
+}
+
+const maxBodyLength = 10_000;
+
+/** A body can have 1 MiB, and a list has many. */
+function shortenBody(body: string): string {
+  return body.length > maxBodyLength ? `${body.slice(0, maxBodyLength)} …` : body;
 }
 
 function toView(record: SQSRecord): DeadLetterView {

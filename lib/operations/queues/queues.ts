@@ -1,49 +1,36 @@
-import { elapsed, type Instant } from '../../core/time.ts';
 import type { QueueDescription } from '../../ports/queue-admin.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
-import { formatAge, formatCount } from '../format.ts';
-import { found, listItems, mapSection, readSection, type Section } from '../section.ts';
+import { formatCount } from '../format.ts';
+import { found, mapSection, readSection, type Section } from '../section.ts';
 import type { CatalogQueue, Source } from '../source.ts';
-import { code, say, type Text } from '../text.ts';
+import { say } from '../text.ts';
 import { findQueue } from './find-queue.ts';
-import { listParkedGroups } from './parked-groups.ts';
-import type { ParkedGroupView, QueueView } from './views.ts';
+import type { QueueView } from './views.ts';
 
-/** How many parked groups of a queue a page reads. Each takes two reads. */
-const parkedLimits = { allQueues: 5, oneQueue: 40 } as const;
-
-/** Reads all queues of the catalog. Each takes two requests to SQS, one to Lambda, and at most one query. */
+/** Reads all queues of the catalog. Each takes two requests to SQS and one to Lambda. */
 export function readQueues(source: Source): Promise<readonly QueueView[]> {
-  return Promise.all(
-    source.catalog.queues.map((queue) => readView(source, queue, parkedLimits.allQueues)),
-  );
+  return Promise.all(source.catalog.queues.map((queue) => readView(source, queue)));
 }
 
-/** Reads one queue, with more of its parked groups. @throws Failure `queue-unknown` */
+/** @throws Failure `queue-unknown` */
 export async function readQueue(source: Source, name: string): Promise<QueueView> {
-  return readView(source, await findQueue(source, name), parkedLimits.oneQueue);
+  return readView(source, await findQueue(source, name));
 }
 
-/** Looks for dead letters, parked groups, and messages that wait in a paused queue. */
-export async function checkQueues(
-  source: Source,
-): Promise<Findings & { readonly parked: readonly ParkedGroupView[] }> {
+/** Looks for dead letters, and for messages that wait in a paused queue. */
+export async function checkQueues(source: Source): Promise<Findings> {
   // Only Lambda knows whether a queue is paused, and it allows an account 15 such requests a second (developer guide,
   // "Lambda quotas"). So we ask only about a queue whose messages wait while none is in flight.
   const isStalled = ({ waiting, inFlight }: QueueDescription) => waiting > 0 && inFlight === 0;
   const views = await Promise.all(
-    source.catalog.queues.map((queue) =>
-      readView(source, queue, parkedLimits.allQueues, isStalled),
-    ),
+    source.catalog.queues.map((queue) => readView(source, queue, isStalled)),
   );
-  const alertsByQueue = views.map((view) => listAlerts(view, source.backend.clock.now()));
+  const alertsByQueue = views.map(listAlerts);
   const healthy = alertsByQueue.filter((alerts) => alerts.length === 0).length;
   const name = healthy === views.length ? 'Queues' : 'Other queues';
   return {
     alerts: alertsByQueue.flat(),
-    checks:
-      healthy > 0 ? [{ name, detail: `${healthy} without dead letters or parked groups` }] : [],
-    parked: views.flatMap(({ parked }) => listItems(parked)),
+    checks: healthy > 0 ? [{ name, detail: `${healthy} without dead letters` }] : [],
   };
 }
 
@@ -51,14 +38,10 @@ export async function checkQueues(
 async function readView(
   source: Source,
   queue: CatalogQueue,
-  parkedLimit: number,
   mayBePaused: (description: QueueDescription) => boolean = () => true,
 ): Promise<QueueView> {
   const { queues } = source;
-  const [description, parked] = await Promise.all([
-    readSection(async () => found(await queues.describe(queue.address))),
-    readSection(() => listParkedGroups(source, queue, parkedLimit)),
-  ]);
+  const description = await readSection(async () => found(await queues.describe(queue.address)));
   const readFurther = async <Value>(
     read: (description: QueueDescription) => Promise<Value>,
   ): Promise<Section<Value>> =>
@@ -72,7 +55,7 @@ async function readView(
     ),
   ]);
   const messages = mapSection(description, ({ waiting, inFlight }) => ({ waiting, inFlight }));
-  return { ...queue, messages, deadLetters, parked, reading };
+  return { ...queue, messages, deadLetters, reading };
 }
 
 /** Includes the dead letters that are hidden because somebody is listing them. */
@@ -88,12 +71,15 @@ async function readPauseState({ queues }: Source, arn: string) {
   return mappings.every(({ state }) => state.startsWith('Disabl')) ? 'paused' : 'active';
 }
 
-function listAlerts(view: QueueView, now: Instant): readonly Alert[] {
-  const { name, messages, deadLetters, parked, reading } = view;
+function listAlerts(view: QueueView): readonly Alert[] {
+  const { name, messages, deadLetters, reading } = view;
   const link = { label: 'Open queue', to: { kind: 'queue', name } } as const;
   const alerts: Alert[] = [];
-  const failures = describeFailures(view, now);
-  if (failures !== undefined) alerts.push({ kind: 'queue', ...failures, link });
+  if (deadLetters.kind === 'read' && deadLetters.value) {
+    const title = say`The queue ${name} has about ${formatCount(deadLetters.value, 'dead letter')}`;
+    const detail = say`Nothing processes a dead letter until you redrive it, and SQS deletes it after 14 days at most.`;
+    alerts.push({ kind: 'queue', severity: 'warning', title, detail, link });
+  }
   if (reading.kind === 'read' && reading.value === 'paused' && messages.kind === 'read') {
     const detail = say`It holds about ${formatCount(messages.value.waiting, 'message')}, which nothing reads until you resume it.`;
     const title = say`The queue ${name} is paused`;
@@ -102,32 +88,7 @@ function listAlerts(view: QueueView, now: Instant): readonly Alert[] {
 
   if (deadLetters.kind === 'failed')
     alerts.push(reportUnreadable(`the dead letters of ${name}`, deadLetters.reason));
-  if (parked.kind === 'failed')
-    alerts.push(reportUnreadable(`the parked groups of ${name}`, parked.reason));
   if (reading.kind === 'failed' && messages.kind !== 'failed')
     alerts.push(reportUnreadable(`whether ${name} is paused`, reading.reason));
   return alerts;
-}
-
-function describeFailures(
-  { name, deadLetters, parked }: QueueView,
-  now: Instant,
-): { severity: Alert['severity']; title: Text; detail: Text } | undefined {
-  const groups = listItems(parked);
-  const letters = (deadLetters.kind !== 'failed' && deadLetters.value) || 0;
-  const more = parked.kind === 'cut-off' ? 'more than ' : '';
-  const counts = [
-    ...(groups.length > 0 ? [more + formatCount(groups.length, 'parked group')] : []),
-    ...(letters > 0 ? [`about ${formatCount(letters, 'dead letter')}`] : []),
-  ];
-  if (counts.length === 0) return undefined;
-  const title = say`The queue ${name} has ${counts.join(' and ')}`;
-  const [oldest] = groups;
-  if (oldest === undefined) {
-    const detail = say`Nothing processes a dead letter until you redrive it, and SQS deletes it after 14 days at most.`;
-    return { severity: 'warning', title, detail };
-  }
-  const age = formatAge(elapsed(oldest.parkedAt, now));
-  const detail = say`The group ${oldest.group} was parked ${age} ago with ${code(oldest.code)}.`;
-  return { severity: 'error', title, detail };
 }

@@ -15,7 +15,8 @@ import {
   aws_sns_subscriptions as subscriptions,
 } from 'aws-cdk-lib';
 import { Lanekeeper } from '../../../lib/infra/index.ts';
-import { createAlarms, defineParkingAlarm } from '../../../lib/infra/monitoring/alarms.ts';
+import { createAlarms } from '../../../lib/infra/monitoring/alarms.ts';
+import { getTotal } from '../../../lib/infra/monitoring/metrics.ts';
 import type { Outputs } from '../stack.ts';
 
 const app = new App();
@@ -51,14 +52,16 @@ const lanekeeper = new Lanekeeper(stack, 'Jobs', {
     fragile: { ...small, batchSize: 1 },
     family: small,
     orders: small,
-    parking: small,
     listener: small,
   },
 });
 
 // On an emulator the construct leaves out its alarms. This one lets the checks of alarms run there too.
-if (lanekeeper.alarms.length === 0)
-  createAlarms(lanekeeper, defineParkingAlarm(lanekeeper), { alarmTopic });
+if (lanekeeper.alarms.length === 0) {
+  const metric = getTotal(lanekeeper, 'DeadLetters');
+  const DeadLetters = { metric, runbook: 'dead-letters', text: 'A message became a dead letter.' };
+  createAlarms(lanekeeper, { DeadLetters }, { alarmTopic });
+}
 
 (lanekeeper.function('fragile').node.defaultChild as lambda.CfnFunction).recursiveLoop =
   'Terminate';

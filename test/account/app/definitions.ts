@@ -109,21 +109,15 @@ export const listener = defineConsumer({
 const behaviours = ['fine', 'fails once', 'fails until fixed'] as const;
 export type Behaviour = (typeof behaviours)[number];
 
-function defineOrders(name: string, poison: 'dead-letter' | 'park') {
-  return defineQueue({
-    name,
-    schema: v.object({ group: v.string(), entry: v.string(), behaviour: v.picklist(behaviours) }),
-    poison,
-    retry: { baseDelay: seconds(1) },
-    uses: [log],
-    async handle({ body: { group, entry, behaviour }, attempt }, { tables, done }) {
-      if (behaviour === 'fails once' && attempt === 1) throw new Error('a planned failure');
-      if (behaviour === 'fails until fixed' && !(await tables.get(log, { id: `${group}-fixed` })))
-        throw permanent('not-fixed', 'a planned failure');
-      return done({ writes: [note(group, entry)] });
-    },
-  });
-}
-
-export const orders = defineOrders('orders', 'dead-letter');
-export const parking = defineOrders('parking', 'park');
+export const orders = defineQueue({
+  name: 'orders',
+  schema: v.object({ group: v.string(), entry: v.string(), behaviour: v.picklist(behaviours) }),
+  retry: { baseDelay: seconds(1) },
+  uses: [log],
+  async handle({ body: { group, entry, behaviour }, attempt }, { tables, done }) {
+    if (behaviour === 'fails once' && attempt === 1) throw new Error('a planned failure');
+    if (behaviour === 'fails until fixed' && !(await tables.get(log, { id: `${group}-fixed` })))
+      throw permanent('not-fixed', 'a planned failure');
+    return done({ writes: [note(group, entry)] });
+  },
+});

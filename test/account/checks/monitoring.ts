@@ -12,7 +12,7 @@ import { isOnEmulator } from '../clients.ts';
 import type { Context } from '../context.ts';
 import { sendOrders } from './queues.ts';
 
-const symptom = 'GroupsAreParked';
+const symptom = 'DeadLetters';
 
 export const monitoring: readonly Assumption[] = [
   {
@@ -22,7 +22,7 @@ export const monitoring: readonly Assumption[] = [
     source: 'SNS developer guide, "Managing Amazon SNS encryption keys and costs"',
     code: 'lib/infra/monitoring/alarm-topic.ts',
     method: "Sets an alarm's state, and waits for the notification in a subscribed queue",
-    // The alarm must be back to OK before other checks park a group.
+    // The alarm must be back to OK before other checks make a dead letter.
     phase: 'first',
     async check(context) {
       const alarm = { AlarmName: getAlarmName(context), StateReason: 'set by the test' };
@@ -43,11 +43,11 @@ export const monitoring: readonly Assumption[] = [
     claim: "A line in the embedded format becomes a metric, with each of the line's definitions",
     source: 'CloudWatch user guide, "Specification: Embedded metric format"',
     code: 'lib/aws/embedded-metrics.ts',
-    method: 'Parks a group, and reads the metrics of that event and of its symptom',
+    method: 'Makes a dead letter, and reads the metrics of that event and of its symptom',
     async check(context) {
       const start = Date.now();
-      await sendOrders(context, 'parking', 'measured', ['fails until fixed']);
-      await waitForMetric(context, 'group-parked');
+      await sendOrders(context, 'measured', ['fails until fixed']);
+      await waitForMetric(context, 'message-dead-lettered');
       await waitForMetric(context, symptom);
       return `Both had data after ${formatSeconds(Date.now() - start)}.`;
     },
@@ -57,7 +57,7 @@ export const monitoring: readonly Assumption[] = [
     claim: 'The alarm of a symptom watches that metric, and fires',
     source: 'CloudWatch user guide, "Using Amazon CloudWatch alarms"',
     code: 'lib/infra/monitoring/alarms.ts',
-    method: 'Waits for the alarm of the parked group',
+    method: 'Waits for the alarm for dead letters',
     async check(context) {
       await requireMetric(context);
       const start = Date.now();

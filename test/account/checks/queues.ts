@@ -25,34 +25,10 @@ export const queues: readonly Assumption[] = [
       const runGroup = async (failing: number) => {
         const behaviours = Array<Behaviour>(10).fill('fine').with(failing, 'fails once');
         const group = `batch-${failing}`;
-        await expectLog(context, group, await sendOrders(context, 'orders', group, behaviours));
+        await expectLog(context, group, await sendOrders(context, group, behaviours));
       };
       await Promise.all([0, 4, 9].map(runGroup));
       return 'All 30 were handled in order.';
-    },
-  },
-  {
-    id: 'parked-group',
-    claim:
-      'A request to release a parked group reaches its handler, in line with the messages of that group',
-    source: 'SQS developer guide, "FIFO queue delivery logic"',
-    code: 'lib/queue/release-group.ts',
-    method: 'Parks a group, and runs `lanekeeper groups release`',
-    async check(context) {
-      const entries = await sendOrders(context, 'parking', 'parked', [
-        'fine',
-        'fails until fixed',
-        'fine',
-      ]);
-      await waitForOutput(
-        context,
-        ['groups', 'list', '--queue', 'parking'],
-        /^parking +parked +2 /m,
-      );
-      await fix(context, 'parked');
-      await runCli(context, 'groups', 'release', 'parking', 'parked');
-      await expectLog(context, 'parked', entries);
-      return 'Two messages were parked, and ran in order after the release.';
     },
   },
   {
@@ -63,13 +39,14 @@ export const queues: readonly Assumption[] = [
     code: 'lib/operations/queues/redrive.ts',
     method: 'Makes a dead letter, and runs `lanekeeper dead-letters redrive`',
     async check(context) {
-      const [dead = '', next = ''] = await sendOrders(context, 'orders', 'dead', [
+      const [dead = '', next = ''] = await sendOrders(context, 'dead', [
         'fails until fixed',
         'fine',
       ]);
       await expectLog(context, 'dead', [next]);
       await fix(context, 'dead');
-      await waitForOutput(context, ['dead-letters', 'redrive', 'orders'], /sent back 1 /);
+      const redrive = ['dead-letters', 'redrive', 'orders', '--group', 'dead'];
+      await waitForOutput(context, redrive, /sent back 1 /);
       await expectLog(context, 'dead', [next, dead]);
       return 'The group went on without the dead letter, which ran after the redrive.';
     },
@@ -132,7 +109,6 @@ export const queues: readonly Assumption[] = [
 /** Sends up to ten messages of one group, and returns the entries that they will write to its log. */
 export async function sendOrders(
   { clients, resources }: Context,
-  queue: 'orders' | 'parking',
   group: string,
   behaviours: readonly Behaviour[],
 ): Promise<string[]> {
@@ -142,7 +118,7 @@ export async function sendOrders(
     MessageGroupId: group,
     MessageDeduplicationId: `${group}-${index}`,
   }));
-  const QueueUrl = resources.targets[targets.queue(queue)];
+  const QueueUrl = resources.targets[targets.queue('orders')];
   const { Failed = [] } = await clients.sqs.send(
     new SendMessageBatchCommand({ QueueUrl, Entries }),
   );

@@ -145,17 +145,11 @@ export const report = defineJob({
   run: async () => {},
 });
 
-let hasFailed = false;
-
-/** Parks the group of the first large message, and accepts it when it is released. */
 export const returns = defineQueue({
   name: 'returns',
   schema: v.string(),
-  poison: 'park',
   async handle({ body }) {
-    if (hasFailed || body === 'small') return;
-    hasFailed = true;
-    throw permanent('returns-closed', 'the desk is closed');
+    if (body === 'large') throw permanent('too-large', 'the desk takes only small parcels');
   },
 });
 

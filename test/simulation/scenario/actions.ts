@@ -22,14 +22,6 @@ export type Action = { readonly wait: Duration } & (
       readonly group: string;
       readonly body: Omit<Body, 'number'>;
     }
-  /** Releases a parked group. With `drop`, its messages are dropped instead of processed. */
-  | {
-      readonly kind: 'release';
-      readonly group: string;
-      readonly messages: 'all' | 'first';
-      readonly drop: boolean;
-    }
-  | { readonly kind: 'forge-release'; readonly group: string }
   /** Poison messages succeed while the bug is fixed. */
   | { readonly kind: 'fix-bug' | 'restore-bug' }
   /** With this action, the job `task` has a schedule from the start of the run. */
@@ -170,15 +162,12 @@ export class Picker {
   queueAction(): Action {
     if (this.boolean(0.75)) return this.sendAction();
     const wait = this.oneOf(waits);
-    if (this.boolean(0.6)) return { kind: this.oneOf(['fix-bug', 'restore-bug']), wait };
-    const group = this.oneOf(['A', 'B']);
-    const messages = this.oneOf(['all', 'first']);
-    return { kind: 'release', group, messages, drop: this.boolean(0.1), wait };
+    return { kind: this.oneOf(['fix-bug', 'restore-bug']), wait };
   }
 
   sendAction(wait = this.oneOf(waits)): SendAction {
     const group = this.oneOf(['A', 'A', 'B']);
-    const queue = this.oneOf(['parking.fifo', 'parking.fifo', 'dead-lettering.fifo']);
+    const queue = this.oneOf(['blocking.fifo', 'blocking.fifo', 'dead-lettering.fifo']);
     const body = {
       ...(this.boolean(0.25) && { poison: this.oneOf(['throws', 'refused-write', 'crashes']) }),
       failures: this.oneOf([0, 0, 1, 2]),

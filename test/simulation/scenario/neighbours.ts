@@ -8,7 +8,7 @@ import type { Workload } from './workloads.ts';
 
 /** A queue allows few receives, and has a long group whose messages each fail once or take most of the timeout. */
 export function generateFewReceives(pick: Picker): Workload {
-  const queue = pick.oneOf(['parking.fifo', 'dead-lettering.fifo']);
+  const queue = pick.oneOf(['blocking.fifo', 'dead-lettering.fifo']);
   const body = pick.oneOf([
     { failures: 1, durationMs: 0, isDeferred: false },
     { failures: 0, durationMs: 40_000, isDeferred: false },
@@ -65,11 +65,8 @@ function checkHealthyJobs(local: SimulatedEnvironment): string[] {
 }
 
 function checkHealthyMessages(local: SimulatedEnvironment): string[] {
-  const cutOff = local
+  return local
     .telemetry('message-failed')
-    .filter(({ failure }) => failure.code === 'timed-out');
-  return [
-    ...cutOff.map(({ messageId }) => `message ${messageId} was started without enough time`),
-    ...local.telemetry('group-parked').map(({ groupId }) => `healthy group ${groupId} was parked`),
-  ];
+    .filter(({ failure }) => failure.code === 'timed-out')
+    .map(({ messageId }) => `message ${messageId} was started without enough time`);
 }

@@ -22,7 +22,7 @@ import type { PoisonPolicy } from '../../../lib/queue/options.ts';
 import type { MessageCode } from '../../../lib/queue/queue-context.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
-export type QueueName = 'parking.fifo' | 'dead-lettering.fifo';
+export type QueueName = 'blocking.fifo' | 'dead-lettering.fifo';
 
 /** A message's body controls how its handler behaves. */
 export interface Body {
@@ -61,7 +61,7 @@ export function createQueues(
     return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
-    'parking.fifo': createFactory('parking.fifo', 'park'),
+    'blocking.fifo': createFactory('blocking.fifo', 'block'),
     'dead-lettering.fifo': createFactory('dead-lettering.fifo', 'dead-letter'),
   };
 }
@@ -128,17 +128,16 @@ export interface SentMessage extends Body {
 /** The messages of one group, and where they ended up. */
 interface GroupHistory {
   readonly name: string;
+  readonly queue: QueueName;
   readonly sent: readonly SentMessage[];
   readonly log: readonly LogEntry[];
   readonly deadLetters: readonly Body[];
-  readonly droppedCount: number;
 }
 
 /** Checks how the messages were processed. Returns a description of each violation. */
 export function checkQueues(
   local: SimulatedEnvironment,
   sent: readonly SentMessage[],
-  drops: ReadonlyMap<string, number>,
   mayRunOutOfReceives: boolean,
 ): readonly string[] {
   const faults = local.triggeredFaults().map(({ kind }) => kind);
@@ -146,7 +145,7 @@ export function checkQueues(
   const mayHaveDelays =
     faults.length > 0 ||
     sent.some(({ durationMs, poison }) => durationMs >= 20_000 || poison === 'crashes');
-  const groups = readGroupHistories(local, sent, drops);
+  const groups = readGroupHistories(local, sent);
   return [
     ...groups.flatMap((group) => checkOrder(group, hadLateRequests)),
     ...groups.flatMap(checkBatchResults),
@@ -161,7 +160,6 @@ export function checkQueues(
 function readGroupHistories(
   local: SimulatedEnvironment,
   sent: readonly SentMessage[],
-  drops: ReadonlyMap<string, number>,
 ): readonly GroupHistory[] {
   const firstMessages = sent.filter(({ number }) => number === 0);
   return firstMessages.map(({ queue, group }) => {
@@ -169,12 +167,12 @@ function readGroupHistories(
     const deadLetters = local.queue(queue).deadLetters();
     return {
       name: `group ${group} of ${queue}`,
+      queue,
       sent: sent.filter((message) => message.queue === queue && message.group === group),
       log: log as unknown as readonly LogEntry[],
       deadLetters: deadLetters
         .filter((letter) => letter.group === group)
         .map(({ body }) => JSON.parse(body) as Body),
-      droppedCount: queue === 'parking.fifo' ? (drops.get(group) ?? 0) : 0,
     };
   });
 }
@@ -205,15 +203,16 @@ function checkBatchResults({ name, log }: GroupHistory): string[] {
     );
 }
 
-/** Each message must be processed, dead-lettered, or dropped by an operator. */
-function checkNothingLost({ name, sent, log, deadLetters, droppedCount }: GroupHistory): string[] {
+/** Each message must be processed or dead-lettered. */
+function checkNothingLost({ name, sent, log, deadLetters }: GroupHistory): string[] {
   const found = new Set([...log, ...deadLetters].map(({ number }) => number));
   const missing = sent.filter(({ number }) => !found.has(number));
-  if (missing.length <= droppedCount) return [];
   return missing.map(({ number }) => `message ${number} of ${name} was lost`);
 }
 
-function checkDeadLetters({ name, deadLetters }: GroupHistory): string[] {
+function checkDeadLetters({ name, queue, deadLetters }: GroupHistory): string[] {
+  if (queue === 'blocking.fifo')
+    return deadLetters.map(({ number }) => `message ${number} of ${name} stopped blocking it`);
   return deadLetters
     .filter(({ poison }) => poison === undefined)
     .map(

@@ -8,13 +8,11 @@ import type {
 } from '../../../lib/local/simulation/plan.ts';
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
-import { groupKey, parkedListKey } from '../../../lib/queue/parked-group.ts';
 import { commitWithRetry } from '../../../lib/store/commit.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';
 import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';
-import { checkDrops, countDrops, forgeRelease } from './drops.ts';
 import { performJobAction } from './job-actions.ts';
 import { checkJobs, expiringJobs, jobs, scheduledTask } from './jobs.ts';
 import { checkNeighbours, hadOtherFaults } from './neighbours.ts';
@@ -80,27 +78,23 @@ class ScenarioRun implements ScenarioInstance<Action> {
     await this.#local.clock.advance(action.wait);
   }
 
-  /** Fixes the bug, waits for all actions, and releases the parked and the held groups. */
+  /** Fixes the bug, waits for all actions, and cancels the failed jobs that block their groups. */
   async cleanUp(): Promise<void> {
     this.#track(this.#setBugStatus('fixed'));
     await this.#advanceWhile(() => this.#pendingActions > 0);
     if (this.#unexpectedError !== undefined) throw this.#unexpectedError;
-    for (const { queue, group } of this.#sent)
-      if (queue === 'parking.fifo') await this.#releaseUntilOpen(queue, group);
     await this.#advanceWhile(() => this.#cancelHolders());
   }
 
   async check(): Promise<void> {
-    const drops = await countDrops(this.#local);
     // Each crash and each outage costs receives, and no handler can prevent that.
     const mayRunOutOfReceives =
       findReceiveLimit(this.#actions) !== undefined && hadOtherFaults(this.#local);
     const [violation] = [
       ...checkJobs(this.#local),
       ...checkConsumers(this.#local),
-      ...checkQueues(this.#local, this.#sent, drops, mayRunOutOfReceives),
+      ...checkQueues(this.#local, this.#sent, mayRunOutOfReceives),
       ...checkNeighbours(this.#local, this.#actions),
-      ...checkDrops(drops, this.#actions),
     ];
     if (violation !== undefined) throw new Error(violation);
   }
@@ -124,13 +118,6 @@ class ScenarioRun implements ScenarioInstance<Action> {
         return this.#submitter.submitMany(action);
       case 'send':
         return this.#send(action);
-      case 'release':
-        return this.#local.queue('parking.fifo').release(action.group, {
-          messages: action.messages,
-          ...(action.drop && { dropReason: 'an operator dropped it' }),
-        });
-      case 'forge-release':
-        return forgeRelease(this.#local, action.group);
       case 'fix-bug':
         return this.#setBugStatus('fixed');
       case 'restore-bug':
@@ -178,27 +165,8 @@ class ScenarioRun implements ScenarioInstance<Action> {
     return holders.length > 0;
   }
 
-  /** One release must be enough, unless a fault triggers or a message fails in the meantime. */
-  async #releaseUntilOpen(queue: string, groupId: string): Promise<void> {
-    const local = this.#local;
-    let problemsAtLastRelease: number | undefined;
-    await this.#advanceWhile(async () => {
-      const isParked = local.row('messages', groupKey({ queue, groupId }))?.['state'] === 'parked';
-      const isListed = local.row('messages', parkedListKey({ queue, groupId })) !== undefined;
-      if (isListed !== isParked)
-        throw new Error(`the list of parked groups is wrong about group ${groupId}`);
-      if (!isParked) return false;
-      const problems = local.triggeredFaults().length + local.telemetry('message-failed').length;
-      if (problems === problemsAtLastRelease)
-        throw new Error(`group ${groupId} is still parked after a release in which nothing failed`);
-      problemsAtLastRelease = problems;
-      await local.queue(queue).release(groupId);
-      return true;
-    });
-  }
-
-  async #advanceWhile(condition: () => boolean | Promise<boolean>): Promise<void> {
-    for (let steps = 0; steps < 100 && (await condition()); steps++) {
+  async #advanceWhile(condition: () => boolean): Promise<void> {
+    for (let steps = 0; steps < 100 && condition(); steps++) {
       await this.#local.clock.advance(minutes(10));
       await this.#local.runUntilIdle();
     }

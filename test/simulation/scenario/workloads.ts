@@ -5,7 +5,6 @@ import { type Action, Picker } from './actions.ts';
 import { generateBrokenTarget, generateLossAtBrokenTarget } from './broken-target.ts';
 import { generateBurst, generateOrderedBurst, generateWideBurst } from './bursts.ts';
 import * as containers from './container-workloads.ts';
-import { generateInterruptedDrop } from './drops.ts';
 import { generateEarlySends, sendEarly } from './early-sends.ts';
 import * as jobs from './job-workloads.ts';
 import * as lines from './line-workloads.ts';
@@ -66,9 +65,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, jobs.generateStaleCompletion, 'unfenced-completion'],
   [1, jobs.generateEarlyClaims, 'lease-too-short'],
   [1, jobs.generateEndedWait],
-  [2, queues.generateInterruptedRelease, 'release-out-of-order'],
-  [1, generateInterruptedDrop, 'release-message-trusted', 'first-message-not-named'],
-  [1, queues.generateLateParking],
   [1, outbox.generateFrozenTimer],
   [1, outbox.generateLateMark, 'unguarded-mark'],
   [1, outbox.generateLateCancel, 'ended-job-not-due'],
@@ -89,7 +85,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, jobs.generateCancelRequest],
   [1, outbox.generateRepeatedUpkeep],
   [1, generateLossAtBrokenTarget],
-  [1, queues.generateRepeatedRelease, 'unguarded-reopening'],
   [3, queues.generateExhaustedBatch],
   [
     2,
@@ -114,7 +109,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, steps.generateLateWakeUp, 'unguarded-wake-up'],
   [1, steps.generateTimerOutage],
   [2, steps.generateSchedule, 'tick-keyed-by-clock', 'tick-recorded-first', 'schedule-moves-back'],
-  [1, queues.generateLongRelease, 'release-not-continued'],
   [1, jobs.generateFailedUpload, 'outage-counts-as-failure'],
   [1, generateOrderedBurst, 'last-entry-goes-first'],
   [1, generateEarlySends, 'early-send-with-own-id'],
@@ -157,7 +151,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'batch-results-outlive-failure',
   ],
   [1, queues.generateDeferredFailure, 'receives-count-as-failures'],
-  [1, queues.generateSupersededRelease],
   [1, containers.generateContestedLease, 'lease-never-renewed', 'unfenced-renewal'],
   [1, outbox.generateRedeliveredEvent, 'projection-accepts-duplicates'],
   [1, retention.generateUnconfirmedExpiry],

@@ -17,10 +17,6 @@ locals {
       runbook     = "functions-fail"
       periods     = 3
     }
-    GroupsAreParked = {
-      description = "A message group was parked, so its messages are stored instead of processed. It stays parked after this alarm clears."
-      runbook     = "parked-groups"
-    }
     WritesAreRefused = {
       description = "DynamoDB refused ten writes of superseded attempts in 5 minutes, so workers lose their jobs while they run."
       runbook     = "refused-writes"

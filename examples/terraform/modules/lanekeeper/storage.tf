@@ -47,7 +47,7 @@ resource "aws_dynamodb_table" "this" {
   }
 }
 
-# It also holds large inputs and parked messages.
+# It also holds large inputs.
 resource "aws_s3_bucket" "results" {
   bucket_prefix = "${var.name}-results-"
 }

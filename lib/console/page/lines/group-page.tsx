@@ -1,15 +1,12 @@
 import type { Cause, GroupLine, GroupView } from '../../../operations/jobs/views.ts';
-import { listItems } from '../../../operations/section.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
-import { Unreadable } from '../components/section.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { OfferButtons } from '../job/job-buttons.tsx';
-import { ParkedHintFinding } from '../queues/parked-group.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { LargeLane } from './lane.tsx';
@@ -31,7 +28,7 @@ export function GroupPage() {
             </Title>
             <section class="card" aria-label="Why the group waits">
               <LargeLane line={view.line} lastEnded={view.lastEnded} />
-              <Chain view={view} />
+              <Chain causes={view.causes} />
             </section>
             <Card title="The line" note="in the order in which the jobs will run" end={allJobs}>
               <LineTable line={view.line} />
@@ -59,40 +56,25 @@ function StuckPill({ line: { isStuck, since } }: { line: GroupLine }) {
   );
 }
 
-function Chain({ view: { causes, parked } }: { view: GroupView }) {
-  const hints = listItems(parked);
+function Chain({ causes }: Pick<GroupView, 'causes'>) {
+  if (causes.length === 0)
+    return <p class="note">This group has no open job, so the next one starts at once.</p>;
   return (
-    <>
-      {causes.length === 0 && (
-        <p class="note">This group has no open job, so the next one starts at once.</p>
-      )}
-      {causes.length + hints.length > 0 && (
-        <ol class="chain">
-          {causes.map((cause, index) => (
-            <Finding
-              key={index}
-              look={getCauseLook(cause)}
-              title={cause.title}
-              detail={cause.detail}
-              buttons={
-                cause.offers.length > 0 && (
-                  <OfferButtons
-                    offers={cause.offers}
-                    hasPrimary={index === causes.length - 1 && hints.length === 0}
-                  />
-                )
-              }
-            />
-          ))}
-          {hints.map((hint) => (
-            <ParkedHintFinding key={hint.queue} hint={hint} />
-          ))}
-        </ol>
-      )}
-      {parked.kind === 'failed' && (
-        <Unreadable subject="the parked groups" reason={parked.reason} />
-      )}
-    </>
+    <ol class="chain">
+      {causes.map((cause, index) => (
+        <Finding
+          key={index}
+          look={getCauseLook(cause)}
+          title={cause.title}
+          detail={cause.detail}
+          buttons={
+            cause.offers.length > 0 && (
+              <OfferButtons offers={cause.offers} hasPrimary={index === causes.length - 1} />
+            )
+          }
+        />
+      ))}
+    </ol>
   );
 }
 

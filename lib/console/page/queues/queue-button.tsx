@@ -12,15 +12,14 @@ interface QueueButtonProps {
   onDone?(): void;
 }
 
-/** A button for an action on a queue, its parked groups, its dead letters or the events. */
+/** A button for an action on a queue, its dead letters or the events. */
 export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonProps) {
-  const needsReason = request.kind === 'drop';
   const createAction = (): Action => ({
     label,
-    fields: needsReason ? [{ kind: 'text', name: 'reason', label: 'Reason', initial: '' }] : [],
-    preview: (values) => readBody(api.previews.queue.$post({ json: { ...request, ...values } })),
-    async apply(values) {
-      const outcome = await readBody(api.actions.queue.$post({ json: { ...request, ...values } }));
+    fields: [],
+    preview: () => readBody(api.previews.queue.$post({ json: request })),
+    async apply() {
+      const outcome = await readBody(api.actions.queue.$post({ json: request }));
       onDone?.();
       return outcome;
     },
@@ -29,7 +28,7 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
     <ActionButton
       label={label}
       isPrimary={isPrimary}
-      alwaysOpensDialog={needsReason || request.kind === 'purge'}
+      alwaysOpensDialog={request.kind === 'purge'}
       createAction={createAction}
     />
   );

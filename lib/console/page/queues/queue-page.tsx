@@ -2,14 +2,12 @@ import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
-import { Card } from '../components/card.tsx';
 import { Unreadable } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
 import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
-import { ParkedGroups } from './parked-group.tsx';
 import { QueueButton } from './queue-button.tsx';
 
 export function QueuePage() {
@@ -38,9 +36,6 @@ export function QueuePage() {
               <Unreadable subject="whether it is paused" reason={queue.reading.reason} />
             )}
             <WaitingMessages name={name} />
-            <Card title="Parked groups">
-              <ParkedGroups parked={queue.parked} />
-            </Card>
             <DeadLetters queue={name} count={queue.deadLetters} />
           </>
         )}

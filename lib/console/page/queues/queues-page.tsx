@@ -1,14 +1,12 @@
 import type { QueueView } from '../../../operations/queues/views.ts';
-import { countItems, mapSection } from '../../../operations/section.ts';
+import { mapSection } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
-import { Card } from '../components/card.tsx';
 import { Count, Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
-import { ParkedGroups } from './parked-group.tsx';
 
 const contents = { job: 'Commands of jobs', queue: 'Your messages', consumer: 'Events' } as const;
 
@@ -38,11 +36,6 @@ const columns: readonly Column<QueueView>[] = [
     render: ({ messages }) => <Count section={mapSection(messages, ({ inFlight }) => inFlight)} />,
   },
   {
-    title: 'Parked groups',
-    class: 'number',
-    render: ({ parked }) => <Count section={countItems(parked)} isProblem />,
-  },
-  {
     title: 'Dead letters',
     class: 'number',
     render: ({ deadLetters }) =>
@@ -69,15 +62,6 @@ export function QueuesPage() {
             {queues.map((queue) => (
               <UnreadableParts key={queue.name} queue={queue} />
             ))}
-            {queues.map(
-              ({ name, parked }) =>
-                parked.kind !== 'failed' &&
-                parked.value.length > 0 && (
-                  <Card key={name} title={`Parked groups of ${name}`}>
-                    <ParkedGroups parked={parked} />
-                  </Card>
-                ),
-            )}
           </>
         )}
       </Loaded>
@@ -87,11 +71,11 @@ export function QueuesPage() {
 
 /** Gives the reasons for the cells that say "not read". */
 function UnreadableParts({
-  queue: { name, messages, deadLetters, parked, reading },
+  queue: { name, messages, deadLetters, reading },
 }: {
   queue: QueueView;
 }) {
-  const reasons = [messages, deadLetters, parked, reading].flatMap((section) =>
+  const reasons = [messages, deadLetters, reading].flatMap((section) =>
     section.kind === 'failed' ? section.reason : [],
   );
   if (reasons.length === 0) return null;
