@@ -48,8 +48,8 @@ function parseTotal({ pk, exports, rows }: Row): GroupTotal {
   };
 }
 
-function formatOutcome({ pk, jobKey, groupId, rows, file, code }: Row): string {
-  return `${pk} ${jobKey} of ${groupId}: ${code ?? `${rows} rows in ${file}`}`;
+function formatOutcome({ pk, exportKey, groupId, rows, file, code }: Row): string {
+  return `${pk} ${exportKey} of ${groupId}: ${code ?? `${rows} rows in ${file}`}`;
 }
 
 function formatTotal({ groupId, exports, rows }: GroupTotal): string {

@@ -14,35 +14,35 @@ minute`;
 const startTime = Date.UTC(2026, 0, 1);
 
 /** Returns a line of the timeline, or undefined for an event that the demo doesn't show. */
-export function formatEvent(event: TelemetryEvent, jobKey = 'a job'): string | undefined {
-  const text = describeEvent(event, jobKey);
+export function formatEvent(event: TelemetryEvent, key = 'a job'): string | undefined {
+  const text = describeEvent(event, key);
   const minute = Math.floor((event.at - startTime) / 60_000);
   return text && `${String(minute).padStart(6)}  ${text}`;
 }
 
-function describeEvent(event: TelemetryEvent, jobKey: string): string | undefined {
-  const isLate = jobKey === lateExport.key;
+function describeEvent(event: TelemetryEvent, key: string): string | undefined {
+  const isLate = key === lateExport.key;
   switch (event.kind) {
     case 'job-succeeded':
       return isLate
-        ? `${jobKey}: its dataset has arrived. The demo retries the job, and it succeeds.`
+        ? `${key}: its dataset has arrived. The demo retries the job, and it succeeds.`
         : undefined;
     case 'job-failed':
       return isLate
-        ? `${jobKey}: fails as planned. The demo holds back its dataset.`
-        : `${jobKey}: fails with ${event.failure.code}.`;
+        ? `${key}: fails as planned. The demo holds back its dataset.`
+        : `${key}: fails with ${event.failure.code}.`;
     case 'response-lost':
       return "DynamoDB's response to a write is lost. The worker safely sends the write again.";
     case 'job-taken-over':
-      return `${jobKey}: its worker has stopped, so another worker takes over.`;
+      return `${key}: its worker has stopped, so another worker takes over.`;
     case 'write-refused':
-      return `${jobKey}: its old worker wakes up and tries to complete it a second time. Refused.`;
+      return `${key}: its old worker wakes up and tries to complete it a second time. Refused.`;
     case 'message-duplicate':
       return isCommand(event)
         ? "A finished job's message arrives again. The job doesn't run again."
         : "An event arrives again. The catalogue doesn't count it twice.";
     case 'gap-filled':
-      return `${jobKey}: the catalogue notices that an event was lost, and fetches it.`;
+      return `${key}: the catalogue notices that an event was lost, and fetches it.`;
     case 'orphans-collected':
       return `Files that the stopped workers left behind are deleted (${event.count}).`;
     default:

@@ -63,7 +63,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
     seed,
     folder: createTemporaryFolder(),
     userFile: input,
-    onEvent: (event, jobKey) => print(formatEvent(event, jobKey)),
+    onEvent: (event, key) => print(formatEvent(event, key)),
   });
   const report = await buildReport(result);
   print(`\n${formatReport(report)}`);

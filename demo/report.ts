@@ -7,8 +7,8 @@ import type { ScenarioResult } from './scenario.ts';
 export type Report = Awaited<ReturnType<typeof buildReport>>;
 export type JobReport = ReturnType<typeof describeJob>;
 
-export async function buildReport({ local, jobKeys, duplicateSubmissions }: ScenarioResult) {
-  const views = await Promise.all(jobKeys.map((key) => getJob(local, key)));
+export async function buildReport({ local, keys, duplicateSubmissions }: ScenarioResult) {
+  const views = await Promise.all(keys.map((key) => getJob(local, key)));
   const jobs = views.map((view) => describeJob(local, view));
   const events = local.events(exportJob);
   const publishedEvents = new Set(events.map(({ id }) => id)).size;
@@ -16,7 +16,7 @@ export async function buildReport({ local, jobKeys, duplicateSubmissions }: Scen
     jobs,
     takeovers: local.telemetry('job-taken-over').length,
     refusedWrites: local.telemetry('write-refused').map((write) => ({
-      jobKey: views.find(({ id }) => id === write.job)?.key,
+      key: views.find(({ id }) => id === write.job)?.key,
       action: write.action,
       generation: write.generation,
       currentGeneration: write.currentGeneration,

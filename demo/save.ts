@@ -4,10 +4,10 @@ import { exportJob } from '../functions/export/job.ts';
 import type { ScenarioResult } from './scenario.ts';
 
 /** Saves each result in a file that is named after its job key, and returns the paths. */
-export async function saveResults({ local, jobKeys }: ScenarioResult, folder: string) {
+export async function saveResults({ local, keys }: ScenarioResult, folder: string) {
   await mkdir(folder, { recursive: true });
   const paths: string[] = [];
-  for (const key of jobKeys) {
+  for (const key of keys) {
     const job = await local.jobs.get(exportJob, key);
     if (job?.status !== 'succeeded' || job.file === undefined) continue;
     const path = join(folder, basename(job.file.key).replace('export', key));

@@ -18,12 +18,12 @@ interface ScenarioSettings {
   readonly folder: string;
   /** The path of another file to export. */
   readonly userFile: string | undefined;
-  onEvent(event: TelemetryEvent, jobKey: string | undefined): void;
+  onEvent(event: TelemetryEvent, key: string | undefined): void;
 }
 
 export interface ScenarioResult {
   readonly local: LocalEnvironment;
-  readonly jobKeys: readonly string[];
+  readonly keys: readonly string[];
   readonly idleResult: Awaited<ReturnType<LocalEnvironment['runUntilIdle']>>;
   readonly duplicateSubmissions: number;
 }
@@ -34,7 +34,7 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
   const requests = prepareDatasets(settings);
   const job = createExportJob(folder);
   const lostFailure = new LostMessage(
-    ({ type, jobkey }) => type === 'export.failed' && jobkey === lateExport.key,
+    ({ type, key }) => type === 'export.failed' && key === lateExport.key,
   );
   const keysById = new Map<string, string>();
   const local = await startLocal({
@@ -65,7 +65,7 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
 
   await lostFailure.deliver(local.backend);
   const idleResult = await local.runUntilIdle();
-  return { local, jobKeys: [...keysById.values()], idleResult, duplicateSubmissions };
+  return { local, keys: [...keysById.values()], idleResult, duplicateSubmissions };
 }
 
 /** Copies all datasets but the late one into the folder, and returns the exports to submit. */

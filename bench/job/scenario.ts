@@ -38,7 +38,7 @@ export type Violation = (typeof violationKinds)[number];
 /** A scenario ends when nothing has happened for this long. */
 const idlePeriod = seconds(4);
 const scenarioTimeout = seconds(120);
-const jobKey = 'job';
+const key = 'job';
 
 /** Runs one job with one fault, lets SQS, the stream or the caller retry, and checks the outcome. */
 export async function runScenario({
@@ -53,8 +53,8 @@ export async function runScenario({
   using victim = await Victim.start({ fault, contestantName, environment, functionName });
 
   // A caller that gets no response submits again.
-  if (phase === 'submit') await victim.invoke(jobKey).catch(() => {});
-  await contestant.submit(jobKey);
+  if (phase === 'submit') await victim.invoke(key).catch(() => {});
+  await contestant.submit(key);
 
   const dispatcher = new Dispatcher(contestant, victim, phase);
   const pollers = startPollers(environment, contestant, dispatcher);
@@ -65,7 +65,7 @@ export async function runScenario({
 
   if (!victim.wasFaultTriggered)
     throw new Error(`"${contestantName}" never reached the fault "${label}"`);
-  return findViolations(events.map(contestant.parseRunId), await contestant.readResult(jobKey));
+  return findViolations(events.map(contestant.parseRunId), await contestant.readResult(key));
 }
 
 /** Sends the invocation of the faulty phase to the victim, and runs all others in this process. */

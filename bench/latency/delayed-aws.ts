@@ -96,7 +96,7 @@ export class DelayedAws {
 
   /** A plain message is its own key. A wake-up message has none, and belongs to no stage. */
   #endStage(stage: Stage, body = ''): void {
-    const key = body.startsWith('{') ? JSON.parse(body).jobkey : body;
+    const key = body.startsWith('{') ? JSON.parse(body).key : body;
     if (key !== undefined) this.timeline.end(stage, key);
   }
 }

@@ -9,15 +9,15 @@ const outcomes = snapshotProjection({
   name: 'outcomes',
   table,
   change(event) {
-    const { id, key: jobKey, groupId } = event.job;
+    const { id, key: exportKey, groupId } = event.job;
     const key = { pk: `export#${id}`, sk: 'outcome' };
     switch (event.type) {
       case 'export.succeeded': {
-        const fields = { jobKey, groupId, rows: event.data.rows, file: event.file?.key };
+        const fields = { exportKey, groupId, rows: event.data.rows, file: event.file?.key };
         return { kind: 'put', key, fields };
       }
       case 'export.failed':
-        return { kind: 'put', key, fields: { jobKey, groupId, code: event.data.code } };
+        return { kind: 'put', key, fields: { exportKey, groupId, code: event.data.code } };
       case 'export.cancelled':
         return { kind: 'remove', key };
     }

@@ -13,7 +13,7 @@ import { exportJob } from './job.ts';
 
 /** Such an id needs no escaping in a URL, and fits into an SQS group id with the caller's prefix. */
 const id = v.pipe(v.string(), v.regex(/^[\w-]{1,80}$/, 'use 1 to 80 letters, digits, "_" or "-"'));
-const submission = v.strictObject({ jobKey: id, groupId: v.optional(id), input: exportInput });
+const submission = v.strictObject({ key: id, groupId: v.optional(id), input: exportInput });
 
 /** The failures that callers may see. Any other error is logged and becomes a 500. */
 const statusByCode: Readonly<Record<string, number>> = {
@@ -59,10 +59,10 @@ async function submit(jobs: JobClient, event: ApiEvent) {
   const prefix = getCallerPrefix(event);
   const body = v.safeParse(v.pipe(v.string(), v.parseJson(), submission), event.body);
   if (!body.success) throw permanent('input-invalid', v.summarize(body.issues));
-  const { jobKey, groupId = jobKey, input } = body.output;
-  const request = { key: prefix + jobKey, input: { ...input, groupId: prefix + groupId } };
+  const { key, groupId = key, input } = body.output;
+  const request = { key: prefix + key, input: { ...input, groupId: prefix + groupId } };
   const job = await jobs.submit(exportJob, request);
-  return respond(job.created ? 202 : 200, describeJob(job), { location: `/exports/${jobKey}` });
+  return respond(job.created ? 202 : 200, describeJob(job), { location: `/exports/${key}` });
 }
 
 async function getStatus(jobs: JobClient, event: ApiEvent) {

@@ -37,11 +37,11 @@ export const jobsList = defineCommand({
   },
   notes: `It reads an index until it has found enough jobs.
 At --limit it has the newest jobs, except with the status queued, running or waiting.`,
-  async run(shell, options, [kind = '']) {
+  async run(shell, options, [name = '']) {
     const filter = parseJobFilter(options);
     const limit = parseInteger('--limit', options.limit);
     const deployment = await connect(shell, options);
-    const jobs = await findJobs(deployment, kind, filter, limit);
+    const jobs = await findJobs(deployment, name, filter, limit);
     deployment.printList(jobs.map(toJson), formatJobs(jobs, deployment.backend.clock.now()));
     return 'succeeded';
   },
@@ -66,7 +66,7 @@ export function parseJobFilter(options: OptionValues<typeof jobFilterOptions>): 
   };
 }
 
-/** Finds up to `limit` jobs of a kind, sorted by their last change. */
+/** Finds up to `limit` jobs with this name, sorted by their last change. */
 export async function findJobs(
   deployment: Deployment,
   name: string,
@@ -100,8 +100,8 @@ async function findGroupName(ports: Pick<Backend, 'store' | 'clock'>, name: stri
 function toJson(job: JobRow) {
   return {
     id: job.id,
-    kind: job.kind,
-    jobKey: job.jobKey,
+    name: job.name,
+    key: job.key,
     groupId: job.groupId,
     status: job.status,
     generation: job.generation,
@@ -128,7 +128,7 @@ export function formatJobs(jobs: readonly JobRow[], now: Instant): readonly stri
       'last change': `${formatAge(elapsed(job.changedAt, now))} ago`,
       gen: job.generation,
       group: job.group && job.groupId,
-      key: job.jobKey,
+      key: job.key,
       'what is happening': formatText(describeState(job, now).activity),
     })),
   );

@@ -27,7 +27,7 @@ const retryOptions = {
     default: false,
     help: 'take one running job from its worker, and run it again',
   },
-  kind: {
+  name: {
     type: 'string',
     value: 'NAME',
     help: 'retry the jobs with this name that pass the filters',
@@ -47,18 +47,18 @@ type RetryOptions = OptionValues<typeof retryOptions>;
 export const jobsRetry = defineCommand({
   arguments: {
     usage: '[ID | NAME KEY]',
-    help: "one job's id, or its name and its key. For many jobs, pass --kind instead",
+    help: "one job's id, or its name and its key. For many jobs, pass --name instead",
     min: 0,
     max: 2,
   },
   options: retryOptions,
   notes: `A job that waits for its next attempt or its startAt goes on at once. Any other wait goes on.
-With --kind, it finds up to --limit jobs as "jobs list" does, and retries them oldest first.
+With --name, it finds up to --limit jobs as "jobs list" does, and retries them oldest first.
 With --input, the job keeps its group, its saved steps and its idempotency key.`,
   async run(shell, options, args) {
-    const { input, reason, force, kind } = options;
+    const { input, reason, force, name } = options;
     checkCombination(options, args);
-    if (kind !== undefined) return retryMany(shell, kind, options);
+    if (name !== undefined) return retryMany(shell, name, options);
     const job = { id: parseJobArguments(args) };
     const dryRun = options['dry-run'];
     if (input === undefined)
@@ -77,22 +77,22 @@ With --input, the job keeps its group, its saved steps and its idempotency key.`
 });
 
 function checkCombination(options: RetryOptions, args: readonly string[]): void {
-  const { input, force, kind } = options;
-  const hasFilter = Object.keys(jobFilterOptions).some((name) => name in options);
+  const { input, force, name } = options;
+  const hasFilter = Object.keys(jobFilterOptions).some((option) => option in options);
   const hasJob = args.length > 0;
-  if (hasJob ? hasFilter || kind !== undefined : kind === undefined)
-    throw usageError('pass either one job, or --kind NAME with any filters');
-  if (kind !== undefined && input !== undefined)
+  if (hasJob ? hasFilter || name !== undefined : name === undefined)
+    throw usageError('pass either one job, or --name NAME with any filters');
+  if (name !== undefined && input !== undefined)
     throw usageError("--input corrects one job, so it can't be combined with filters");
-  if (force && (kind ?? input) !== undefined)
+  if (force && (name ?? input) !== undefined)
     throw usageError(
-      "--force is for one running job, so it can't be combined with --kind or --input",
+      "--force is for one running job, so it can't be combined with --name or --input",
     );
 }
 
 async function retryMany(
   shell: Shell,
-  kind: string,
+  name: string,
   options: RetryOptions,
 ): Promise<CommandResult> {
   const { status = 'failed' } = options;
@@ -107,7 +107,7 @@ async function retryMany(
   // Jobs that a retry can't change are left out, because they would use up `--limit` in every run.
   const matches = (job: JobRow, now: Instant) =>
     canChange('retry', job) && filter.matches(job, now);
-  const jobs = await findJobs(deployment, kind, { ...filter, matches }, limit);
+  const jobs = await findJobs(deployment, name, { ...filter, matches }, limit);
 
   const counts = { done: 0, unchanged: 0, stale: 0, refused: 0 };
   const formatProgress = () => `${formatNumber(counts.done)} of ${formatCount(jobs.length, 'job')}`;

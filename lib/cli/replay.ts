@@ -17,7 +17,7 @@ export const replay = defineCommand({
       help: 'only events since this time, such as 2026-12-01T13:00:00Z',
     },
     until: { type: 'string', value: 'TIME', help: 'only events before this time' },
-    kind: { type: 'string', value: 'NAME', help: 'only events of jobs with this name' },
+    name: { type: 'string', value: 'NAME', help: 'only events of jobs with this name' },
     for: {
       type: 'string',
       value: 'A,B',
@@ -36,7 +36,7 @@ export const replay = defineCommand({
 Without a job, it scans the entire jobs table.
 The exit code is 1 if a target didn't accept all events, or if a row is malformed or from a newer deployment.`,
   async run(shell, options, args) {
-    const { group, kind, since, until, 'dry-run': dryRun } = options;
+    const { group, name, since, until, 'dry-run': dryRun } = options;
     const consumers = options.for?.split(',');
     if (options.as !== undefined && consumers === undefined)
       throw usageError('--as needs --for, with the consumers that process the events again');
@@ -46,7 +46,7 @@ The exit code is 1 if a target didn't accept all events, or if a row is malforme
     if (consumers !== undefined) checkConsumers(deployment, consumers);
     const report = await replayEvents(
       withReadProgress(deployment),
-      { job, group, kind, since, until },
+      { job, group, name, since, until },
       { for: consumers, as: options.as, rate, dryRun },
     );
     deployment.printResult({ ...report, dryRun }, formatReport(report, dryRun));

@@ -51,8 +51,8 @@ function describeMessage(message: StoredMessage, now: Instant) {
 
 /** Returns the job key of a command or an event, or else the `id` in a body. */
 function findLabel(body: string): string | undefined {
-  const { jobkey, id } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
-  const label = jobkey ?? id;
+  const { key, id } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
+  const label = key ?? id;
   return typeof label === 'string' ? label : undefined;
 }
 

@@ -43,7 +43,7 @@ export interface Envelope {
   readonly generation: number;
   readonly incarnation: string;
   readonly groupid: string;
-  readonly jobkey: string;
+  readonly key: string;
   readonly traceparent?: string;
   readonly tracestate?: string;
   readonly replay?: true;
@@ -62,10 +62,10 @@ export interface Envelope {
 export interface EventSubject {
   readonly id: string;
   /** The job's name. */
-  readonly kind: string;
+  readonly name: string;
   readonly incarnation: string;
   readonly groupId: string;
-  readonly jobKey: string;
+  readonly key: string;
   readonly result?:
     | {
         readonly key: string;
@@ -78,11 +78,11 @@ export interface EventSubject {
 
 /** Creates the envelope of a stored event. Only the event `succeeded` describes the job's result. */
 export function createEnvelope(job: EventSubject, event: StoredEvent): Envelope {
-  const result = event.type === `${job.kind}.succeeded` ? job.result : undefined;
+  const result = event.type === `${job.name}.succeeded` ? job.result : undefined;
   return {
     specversion: '1.0',
     id: event.id,
-    source: `/lanekeeper/${job.kind}`,
+    source: `/lanekeeper/${job.name}`,
     type: event.type,
     subject: job.id,
     time: formatIsoTime(event.time),
@@ -92,7 +92,7 @@ export function createEnvelope(job: EventSubject, event: StoredEvent): Envelope 
     generation: event.generation,
     incarnation: job.incarnation,
     groupid: job.groupId,
-    jobkey: job.jobKey,
+    key: job.key,
     ...(event.trace !== undefined && { traceparent: event.trace }),
     ...(event.traceState !== undefined && { tracestate: event.traceState }),
     ...(result !== undefined && {
@@ -129,7 +129,7 @@ export function validateEnvelope(value: unknown): Envelope {
   };
   check(['specversion'], '"1.0"', (version) => version === '1.0');
   check(
-    ['id', 'type', 'source', 'subject', 'time', 'incarnation', 'groupid', 'jobkey'],
+    ['id', 'type', 'source', 'subject', 'time', 'incarnation', 'groupid', 'key'],
     'a non-empty string',
     (text) => typeof text === 'string' && text !== '',
   );

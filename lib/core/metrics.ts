@@ -22,7 +22,7 @@ export const symptoms = {
   FunctionsFail: ['function-errors', 'function-throttled', 'function-near-timeout'],
   WritesAreRefused: ['write-refused'],
   JobsNeedAttention: [
-    'group-held',
+    'group-blocked',
     'jobs-overdue',
     'job-stuck',
     'line-repaired',

@@ -104,8 +104,8 @@ export interface TelemetryEvents {
   'job-stuck': JobFields;
   /** A group, a limit or a parent waited for a job that was deleted or edited, and now goes on. Look for manual edits. */
   'line-repaired': { line: string; reason: string };
-  /** Failed jobs hold up their groups, because of `onFailure: 'hold'`. `job` is one of them. Retry or cancel it. */
-  'group-held': { job: JobId };
+  /** Failed jobs hold up their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. */
+  'group-blocked': { job: JobId };
   /** The timer found ended jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
   'relay-missed': { count: number };
 
@@ -221,7 +221,7 @@ export const metricNames = [
   'jobs-overdue',
   'job-stuck',
   'line-repaired',
-  'group-held',
+  'group-blocked',
   'relay-missed',
   'outbox-held',
   'outbox-relay-failed',

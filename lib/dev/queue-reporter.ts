@@ -138,10 +138,10 @@ export class QueueReporter {
 
 /** Telemetry has only a job's id, but its command has the key that a developer knows. */
 function describeRecord({ messageId, body }: SQSRecord): Omit<RunningMessage, 'isInterrupted'> {
-  const { type, subject: job, jobkey } = Object(tryParseJson(body));
-  if (typeof jobkey !== 'string' || typeof type !== 'string' || !type.endsWith('.run'))
+  const { type, subject: job, key } = Object(tryParseJson(body));
+  if (typeof key !== 'string' || typeof type !== 'string' || !type.endsWith('.run'))
     return { messageId, subject: `message ${messageId}` };
-  return { messageId, job, subject: `job ${type.split('.')[0]} ${JSON.stringify(jobkey)}` };
+  return { messageId, job, subject: `job ${type.split('.')[0]} ${JSON.stringify(key)}` };
 }
 
 /** A developer sees the error as Node.js prints it, since their own terminal needs no redaction. */

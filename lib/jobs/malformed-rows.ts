@@ -162,10 +162,10 @@ const isOneOf = (values: readonly unknown[]) => (value: unknown) => values.inclu
 
 const identityFields = {
   id: isId,
-  kind: isId,
+  name: isId,
   incarnation: isId,
   groupId: isText,
-  jobKey: isString,
+  key: isString,
 } as const;
 
 const eventFields = {

@@ -76,7 +76,7 @@ function unpackEvent(job: JobRow, event: PackedEvent): StoredEvent {
     ...(json !== undefined && { data: tryParseJson(json) }),
     id: createEventId(job, seq),
     sequence: seq,
-    type: `${job.kind}.${name}`,
+    type: `${job.name}.${name}`,
     version: ver,
     generation: gen,
   };

@@ -321,7 +321,7 @@ export function readJobs({ store }: LocalParts): readonly JobRow[] {
 /** A job is pending until it has ended, was followed up and, if it may have orphans, was swept once. A wait interrupts that. */
 function isPending(job: JobRow, now: number): boolean {
   const [partition] = String(job.dueKey).split('#');
-  if (partition === 'blocked' || partition === 'held') return false;
+  if (partition === 'behind' || partition === 'blocked') return false;
   if (partition === 'wake')
     return job.reason === 'retry' || job.reason === 'rate' || Number(job.wakeAt) <= now;
   if (partition === 'clean')
@@ -330,11 +330,11 @@ function isPending(job: JobRow, now: number): boolean {
 }
 
 function describePendingJob({ sendTargets }: LocalParts, job: JobRow): string {
-  const { id, kind, status, reason, generation, failure } = job;
+  const { id, name, status, reason, generation, failure } = job;
   if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the sweeper`;
   if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
-  if (!sendTargets.has(targets.commands(kind)))
-    return `job ${id}: no worker for "${kind}". Add it to the jobs of startLocal`;
+  if (!sendTargets.has(targets.commands(name)))
+    return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;
   const lastFailure = failure ? `, last failed with ${failure.code}: ${failure.message}` : '';
   return `job ${id}: ${status}${reason ? ` (${reason})` : ''}, generation ${generation}${lastFailure}`;
 }

@@ -31,7 +31,7 @@ export interface TargetBacklog {
 export interface UnpublishedEvent {
   readonly event: string;
   readonly job: JobId;
-  readonly jobKey: string;
+  readonly key: string;
   readonly type: string;
   readonly target: string;
   readonly time: Instant;
@@ -89,10 +89,10 @@ export async function readBacklog(
     // While a job has `needsRelay`, nobody has tried to publish its event yet.
     const event = job && !job.needsRelay && findUnpublished(job);
     if (!event) return [];
-    const { id, jobKey, dueAt: nextTry, publishError: error } = job;
+    const { id, key, dueAt: nextTry, publishError: error } = job;
     const { type, time } = event;
     const target = getEventTarget(job);
-    return { event: event.id, job: id, jobKey, type, target, time, nextTry, error };
+    return { event: event.id, job: id, key, type, target, time, nextTry, error };
   });
   return { kind, value: events.sort((a, b) => a.time - b.time) };
 }

@@ -58,7 +58,7 @@ async function readJobParts(
   if (catalog.jobs.length === 0) return { findings: [], groups: found([]), jobs: [], limits: [] };
   const [names, held, unchecked] = await Promise.all([
     Promise.all(catalog.jobs.map(({ name }) => readIndexes(store, name))),
-    readDue(store, 'held'),
+    readDue(store, 'blocked'),
     readDue(store, 'check'),
   ]);
   const blocked = joinSections(names.map((each) => each.blocked));
@@ -85,7 +85,7 @@ async function readIndexes(store: Store, name: string): Promise<NameIndexes> {
   const [active, waking, blocked, failed] = await Promise.all([
     readDue(store, `run#${name}`),
     readDue(store, `wake#${name}`),
-    readDue(store, `blocked#${name}`),
+    readDue(store, `behind#${name}`),
     readFailed(store, name),
   ]);
   return { name, active, waking, blocked, failed };

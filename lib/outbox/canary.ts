@@ -97,7 +97,7 @@ async function recordArrival(
 ): Promise<Outcome> {
   const { backend } = policy;
   const now = backend.clock.now();
-  const sentAt = parseIsoTime(event.jobkey) ?? now;
+  const sentAt = parseIsoTime(event.key) ?? now;
   const key = jobRowKey(event.subject as JobId);
   const deleteJob: Write = { kind: 'delete', table: tables.jobs, key, when: [] };
   try {

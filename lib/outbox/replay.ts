@@ -20,7 +20,7 @@ export interface ReplayFilter {
   /** The id of one message group. @default all groups */
   readonly group?: string | undefined;
   /** The name of the job's definition. @default all definitions */
-  readonly kind?: string | undefined;
+  readonly name?: string | undefined;
   /** Events committed at or after this time, in ISO 8601 with a time zone. @default no lower limit */
   readonly since?: string | undefined;
   /** Events committed before this time. @default no upper limit */
@@ -101,7 +101,7 @@ export async function replayEvents(
   checkSettingNames('the filter of replayEvents', filter, {
     job: true,
     group: true,
-    kind: true,
+    name: true,
     since: true,
     until: true,
   });
@@ -218,8 +218,8 @@ async function* selectRows(store: Store, jobId: JobId | undefined): AsyncGenerat
   yield row;
 }
 
-function matchesFilter(job: JobRow, { kind, group }: ReplayFilter): boolean {
-  return (kind ?? job.kind) === job.kind && (group ?? job.groupId) === job.groupId;
+function matchesFilter(job: JobRow, { name, group }: ReplayFilter): boolean {
+  return (name ?? job.name) === job.name && (group ?? job.groupId) === job.groupId;
 }
 
 function listEvents({ id: jobId, groupId, events, published }: JobRow): readonly EventReference[] {

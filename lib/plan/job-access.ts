@@ -16,7 +16,7 @@ type Jobs = readonly JobDescription[];
 /** Matches the 32 hex digits in which the id of a job, and the key of a group or a limit, end. */
 const anyHash = '?'.repeat(32);
 
-/** Matches the ids of one kind of job. `copy-*` would also match the jobs of `copy-all`. */
+/** Matches the ids of the jobs with one name. `copy-*` would also match the jobs of `copy-all`. */
 export const getJobIdPattern = (jobName: string): string => `${jobName}-${anyHash}`;
 
 export const jobRows: readonly string[] = ['job#*'];
@@ -85,7 +85,7 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
 }
 
 /**
- * Allows `jobs.list`. It also reads the partitions `check` of the index `due`, which all kinds of jobs share. That
+ * Allows `jobs.list`. It also reads the partitions `check` of the index `due`, which all jobs share. That
  * reveals little, because an entry there has hardly more than a job's id.
  */
 function allowListing(jobs: Jobs): Statement {
@@ -103,7 +103,7 @@ export interface WorkerReach {
 }
 
 /**
- * A worker passes the turn of its group to the next job, which may be of another kind. That job then joins the line of
+ * A worker passes the turn of its group to the next job, which may have another name. That job then joins the line of
  * its own limit, where a free slot may go to a third kind. There it ends, since a job with a slot needs no other line.
  */
 export function findWorkerReach(ownJobs: Jobs, usedJobs: Jobs, allJobs: Jobs): WorkerReach {
@@ -180,6 +180,6 @@ function checkPolicySize(rows: readonly string[], owner: string, jobs: Jobs): vo
   const { length } = JSON.stringify(rows);
   if (length <= maxKeysLength) return;
   throw settingFailure(
-    `${owner} uses ${jobs.length} kinds of jobs, whose keys take ${length} characters, but its policy has room for ${maxKeysLength}. List fewer jobs, split its sharedQueue, or share its group or limit with fewer kinds`,
+    `${owner} uses ${jobs.length} kinds of jobs, whose keys take ${length} characters, but its policy has room for ${maxKeysLength}. List fewer jobs, split its sharedQueue, or share its group or limit with fewer jobs`,
   );
 }

@@ -33,7 +33,7 @@ export interface Backend {
 /** The settings that apply to existing jobs as soon as they are deployed, by the name of each deployed job. */
 export type DeployedJobs = Readonly<Record<string, DeployedJob>>;
 
-/** The settings of a kind of job that apply to its existing jobs as soon as they are deployed. */
+/** The settings of a job's definition that apply to its existing jobs as soon as they are deployed. */
 export interface DeployedJob {
   /** @default jobs are kept forever */
   readonly retention?: Duration | undefined;

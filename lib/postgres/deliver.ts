@@ -93,8 +93,8 @@ async function submitRow(
   row: OutboxRow,
 ): Promise<SendResult> {
   const request: CheckedRequest = JSON.parse(row.body);
-  if (!Object.hasOwn(engine.deployed, request.kind)) {
-    const reason = `job "${request.kind}" is not deployed. Add it to the jobs of the config`;
+  if (!Object.hasOwn(engine.deployed, request.name)) {
+    const reason = `job "${request.name}" is not deployed. Add it to the jobs of the config`;
     return { kind: 'refused', reason };
   }
   const draft = await createDraft(backend, request, { trace: readTrace(row), scope: engine.scope });

@@ -23,7 +23,7 @@ export interface OutboxRow {
 
 type NewRow = Pick<OutboxRow, 'target' | 'group' | 'body'>;
 
-/** All submissions have one target, so that kinds of jobs that share a group keep their order. */
+/** All submissions have one target, so that different jobs that share a group keep their order. */
 export const jobsTarget = 'jobs';
 
 /** Carries the row's id, which stays the same when the relay sends a row again. */

@@ -145,7 +145,7 @@ function checkEntry(row: Row | undefined): readonly Write[] {
 }
 
 type JobInput = Readonly<
-  Partial<Record<'id' | 'jobKey' | 'input' | 'inputKey' | 'originalInputHash', unknown>>
+  Partial<Record<'id' | 'key' | 'input' | 'inputKey' | 'originalInputHash', unknown>>
 >;
 
 /** Compares two jobs with the same key. @throws Failure `job-key-conflict` if their inputs differ */
@@ -156,7 +156,7 @@ export function requireSameJob(existing: JobInput, submitted: JobInput): void {
   if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;
   throw permanent(
     'job-key-conflict',
-    `job key ${JSON.stringify(submitted.jobKey)} was already used with a different input. Use a new key for a different job`,
+    `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key for a different job`,
     { facts: { job: String(submitted.id) } },
   );
 }

@@ -62,7 +62,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'jobs-overdue': { level: 'error', unit: 'Count' },
   'job-stuck': { level: 'error', unit: 'Count', dimension: 'job' },
   'line-repaired': { level: 'error', unit: 'Count' },
-  'group-held': { level: 'error', unit: 'Count', dimension: 'job' },
+  'group-blocked': { level: 'error', unit: 'Count', dimension: 'job' },
   'relay-missed': { level: 'warn', unit: 'Count', value: 'count' },
   'events-published': { level: 'debug', unit: 'Count', value: 'count' },
   'publish-delayed': { level: 'warn', unit: 'Count', dimension: 'target' },

@@ -23,7 +23,7 @@ export function isTimeForAudit(now: Instant): boolean {
 }
 
 /** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken. */
-export async function auditBlockedJobs(run: FollowUpRun): Promise<void> {
+export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   try {
     const ids = await findBlockedJobs(run);
     // If there are too many for one run, each run checks others.
@@ -41,7 +41,7 @@ export async function auditBlockedJobs(run: FollowUpRun): Promise<void> {
 /** Returns the first blocked job of each line, and the blocked jobs that are in no line, which are parents. */
 async function findBlockedJobs(run: FollowUpRun): Promise<readonly JobId[]> {
   const endAt = subtractDuration(run.clock.now(), durations.auditInterval);
-  const dueKeys = Object.keys(run.deployed).flatMap((kind) => listDueKeys(`blocked#${kind}`));
+  const dueKeys = Object.keys(run.deployed).flatMap((name) => listDueKeys(`behind#${name}`));
   const firstJobs = new Map<string, { readonly id: JobId; readonly position: string }>();
   function keepIfFirst(indexRow: Row): void {
     const id = parseJobId(indexRow);
@@ -66,16 +66,16 @@ async function auditJob(run: FollowUpRun, id: JobId): Promise<void> {
 }
 
 /** Reports one failed job that holds up its group, if there is any. */
-export async function reportHeldGroups(run: FollowUpRun): Promise<void> {
+export async function reportBlockedGroups(run: FollowUpRun): Promise<void> {
   const { store, clock, observe } = run;
   try {
-    for (const pk of listDueKeys('held'))
+    for (const pk of listDueKeys('blocked'))
       for await (const indexRow of store.query(tables.jobs, {
         index: dueIndex.index,
         pk,
         limit: 1,
       }))
-        return observe({ kind: 'group-held', at: clock.now(), job: parseJobId(indexRow) });
+        return observe({ kind: 'group-blocked', at: clock.now(), job: parseJobId(indexRow) });
   } catch (error) {
     reportFailure(run, `index ${dueIndex.index}, held`, error);
   }

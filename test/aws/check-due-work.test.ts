@@ -20,7 +20,7 @@ describe('the doctor’s check of work that is due', () => {
     ['check#0', 6, 'error', 'timer-behind', 'Check that its rule is enabled'],
     ['wake#count#7', 6, 'error', 'timer-behind', 'Check that its rule is enabled'],
     ['send#3', -5, 'error', 'events-unpublished', 'Run "lanekeeper outbox backlog"'],
-    ['held#5', 1, 'warning', 'group-held', 'Run "lanekeeper jobs show count-0"'],
+    ['blocked#5', 1, 'warning', 'group-blocked', 'Run "lanekeeper jobs show count-0"'],
     ['clean#1', 25 * 60, 'error', 'sweeper-behind', 'which was due 25 h ago'],
   ])('reports a job in %s that was due %i minutes ago', async (key, age, level, code, advice) => {
     const settings = await createDueJobs([key, age]);
@@ -36,7 +36,7 @@ describe('the doctor’s check of work that is due', () => {
       ['wake#count#0', 1],
       ['clean#0', 23 * 60],
       ['run#count#0', 600],
-      ['blocked#count#0', 600],
+      ['behind#count#0', 600],
     );
 
     expect((await runDoctor({ ...settings, checkJobs: true })).findings).toEqual([]);

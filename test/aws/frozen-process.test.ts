@@ -103,8 +103,8 @@ describe('a real process that is frozen beyond its deadline', () => {
     return createSqsEvent(await readCommandRecord(resources.backend, result));
   }
 
-  async function readRowAndResult(jobKey: string) {
-    const job = await createJobs(resources.backend).get(successorJob, jobKey);
+  async function readRowAndResult(exportKey: string) {
+    const job = await createJobs(resources.backend).get(successorJob, exportKey);
     const row = unpackRow(
       await resources.backend.store.read('jobs', { pk: `job#${job?.id}`, sk: 'job' }),
     );

@@ -95,9 +95,7 @@ describe('groups in real processes, without a relay', { timeout: 600_000 }, () =
 
     for (const account of accounts)
       expect(
-        events
-          .filter(({ groupid }) => groupid === account)
-          .map(({ jobkey, type }) => [jobkey, type]),
+        events.filter(({ groupid }) => groupid === account).map(({ key, type }) => [key, type]),
       ).toEqual(
         requests
           .filter((request) => request.account === account)

@@ -69,13 +69,13 @@ function getFailureCode(error: unknown): string {
 /** Performs actions on one job. All drivers have the same clock and random seed, so only their stores differ. */
 class JobDriver {
   readonly #backend: Backend & Pick<ReturnType<typeof createTestBackend>, 'clock'>;
-  readonly #jobKey: string;
+  readonly #key: string;
   readonly #claimedJobs: (RunningJob | undefined)[] = [];
 
-  constructor(jobKey: string, store?: Backend['store']) {
+  constructor(key: string, store?: Backend['store']) {
     const backend = createTestBackend();
     this.#backend = store === undefined ? backend : { ...backend, store };
-    this.#jobKey = jobKey;
+    this.#key = key;
   }
 
   readRow() {
@@ -86,9 +86,7 @@ class JobDriver {
     const jobs = createJobs(this.#backend);
     switch (action.kind) {
       case 'submit':
-        return jobs
-          .submit(count, { key: this.#jobKey, input: { n: action.n } })
-          .catch(getFailureCode);
+        return jobs.submit(count, { key: this.#key, input: { n: action.n } }).catch(getFailureCode);
       case 'claim':
         return this.#claim(action.worker);
       case 'progress':
@@ -109,7 +107,7 @@ class JobDriver {
   }
 
   get #id() {
-    return createJobId(count.name, this.#jobKey);
+    return createJobId(count.name, this.#key);
   }
 
   async #claim(worker: number) {
@@ -162,11 +160,11 @@ class JobDriver {
       case 'forced-retry':
       case 'retry':
         return jobs
-          .retry(count, this.#jobKey, { reason, force: command !== 'retry' })
+          .retry(count, this.#key, { reason, force: command !== 'retry' })
           .catch(getFailureCode);
       default:
         return jobs
-          .cancel(count, this.#jobKey, { reason, force: command === 'force' })
+          .cancel(count, this.#key, { reason, force: command === 'force' })
           .catch(getFailureCode);
     }
   }

@@ -20,9 +20,9 @@ const countJob = defineJob({
   },
 });
 
-async function submit(backend: Backend, jobKey: string) {
+async function submit(backend: Backend, key: string) {
   const jobs = createJobs(stopClock(backend));
-  return jobs.submit(countJob, { key: jobKey, input: { n: 1 } });
+  return jobs.submit(countJob, { key, input: { n: 1 } });
 }
 
 describe('a job on AWS', () => {

@@ -48,8 +48,8 @@ describe('a job that uploads its result', () => {
         return attempt.complete({ file: await attempt.writeFile('file', source, { contentType }) });
       },
     });
-    const jobKey = `${performance.now()}`;
-    const submission = await createJobs(resources.backend).submit(job, { key: jobKey, input: {} });
+    const key = `${performance.now()}`;
+    const submission = await createJobs(resources.backend).submit(job, { key, input: {} });
     await createHandler(job, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, submission)),
       context,

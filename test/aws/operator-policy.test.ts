@@ -14,7 +14,7 @@ const fail = () => Promise.reject(permanent('bad', 'it is bad'));
 const payout = defineJob({
   name: 'payout',
   input: z.string(),
-  group: { key: () => 'ada', onFailure: 'hold' },
+  group: { key: () => 'ada', onFailure: 'block' },
   limit: { concurrency: 1 },
   schedules: { nightly: { cron: '0 0 * * *', input: '' } },
   run: fail,

@@ -34,7 +34,7 @@ describe('the Lambda handlers of the sample on AWS', () => {
 
   it('run a submitted export and redirect to its file', async () => {
     const input = { dataset: 'cars.json', columns: ['Name', 'Horsepower'] };
-    const submitted = await call({ method: 'POST', body: { jobKey: 'cars-1', input } });
+    const submitted = await call({ method: 'POST', body: { key: 'cars-1', input } });
     const self = String(submitted.headers['location']);
     const early = await call({ path: `${self}/result` });
 
@@ -58,12 +58,12 @@ describe('the Lambda handlers of the sample on AWS', () => {
 
   it('respond to repeated, conflicting, cancelled and unknown exports as they do locally', async () => {
     const input = { dataset: 'cars.json' };
-    await call({ method: 'POST', body: { jobKey: 'a', input } });
+    await call({ method: 'POST', body: { key: 'a', input } });
 
-    const again = await call({ method: 'POST', body: { jobKey: 'a', input } });
+    const again = await call({ method: 'POST', body: { key: 'a', input } });
     const conflict = await call({
       method: 'POST',
-      body: { jobKey: 'a', input: { dataset: 'x' } },
+      body: { key: 'a', input: { dataset: 'x' } },
     });
     const cancelled = await call({ method: 'DELETE', path: '/exports/a' });
     const gone = await call({ path: '/exports/a/result' });

@@ -18,7 +18,7 @@ const input = v.object({ seller: v.string(), plan: v.picklist(plans), note: v.st
 
 export type Input = v.InferOutput<typeof input>;
 
-const group = { name: 'seller', key: ({ seller }: Input) => seller, onFailure: 'hold' } as const;
+const group = { name: 'seller', key: ({ seller }: Input) => seller, onFailure: 'block' } as const;
 
 /** @param sleep - stands for slow work, which on a manual clock must be a sleep on that clock */
 export function definePayouts(sleep: (duration: Duration, signal: AbortSignal) => Promise<void>) {

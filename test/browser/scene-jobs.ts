@@ -14,7 +14,7 @@ const Transfer = z.object({ sellerId: z.string(), cents: z.number(), iban: z.str
 const seller = {
   name: 'seller',
   key: ({ sellerId }: { sellerId: string }) => sellerId,
-  onFailure: 'hold',
+  onFailure: 'block',
 } as const;
 
 /** Defines a marketplace that pays its sellers. `work` lets time pass, as a call to another system would. */

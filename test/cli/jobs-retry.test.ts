@@ -41,7 +41,7 @@ describe('lanekeeper jobs retry with filters', () => {
       'asked',
     );
 
-    const { code, stdout, stderr } = await retry('--kind count --json');
+    const { code, stdout, stderr } = await retry('--name count --json');
 
     expect(parseJsonLines(stdout)).toMatchObject([old, recent].map((id) => ({ id, kind: 'done' })));
     expect(stderr).toBe('retried 2 of 2 jobs\n');
@@ -53,13 +53,13 @@ describe('lanekeeper jobs retry with filters', () => {
     await update(recent, { failure: { code: 'worse', message: 'no' } });
     const effect = 'It runs again with the same input, and its failures count from zero.';
 
-    expect((await retry('--kind count --code worse --dry-run')).stdout).toBe(
+    expect((await retry('--name count --code worse --dry-run')).stdout).toBe(
       `${recent} (dry run): ${effect}\n`,
     );
-    expect((await retry('--kind count --older-than 1h --dry-run')).stdout).toBe(
+    expect((await retry('--name count --older-than 1h --dry-run')).stdout).toBe(
       `${old} (dry run): ${effect}\n`,
     );
-    expect(await retry('--kind sum')).toMatchObject({ code: 0, stdout: '' });
+    expect(await retry('--name sum')).toMatchObject({ code: 0, stdout: '' });
     expect(await readStatuses()).toEqual(['failed', 'failed']);
   });
 
@@ -69,7 +69,7 @@ describe('lanekeeper jobs retry with filters', () => {
     const startAt = new Date(backend.clock.now() + 3_600_000);
     await createJobs(backend).submit(testJob, { key: 'later', input: { n: 1 }, startAt });
 
-    const { stdout } = await retry('--kind count --status waiting --json');
+    const { stdout } = await retry('--name count --status waiting --json');
 
     expect(parseJsonLines(stdout)).toEqual([{ id, kind: 'done', message: 'Its delay is over.' }]);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued' });
@@ -78,7 +78,7 @@ describe('lanekeeper jobs retry with filters', () => {
   it('stops at the limit, and says so', async () => {
     const { retry, readStatuses } = await setUp();
 
-    expect((await retry('--kind count --limit 1')).stderr).toContain('stopped at 1.');
+    expect((await retry('--name count --limit 1')).stderr).toContain('stopped at 1.');
     expect((await readStatuses()).toSorted()).toEqual(['failed', 'queued']);
   });
 
@@ -89,7 +89,7 @@ describe('lanekeeper jobs retry with filters', () => {
       events: [{ ...event, json: JSON.stringify('x'.repeat(sizeLimits.events)) }],
     });
 
-    const { code, stderr } = await retry('--kind count');
+    const { code, stderr } = await retry('--name count');
 
     expect(stderr).toContain(`events-full: job ${old}`);
     expect([code, await readStatuses()]).toEqual([1, ['failed', 'queued']]);

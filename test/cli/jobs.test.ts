@@ -233,7 +233,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const job = defineJob({
       name: 'hold',
       input: v.null(),
-      group: { key: () => 'ada', onFailure: 'hold' },
+      group: { key: () => 'ada', onFailure: 'block' },
       run: async () => {
         throw permanent('bad', 'bad input');
       },

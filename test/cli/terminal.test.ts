@@ -23,7 +23,7 @@ describe('control characters', () => {
     expect(list.stdout).toContain(`${visible}\\u000aforged`);
     expect(show.stdout).toContain(`${visible}\\u000aforged`);
     expect(json.stdout).toContain('\\u007f\\u009b\\u2028\\u202e\\u2066');
-    expect(JSON.parse(json.stdout).jobKey).toBe(key);
+    expect(JSON.parse(json.stdout).key).toBe(key);
   });
 
   it('are shown as text in an error, whose further lines are indented', async () => {

@@ -117,11 +117,11 @@ describe('a config is refused', () => {
     [
       'one group with different values of onFailure',
       {
-        jobs: ['hold', 'continue'].map((onFailure) =>
+        jobs: ['block', 'continue'].map((onFailure) =>
           job(onFailure, { group: { name: 'g', key: String, onFailure } }),
         ),
       },
-      `the group "g" has onFailure 'hold' in job "hold", but 'continue' in job "continue"`,
+      `the group "g" has onFailure 'block' in job "block", but 'continue' in job "continue"`,
     ],
     [
       'a queue among the jobs',

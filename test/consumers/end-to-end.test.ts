@@ -72,8 +72,8 @@ const names = Array.from({ length: 8 }, (_, i) => `job-${i}`);
 describe('consumers in a local environment', () => {
   it('process the events of all submitted jobs', async () => {
     await using local = await startEnvironment();
-    for (const [n, jobKey] of names.entries())
-      await local.jobs.submit(countJob, { key: jobKey, input: { n } });
+    for (const [n, key] of names.entries())
+      await local.jobs.submit(countJob, { key, input: { n } });
     expect((await local.runUntilIdle()).kind).toBe('idle');
 
     expect(local.row('read', { pk: 'total', sk: 'row' })).toMatchObject({ n: 28, jobs: 8 });
@@ -86,15 +86,15 @@ describe('consumers in a local environment', () => {
     async (seed) => {
       await using local = await startEnvironment(seed);
       injectFaults(local, seed);
-      for (const [n, jobKey] of names.entries())
-        await local.jobs.submit(countJob, { key: jobKey, input: { n } });
+      for (const [n, key] of names.entries())
+        await local.jobs.submit(countJob, { key, input: { n } });
       await local.clock.advance(minutes(1));
       expect((await local.runUntilIdle()).kind).toBe('idle');
 
       expect(local.row('read', { pk: 'total', sk: 'row' })).toMatchObject({ n: 28, jobs: 8 });
-      for (const [n, jobKey] of names.entries()) {
-        expect(local.row('read', { pk: jobKey, sk: 'row' })).toMatchObject({ n });
-        expect(local.row('mail', { pk: jobKey, sk: 'mail' })).toMatchObject({ sent: 1 });
+      for (const [n, key] of names.entries()) {
+        expect(local.row('read', { pk: key, sk: 'row' })).toMatchObject({ n });
+        expect(local.row('mail', { pk: key, sk: 'mail' })).toMatchObject({ sent: 1 });
       }
       const triggered = new Set(local.triggeredFaults().map(({ kind }) => kind));
       for (const kind of ['crash', 'deliverTwice', 'loseResponse'])

@@ -4,10 +4,10 @@ import { testTime } from '../support/job-rows.ts';
 
 const subject = {
   id: 'export-1',
-  kind: 'export',
+  name: 'export',
   incarnation: 'I',
   groupId: 'A',
-  jobKey: 'a',
+  key: 'a',
   result: { key: 'results/1', size: 3, checksum: 'c', contentType: 'text/csv' },
 };
 const event = {

@@ -46,12 +46,12 @@ async function waitForJobs(jobs: JobClient): Promise<void> {
   let open = requests;
   await vi.waitFor(
     async () => {
-      const isOpen = await mapInBatches(open, async ({ jobKey }) => {
-        const view = await jobs.get(exportJob, jobKey).catch(() => undefined);
+      const isOpen = await mapInBatches(open, async ({ key }) => {
+        const view = await jobs.get(exportJob, key).catch(() => undefined);
         return view === undefined || ['queued', 'running', 'waiting'].includes(view.status);
       });
       open = open.filter((_, i) => isOpen[i]);
-      expect(open.map(({ jobKey }) => jobKey)).toEqual([]);
+      expect(open.map(({ key }) => key)).toEqual([]);
     },
     { timeout: 1_200_000, interval: 2_000 },
   );
@@ -94,20 +94,20 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
     const jobs = createJobs(backend);
     const killer = killProcesses(names.bucket);
     const submitted: ApiResponse[] = [];
-    for (const [i, { jobKey, groupId, input }] of requests.entries())
+    for (const [i, { key, groupId, input }] of requests.entries())
       if (usesApi(i))
         submitted.push(
           await api({
             method: 'POST',
-            body: { jobKey: removePrefix(jobKey), groupId: removePrefix(groupId), input },
+            body: { key: removePrefix(key), groupId: removePrefix(groupId), input },
           }),
         );
-      else await jobs.submit(exportJob, { key: jobKey, input: { ...input, groupId } });
+      else await jobs.submit(exportJob, { key, input: { ...input, groupId } });
     responses = submitted;
     killed = await killer;
     await waitForJobs(jobs);
     const seen = await mapInBatches(requests, async (request) => {
-      const view = await jobs.get(exportJob, request.jobKey);
+      const view = await jobs.get(exportJob, request.key);
       const row = await backend.store.read('jobs', { pk: `job#${view?.id}`, sk: 'job' });
       return { request, row: unpackRow(row), view };
     });
@@ -137,9 +137,9 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
   });
 
   it('serves the status and the result of an export through the API', async () => {
-    const jobKey = 'export-0';
-    const status = await api({ path: `/exports/${jobKey}` });
-    const result = await api({ path: `/exports/${jobKey}/result` });
+    const key = 'export-0';
+    const status = await api({ path: `/exports/${key}` });
+    const result = await api({ path: `/exports/${key}/result` });
 
     expect([status.statusCode, JSON.parse(status.body ?? '{}').status]).toEqual([200, 'succeeded']);
     expect(result.statusCode).toBe(302);

@@ -16,7 +16,7 @@ const inputs: readonly ExportRequest['input'][] = [
 
 /** Three hundred exports in sixty groups. */
 export const requests: readonly ExportRequest[] = Array.from({ length: 300 }, (_, i) => ({
-  jobKey: `${callerPrefix}export-${i}`,
+  key: `${callerPrefix}export-${i}`,
   groupId: `${callerPrefix}group-${i % 60}`,
   input: inputs[i % inputs.length] ?? { dataset: 'cars.json' },
 }));

@@ -54,7 +54,7 @@ describe('a dev server in memory', () => {
     const { checks } = project.server.createSource('shop');
 
     const valid = checks?.checkRequest('approve', { key: 'a', input: { cents: 1 } });
-    await expect(valid).resolves.toMatchObject({ jobKey: 'a' });
+    await expect(valid).resolves.toMatchObject({ key: 'a' });
     const invalid = checks?.checkRequest('approve', { key: 'a', input: { cents: 'one' } });
     await expect(invalid).rejects.toMatchObject({
       code: 'input-invalid',

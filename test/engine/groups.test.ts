@@ -184,12 +184,12 @@ describe('the jobs of a group', () => {
   });
 
   it('are refused if two kinds disagree about what a failure does', async () => {
-    const { payout } = defineOrdered(undefined, { name: 'seller', onFailure: 'hold' });
+    const { payout } = defineOrdered(undefined, { name: 'seller', onFailure: 'block' });
     const group = { name: 'seller', key: byCustomer };
     const refund = defineJob({ name: 'refund', input: task, group, run: async () => {} });
 
     await expect(startLocal({ jobs: [payout, refund] })).rejects.toThrow(
-      `the group "seller" has onFailure 'hold' in job "payout", but 'continue' in job "refund". Give both the same settings, or different names`,
+      `the group "seller" has onFailure 'block' in job "payout", but 'continue' in job "refund". Give both the same settings, or different names`,
     );
   });
 });

@@ -29,8 +29,8 @@ const parent = defineJob({
 });
 
 /** Changes the row of a job as somebody would in the AWS console, or deletes it. */
-async function edit({ backend }: LocalEnvironment, job: Job, jobKey: string, set?: Fields) {
-  const row = { table: tables.jobs, key: jobRowKey(createJobId(job.name, jobKey)), when: [] };
+async function edit({ backend }: LocalEnvironment, job: Job, key: string, set?: Fields) {
+  const row = { table: tables.jobs, key: jobRowKey(createJobId(job.name, key)), when: [] };
   await backend.store.commit([set ? { ...row, kind: 'update', set } : { ...row, kind: 'delete' }]);
 }
 

@@ -36,13 +36,13 @@ describe('the jobs of a group', () => {
     ['retry', [0, 1, 2]],
     ['cancel', [1, 2]],
   ] as const)('wait behind a failure with hold until a %s', async (action, order) => {
-    const { payout, ended } = defineOrdered(failFirstAttemptOfFirst, { onFailure: 'hold' });
+    const { payout, ended } = defineOrdered(failFirstAttemptOfFirst, { onFailure: 'block' });
     await using local = await startLocal({ jobs: [payout] });
     await submitEach(local, payout, 'ada', range(3));
     await local.clock.advance(hours(3));
     expect(ended).toEqual([]);
     const failed = await local.jobs.get(payout, 'ada-0');
-    expect(local.telemetry('group-held')[0]).toMatchObject({ job: failed?.id });
+    expect(local.telemetry('group-blocked')[0]).toMatchObject({ job: failed?.id });
 
     expect(await local.jobs[action](payout, 'ada-0')).toMatchObject({
       status: action === 'retry' ? 'queued' : 'failed',

@@ -238,10 +238,10 @@ describe('a config that cannot be deployed', () => {
     [
       'has one group with different values of onFailure',
       withSettings(
-        "group: { name: 'seller', key: String, onFailure: 'hold' }",
+        "group: { name: 'seller', key: String, onFailure: 'block' }",
         "group: { name: 'seller', key: String, onFailure: 'continue' }",
       ),
-      /onFailure 'hold' in job "pay" in .*pay\.ts, but 'continue' in job "bill" in .*bill\.ts/,
+      /onFailure 'block' in job "pay" in .*pay\.ts, but 'continue' in job "bill" in .*bill\.ts/,
     ],
     [
       'has one table with different keys',

@@ -24,9 +24,9 @@ describe.each([
     await using local = await startLocal({ jobs: [fullPathJob], clockSkews: skews });
     local.faults.deliverTwice('commands-walk.fifo');
     const frozen = local.faults.freeze({ at: 'write', when: 'after' });
-    const jobKeys = ['a', 'b', 'c', 'd'];
-    for (const jobKey of jobKeys)
-      await local.jobs.submit(fullPathJob, { key: jobKey, input: createLargeInput(ending) });
+    const keys = ['a', 'b', 'c', 'd'];
+    for (const key of keys)
+      await local.jobs.submit(fullPathJob, { key, input: createLargeInput(ending) });
     await local.clock.advance(minutes(10));
     frozen.thaw();
 
@@ -34,9 +34,9 @@ describe.each([
 
     expect(idleResult).toEqual({ kind: 'idle' });
     const events = local.events(fullPathJob);
-    expect(events.map(({ type }) => type)).toEqual(jobKeys.map(() => finalEventTypes[ending]));
+    expect(events.map(({ type }) => type)).toEqual(keys.map(() => finalEventTypes[ending]));
     expect(events.map(({ sequence }) => sequence)).toEqual([1, 1, 1, 1]);
-    const results = await Promise.all(jobKeys.map((it) => getFile(local.jobs, fullPathJob, it)));
+    const results = await Promise.all(keys.map((it) => getFile(local.jobs, fullPathJob, it)));
     const promoted = results.flatMap((it) => it?.key ?? []);
     expect(promoted).toHaveLength(ending === 'fail' ? 0 : 4);
     expect(await listKeys(local.backend.bucket)).toEqual(promoted.sort());

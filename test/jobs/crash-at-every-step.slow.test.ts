@@ -13,19 +13,17 @@ import { getFile } from '../support/job-file.ts';
 async function runScenario(ending: PathEnding, fault: (local: LocalEnvironment) => void) {
   await using local = await startLocal({ jobs: [groupedFullPathJob] });
   fault(local);
-  const jobKeys = ['a', 'b', 'c'];
-  for (const jobKey of jobKeys)
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys)
     await local.jobs.submit(groupedFullPathJob, {
-      key: jobKey,
+      key,
       input: createLargeInput(ending),
     });
 
   const idleResult = await local.runUntilIdle();
-  const views = await Promise.all(
-    jobKeys.map((jobKey) => local.jobs.get(groupedFullPathJob, jobKey)),
-  );
+  const views = await Promise.all(keys.map((key) => local.jobs.get(groupedFullPathJob, key)));
   const results = await Promise.all(
-    jobKeys.map((jobKey) => getFile(local.jobs, groupedFullPathJob, jobKey)),
+    keys.map((key) => getFile(local.jobs, groupedFullPathJob, key)),
   );
   const kept = new Set(results.map((result) => result?.key));
   const orphans: string[] = [];

@@ -58,7 +58,7 @@ describe('erasing a job', () => {
       expect(JSON.stringify(backend.store.all(table))).not.toContain('person');
     expect(backend.job('two', 'a')).toMatchObject({
       id,
-      kind: 'two',
+      name: 'two',
       status,
       lastEvent,
       incarnation,

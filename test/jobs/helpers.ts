@@ -19,13 +19,13 @@ export function advanceClock({ clock }: TestBackend, duration: Duration): void {
 }
 
 /** Advances the clock to the end of a job's wait, and lets the timer queue the job. Returns how long that took. */
-export async function endWait(backend: TestBackend, kind: string, key: string): Promise<Duration> {
-  const { wakeAt } = backend.job(kind, key);
+export async function endWait(backend: TestBackend, name: string, key: string): Promise<Duration> {
+  const { wakeAt } = backend.job(name, key);
   if (wakeAt === undefined) throw new Error(`job ${key} waits for no time`);
   const delay = elapsed(backend.clock.now(), wakeAt as Instant);
   advanceClock(backend, delay);
   // The timer looks only at the kinds that are deployed.
-  backend.deployed[kind] ??= {};
+  backend.deployed[name] ??= {};
   await runTimer(backend);
   return delay;
 }

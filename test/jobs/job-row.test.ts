@@ -20,8 +20,8 @@ describe('the id of a job', () => {
 
   it('is safe in S3 keys and deduplication ids, whatever the job key contains', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (jobKey) => {
-        expect(createJobId('export', jobKey)).toMatch(/^export-[0-9a-f]{32}$/);
+      fc.property(fc.string({ unit: 'binary' }), (key) => {
+        expect(createJobId('export', key)).toMatch(/^export-[0-9a-f]{32}$/);
       }),
     );
   });

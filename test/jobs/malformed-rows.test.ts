@@ -18,7 +18,7 @@ describe('the check of a job’s row', () => {
 
   it.each<[string, Row]>([
     ['id', { id: undefined }],
-    ['kind', { kind: 'x'.repeat(3_000) }],
+    ['name', { name: 'x'.repeat(3_000) }],
     ['status', { status: 'paused' }],
     ['changedAt', { changedAt: 1e20 }],
     ['events', { events: {} }],

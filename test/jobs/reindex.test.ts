@@ -25,7 +25,7 @@ const note = defineJob({
   run: async () => {},
 });
 
-const keyOf = (kind: string, key: string) => jobRowKey(createJobId(kind, key));
+const keyOf = (name: string, key: string) => jobRowKey(createJobId(name, key));
 
 async function scan({ backend }: LocalEnvironment): Promise<readonly Row[]> {
   const rows: Row[] = [];

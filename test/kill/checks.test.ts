@@ -26,7 +26,7 @@ describe('the verdict of the kill test', () => {
 
 describe('the order check of the kill test', () => {
   const createJob = (id: string, time: number) => ({
-    request: { jobKey: id, groupId: 'group', input: { dataset: 'cars.json' } },
+    request: { key: id, groupId: 'group', input: { dataset: 'cars.json' } },
     row: { id, status: 'succeeded', generation: 1, events: [{ time }] },
   });
 

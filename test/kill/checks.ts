@@ -53,14 +53,14 @@ export async function checkResults(
   const expectedHashes = new Map<string, string>();
   const violations: string[] = [];
   for (const job of jobs) {
-    const { jobKey, input } = job.request;
+    const { key, input } = job.request;
     const inputJson = JSON.stringify(input);
     if (!expectedHashes.has(inputJson))
       expectedHashes.set(inputJson, await hashBytes(exportDirectly(input, datasets)));
     const resultKey = getResultKey(job) ?? '';
     const actualHash = await hashBytes(backend.bucket.open(resultKey)).catch(String);
     if (actualHash !== expectedHashes.get(inputJson))
-      violations.push(`${jobKey}: ${resultKey} has different bytes`);
+      violations.push(`${key}: ${resultKey} has different bytes`);
   }
   return { name: 'every result has the same bytes as a run without kills', violations };
 }
@@ -134,7 +134,7 @@ function belongsToAny(name: string, jobIds: readonly string[]): boolean {
 }
 
 function describeJob({ request, row }: FinishedJob): string {
-  return `${request.jobKey} (${row['status']}, generation ${row['generation']})`;
+  return `${request.key} (${row['status']}, generation ${row['generation']})`;
 }
 
 function getCompletionEvents({ row }: FinishedJob): readonly StoredEvent[] {

@@ -120,7 +120,7 @@ async function runTest(backend: Backend, workers: Workers) {
   const jobs = await waitForJobs(backend);
   const openIds = requests
     .filter((request) => !jobs.some((job) => job.request === request))
-    .map(({ jobKey }) => createJobId(exportJob.name, jobKey));
+    .map(({ key }) => createJobId(exportJob.name, key));
   printTakeovers(workers);
   printSummary(jobs, await sweep(backend));
 
@@ -149,8 +149,8 @@ function submitAndSignal(backend: Backend, workers: Workers): Promise<void> {
   const jobs = createJobs(backend);
   const pending = [...requests];
   const submit = async (count: number): Promise<void> => {
-    for (const { jobKey, groupId, input } of pending.splice(0, count)) {
-      await jobs.submit(exportJob, { key: jobKey, input: { ...input, groupId } });
+    for (const { key, groupId, input } of pending.splice(0, count)) {
+      await jobs.submit(exportJob, { key, input: { ...input, groupId } });
     }
   };
 
@@ -179,7 +179,7 @@ async function waitForJobs(backend: Backend): Promise<readonly FinishedJob[]> {
   const finishedJobs: FinishedJob[] = [];
   do {
     for (const request of pendingRequests) {
-      const view = await jobs.get(exportJob, request.jobKey);
+      const view = await jobs.get(exportJob, request.key);
       if (view === undefined || ['queued', 'running', 'waiting'].includes(view.status)) continue;
       const row = unpackRow(await backend.store.read('jobs', jobRowKey(view.id)));
       pendingRequests.delete(request);

@@ -1,7 +1,7 @@
 import type { ExportInput } from '../../functions/export/input.ts';
 
 export interface ExportRequest {
-  readonly jobKey: string;
+  readonly key: string;
   readonly groupId: string;
   readonly input: Partial<ExportInput> & { readonly dataset: string };
 }
@@ -18,7 +18,7 @@ const inputs: readonly ExportRequest['input'][] = [
 /** Creates exports of several datasets, spread evenly over the groups. */
 export const createExportRequests = (count: number, groups: number): readonly ExportRequest[] =>
   Array.from({ length: count }, (_, i) => ({
-    jobKey: `export-${i}`,
+    key: `export-${i}`,
     groupId: `group-${i % groups}`,
     input: inputs[i % inputs.length] ?? { dataset: 'cars.json' },
   }));

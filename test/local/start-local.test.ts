@@ -72,8 +72,8 @@ async function runWithFaults(seed: number) {
   faults.deliverTwice('consumer.fifo');
   const frozen = faults.freeze({ at: 'write', when: 'after' });
 
-  for (const jobKey of ['a', 'b', 'c'])
-    await jobs.submit(importJob, { key: jobKey, input: { rows: jobKey.charCodeAt(0) } });
+  for (const key of ['a', 'b', 'c'])
+    await jobs.submit(importJob, { key, input: { rows: key.charCodeAt(0) } });
   for (const to of ['ada', 'bob', '', 'eve', 'joe'])
     await jobs.submit(mailJob, { key: `to ${to}`, input: { to } });
   await clock.advance(seconds(30));

@@ -59,7 +59,7 @@ export class RowTable {
   /** Returns the invariants that a row violates by itself. */
   readonly checkRow = memoize((row): readonly string[] => {
     const job = this.getJob(row);
-    const successes = job.events.filter(({ type }) => type === `${job.kind}.succeeded`).length;
+    const successes = job.events.filter(({ type }) => type === `${job.name}.succeeded`).length;
     const violations = listViolations({
       'a job succeeds once, with one event':
         job.erasedAt !== undefined || successes === (job.status === 'succeeded' ? 1 : 0),

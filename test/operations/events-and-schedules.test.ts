@@ -18,7 +18,7 @@ describe('an event that its target does not accept', () => {
       value: [
         {
           target: 'events',
-          events: [{ jobKey: 'may', error: expect.stringContaining('unavailable') }],
+          events: [{ key: 'may', error: expect.stringContaining('unavailable') }],
         },
       ],
     });

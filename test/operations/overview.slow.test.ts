@@ -68,7 +68,7 @@ describe('the overview', () => {
 
   it('reports held and retrying groups, dead letters, and failed jobs by their code', async () => {
     const { local, source, submit } = startProject({ queues: [webhooks] });
-    await submit('held', 'fail');
+    await submit('blocked', 'fail');
     for (const [seller, plan] of [
       ['bob', 'retry'],
       ['cy', 'confirm'],
@@ -162,7 +162,7 @@ describe('the overview', () => {
   it('doesn’t say that no failed job holds a group while the events of such a job are late', async () => {
     const { local, source, submit } = startProject();
     local.faults.outage('events', hours(1));
-    await submit('held', 'fail');
+    await submit('blocked', 'fail');
     await local.clock.advance(minutes(5));
 
     const { alerts, checks } = await readOverview(source);
@@ -172,8 +172,8 @@ describe('the overview', () => {
   });
 
   it.each([
-    [/^held#/, 'the groups of jobs', 'Failed jobs'],
-    [/^blocked#payout/, 'the groups of jobs', undefined],
+    [/^blocked#/, 'the groups of jobs', 'Failed jobs'],
+    [/^behind#payout/, 'the groups of jobs', undefined],
     [/^wake#/, 'whether jobs are overdue', 'Waits'],
     [/^payout#failed/, 'the failed payout jobs', undefined],
   ])(

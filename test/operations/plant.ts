@@ -53,7 +53,7 @@ export async function plantLine(
   }: Planting & { readonly group: { readonly name: string; readonly key: string } },
 ): Promise<JobId> {
   const line = formatLine('group', group.name, group.key);
-  const member = { group: line, groupId: group.key as GroupId, onFailure: 'hold' } as const;
+  const member = { group: line, groupId: group.key as GroupId, onFailure: 'block' } as const;
   const turn = { line, number: 0, version: 0 };
   const holder = createJob(ground, name, `${group.key}-holder`, count + 1, {
     ...member,
@@ -63,7 +63,7 @@ export async function plantLine(
   });
   const now = ground.clock.now();
   await ground.store.commit([
-    put({ ...holder, ...dueIn('held', holder, holder.changedAt) }),
+    put({ ...holder, ...dueIn('blocked', holder, holder.changedAt) }),
     buildSlotWrite(holder, turn),
     buildCounterRaise(line, now * 1_000, now),
   ]);
@@ -77,7 +77,7 @@ export async function plantLine(
     });
     const { events: _events, input: _input, listKey: _listKey, ...copy } = job;
     return [
-      put({ ...job, ...dueIn(`blocked#${name}`, job, job.changedAt) }),
+      put({ ...job, ...dueIn(`behind#${name}`, job, job.changedAt) }),
       { table: tables.jobs, key: entry, when: [], kind: 'put', fields: { job: copy } },
     ];
   });
@@ -109,7 +109,7 @@ export async function plantParent(ground: Ground, { name, count }: Planting): Pr
     generation: 0,
   });
   await ground.store.commit([
-    put({ ...parent, ...dueIn(`blocked#${name}`, parent, time) }),
+    put({ ...parent, ...dueIn(`behind#${name}`, parent, time) }),
     put(createJob(ground, name, `${key}/0`, 0, { status: 'failed', failure })),
     put({ ...open, ...dueIn(`wake#${name}`, open, wakeAt) }),
   ]);
@@ -122,7 +122,7 @@ export async function plantParent(ground: Ground, { name, count }: Planting): Pr
       .filter((i) => i < count - 1)
       .map((i) => [outcomeField(i % batchSize), i > 0]);
     const hashes = indexes.map((i) => createJobId(name, `${key}/${i}`).slice(-32));
-    const fields = { kind: name, hashes, ...Object.fromEntries(outcomes) };
+    const fields = { name, hashes, ...Object.fromEntries(outcomes) };
     return [
       { table: tables.jobs, key: batchKey(parent, step, number), when: [], kind: 'put', fields },
     ];
@@ -133,18 +133,18 @@ export async function plantParent(ground: Ground, { name, count }: Planting): Pr
 /** @param age - in milliseconds */
 function createJob(
   { clock }: Ground,
-  kind: string,
-  jobKey: string,
+  name: string,
+  key: string,
   age: number,
   fields: Partial<JobRow>,
 ): JobRow {
-  const id = createJobId(kind, jobKey);
+  const id = createJobId(name, key);
   const time = clock.now() - age;
   return {
     schema: 1,
     id,
-    kind,
-    jobKey,
+    name,
+    key,
     groupId: id,
     // It sorts by time as a ULID does, and before all real ones.
     incarnation: `00${time}${id.slice(-11).toUpperCase()}`,
@@ -159,7 +159,7 @@ function createJob(
     events: [],
     lastEvent: 0,
     published: 0,
-    listKey: formatListKey(kind, fields.status === 'failed', getShard(id)),
+    listKey: formatListKey(name, fields.status === 'failed', getShard(id)),
     ...fields,
   } as JobRow;
 }

@@ -54,7 +54,7 @@ export const transfer = defineJob({
 export const payout = defineJob({
   name: 'payout',
   input,
-  group: { name: 'seller', key: ({ seller }) => seller, onFailure: 'hold' },
+  group: { name: 'seller', key: ({ seller }) => seller, onFailure: 'block' },
   retry: { maxAttempts: 100 },
   timeout: minutes(15),
   notifications: { confirmation: v.string() },

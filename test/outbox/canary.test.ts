@@ -29,7 +29,7 @@ const messages = (target: string, sentAt: number) =>
     .map(({ target: destination, entry }) => ({ destination, body: entry.body }))
     .filter(
       ({ destination, body }) =>
-        destination === target && Date.parse(JSON.parse(body).jobkey) === sentAt,
+        destination === target && Date.parse(JSON.parse(body).key) === sentAt,
     )
     .map(({ body }, i) => createRecord(`A${i}`, { body }));
 

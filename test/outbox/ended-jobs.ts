@@ -23,14 +23,14 @@ export async function createEndedJobs(...keys: readonly string[]): Promise<TestB
 /** Lets `respond` decide about each message, by the key of its job. Returns the sizes of the requests. */
 export function respondWith(
   backend: TestBackend,
-  respond: (jobKey: string, target: string) => SendResult,
+  respond: (key: string, target: string) => SendResult,
 ): readonly number[] {
   const sizes: number[] = [];
   backend.sender.send = async (target, messages) => {
     if (messages[0]?.isEarly) return messages.map(() => sent);
     sizes.push(messages.length);
     return messages.map((entry) => {
-      const result = respond(JSON.parse(entry.body).jobkey, target);
+      const result = respond(JSON.parse(entry.body).key, target);
       if (result.kind === 'sent') backend.sent.push({ target, entry });
       return result;
     });
@@ -39,10 +39,10 @@ export function respondWith(
 }
 
 /** Changes a job's row as a person would, and returns its partition key. */
-export async function editJob({ store }: TestBackend, jobKey: string, set: Row): Promise<string> {
-  const key = jobRowKey(createJobId('count', jobKey));
-  await store.commit([{ kind: 'update', table: 'jobs', key, when: [], set }]);
-  return String(key['pk']);
+export async function editJob({ store }: TestBackend, key: string, set: Row): Promise<string> {
+  const rowKey = jobRowKey(createJobId('count', key));
+  await store.commit([{ kind: 'update', table: 'jobs', key: rowKey, when: [], set }]);
+  return String(rowKey['pk']);
 }
 
 export const listTelemetry = ({ telemetry }: TestBackend, kind: string) =>

@@ -28,8 +28,8 @@ describe('an outgoing event', () => {
   });
 
   it('goes to the topic of all jobs, unless it is the canary’s', () => {
-    expect(getEventTarget({ kind: 'export' })).toBe('events');
-    expect(getEventTarget({ kind: 'lanekeeper-canary' })).toBe('canary');
+    expect(getEventTarget({ name: 'export' })).toBe('events');
+    expect(getEventTarget({ name: 'lanekeeper-canary' })).toBe('canary');
   });
 
   it('escapes the two characters that SQS would replace', () => {

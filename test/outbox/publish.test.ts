@@ -110,7 +110,7 @@ describe('publishing', () => {
     const anyResults = fc.infiniteStream(fc.constantFrom(sent, sent, outage, refused));
     await fc.assert(
       fc.asyncProperty(anyCounts, anyResults, async (counts, results) => {
-        const accepted: { jobkey: string; sequence: number }[] = [];
+        const accepted: { key: string; sequence: number }[] = [];
         const { backend, send } = open(({ body }) => {
           const result: SendResult = results.next().value;
           if (result.kind === 'sent') accepted.push(JSON.parse(body));
@@ -121,7 +121,7 @@ describe('publishing', () => {
           const row = createCopyJobRow(`${index}`, { events });
           const job = { ...row, groupId: `${index}` as GroupId, published: 0 };
           const { published, failure } = await publishEvents({ ...backend, send }, job);
-          const own = accepted.filter(({ jobkey }) => jobkey === job.jobKey);
+          const own = accepted.filter(({ key }) => key === job.key);
           expect(own.map(({ sequence }) => sequence)).toEqual(
             Array.from({ length: published }, (_, i) => i + 1),
           );

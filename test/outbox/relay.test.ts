@@ -33,7 +33,7 @@ describe('the relay', () => {
     await runRelay(backend);
 
     expect(sentEvents(backend)).toMatchObject([
-      { target: 'commands-count', type: 'count.run', jobkey: 'a' },
+      { target: 'commands-count', type: 'count.run', key: 'a' },
     ]);
     expect(backend.sent[0]?.entry.id).toMatch(/^[0-9a-f]{64}$/);
     expect(backend.sentEarly).toMatchObject([backend.sent[0]?.entry]);
@@ -106,7 +106,7 @@ describe('the relay', () => {
 
     await runRelay(backend);
 
-    expect(sentEvents(backend)).toMatchObject([{ target: 'commands-count', jobkey: 'b' }]);
+    expect(sentEvents(backend)).toMatchObject([{ target: 'commands-count', key: 'b' }]);
     expect(listTelemetry(backend, 'publish-delayed')).toMatchObject([{ target: 'events' }]);
   });
 
@@ -141,12 +141,12 @@ describe('the relay', () => {
 
   it('preserves every character of a job key, even those that SQS would replace', async () => {
     const backend = createTestBackend();
-    const jobKey = 'a\u0000\t\ufffe\uffff\u{1f600}';
+    const key = 'a\u0000\t\ufffe\uffff\u{1f600}';
 
-    await submit(backend, jobKey);
+    await submit(backend, key);
     await runRelay(backend);
 
-    expect(sentJobKeys(backend)).toEqual([jobKey]);
+    expect(sentJobKeys(backend)).toEqual([key]);
     expect(backend.sent[0]?.entry.body).toMatch(
       /^[\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u,
     );

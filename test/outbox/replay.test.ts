@@ -32,8 +32,8 @@ async function startWithJobs() {
     jobs: [countJob],
     consumers: [consumer('mail'), consumer('audit')],
   });
-  for (const jobKey of ['a', 'b', 'c']) {
-    await local.jobs.submit(countJob, { key: jobKey, input: { n: 1 } });
+  for (const key of ['a', 'b', 'c']) {
+    await local.jobs.submit(countJob, { key, input: { n: 1 } });
     await local.runUntilIdle();
     await local.clock.advance(seconds(10));
   }
@@ -153,7 +153,7 @@ describe('a replay', () => {
     expect(await count({ job })).toBe(1);
     expect(await count({ since })).toBe(2);
     expect(await count({ since, until: formatIsoTime(addDuration(time, seconds(5))) })).toBe(1);
-    expect(await count({ since, kind: 'other' })).toBe(0);
+    expect(await count({ since, name: 'other' })).toBe(0);
     await expect(count({ job: createJobId('count', 'none') })).rejects.toMatchObject({
       code: 'job-unknown',
     });

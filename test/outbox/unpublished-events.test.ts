@@ -36,7 +36,7 @@ describe('an event that its target rejects', () => {
     respondWith(backend, () => sent);
     advanceTime(backend, minutes(1));
     await runTimer(backend);
-    expect(sentEvents(backend)).toMatchObject([{ jobkey: 'b' }, { jobkey: 'a', data: { n: 1 } }]);
+    expect(sentEvents(backend)).toMatchObject([{ key: 'b' }, { key: 'a', data: { n: 1 } }]);
   });
 
   it('holds back the later events of its job, but not its command', async () => {
@@ -73,7 +73,7 @@ describe('an event that its target rejects', () => {
     backend.store.deleteExpired((backend.clock.now() + days(31)) / 1_000);
 
     expect(report).toMatchObject({ events: 1 });
-    expect(backend.store.all('jobs')).toMatchObject([{ jobKey: 'a' }]);
+    expect(backend.store.all('jobs')).toMatchObject([{ key: 'a' }]);
   });
 });
 

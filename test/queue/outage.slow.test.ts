@@ -45,9 +45,9 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream', 'lambda'])(
 
         for (let minute = 0; minute < 30; minute++) {
           for (const group of groups) await queue.send(`${group}${minute}`, { group });
-          const jobKey = `job-${minute}`;
+          const key = `job-${minute}`;
           await local.jobs.submit(fullPathJob, {
-            key: jobKey,
+            key,
             input: createLargeInput('complete'),
           });
           await local.clock.advance(minutes(1));
@@ -78,8 +78,8 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream'])(
     it('fails no job and counts towards no limit, and all jobs succeed soon afterwards', async () => {
       await using local = await startLocal({ jobs: [fullPathJob] });
       const keys = ['a', 'b', 'c', 'd'];
-      for (const jobKey of keys)
-        await local.jobs.submit(fullPathJob, { key: jobKey, input: createLargeInput('complete') });
+      for (const key of keys)
+        await local.jobs.submit(fullPathJob, { key, input: createLargeInput('complete') });
       local.faults.outage(service, minutes(30));
 
       await local.clock.advance(minutes(30));

@@ -33,9 +33,9 @@ export const lineMutants: Mutants = {
     { file: 'lib/jobs/attempt/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
   ],
 
-  // A group with `onFailure: 'hold'` goes on after a failure.
+  // A group with `onFailure: 'block'` goes on after a failure.
   'failure-never-holds': [
-    { file: transitions, find: "job.onFailure === 'hold'", replace: 'false' },
+    { file: transitions, find: "job.onFailure === 'block'", replace: 'false' },
   ],
 
   // A limit lets one job too many run.

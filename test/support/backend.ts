@@ -30,8 +30,8 @@ export function createTestBackend() {
   const hidden: VisibilityChange[] = [];
   const sendResults: SendResult[][] = [];
   const deployed: Record<string, DeployedJobs[string]> = { count: {} };
-  const storedJob = (kind: string, jobKey: string): Row =>
-    store.peek(tables.jobs, jobRowKey(createJobId(kind, jobKey))) ?? {};
+  const storedJob = (name: string, key: string): Row =>
+    store.peek(tables.jobs, jobRowKey(createJobId(name, key))) ?? {};
   return {
     clock,
     random,
@@ -74,8 +74,8 @@ export function createTestBackend() {
     sentEarly,
     hidden,
     sendResults,
-    job(kind: string, jobKey: string): Row {
-      return unpackRow(storedJob(kind, jobKey));
+    job(name: string, key: string): Row {
+      return unpackRow(storedJob(name, key));
     },
     storedJob,
     kinds: () => telemetry.map(({ kind }) => kind),

@@ -34,12 +34,12 @@ export type CopyEvent = EventOf<typeof copyJob>;
 
 /** Creates a row with this many published events. Those with a sequence number below `first` are missing. */
 export function createCopyJobRow(
-  jobKey: string,
+  key: string,
   { events = 6, first = 1, incarnation = '01A', schema = 1 } = {},
 ): JobRow {
-  const id = createJobId('copy', jobKey);
+  const id = createJobId('copy', key);
   const all = Array.from({ length: events }, (_, i) => createEvent(id, incarnation, i + 1));
-  const base = { id, kind: 'copy', jobKey, incarnation, schema };
+  const base = { id, name: 'copy', key, incarnation, schema };
   return queuedJob({ ...base, events: all.slice(first - 1), lastEvent: events, published: events });
 }
 

@@ -35,13 +35,13 @@ export const sentEvents = (backend: TestBackend) =>
     dedupId: entry.id,
     ...(JSON.parse(entry.body) as {
       readonly id: string;
-      readonly jobkey: string;
+      readonly key: string;
       readonly sequence: number;
       readonly replay?: boolean;
     }),
   }));
 
 export const sentJobKeys = (backend: TestBackend): readonly string[] =>
-  sentEvents(backend).map(({ jobkey }) => jobkey);
+  sentEvents(backend).map(({ key }) => key);
 
 export { runRelay, runTimer };

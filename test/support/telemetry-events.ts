@@ -130,7 +130,7 @@ export const sampleEvents: {
   'timer-ran': { ...several, kind: 'timer-ran' },
   'job-stuck': { ...job, kind: 'job-stuck' },
   'line-repaired': { at: testTime(7), kind: 'line-repaired', line: 'group#copy#a', reason: 'gone' },
-  'group-held': { at: testTime(7), kind: 'group-held', job: job.job },
+  'group-blocked': { at: testTime(7), kind: 'group-blocked', job: job.job },
   'relay-missed': { ...several, kind: 'relay-missed' },
   'sweep-failed': { at: testTime(7), kind: 'sweep-failed', job: job.job, failure },
   canary: { at: testTime(7), kind: 'canary', latency: seconds(2), hasArrived: true },

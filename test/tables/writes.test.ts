@@ -87,7 +87,7 @@ it('turns writes and submissions into the items of your own transaction', async 
   const submission = { submit: plain, key: 'a', input: null };
 
   expect(await transactItems([submission, withdrawal, submission], backend)).toMatchObject([
-    { Put: { TableName: 'Jobs', Item: { jobKey: { S: 'a' } } } },
+    { Put: { TableName: 'Jobs', Item: { key: { S: 'a' } } } },
     {
       Update: {
         TableName: 'Accounts',

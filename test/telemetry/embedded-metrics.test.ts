@@ -56,7 +56,7 @@ describe('a monitored function', () => {
     ['jobs-overdue', 'JobsNeedAttention'],
     ['job-stuck', 'JobsNeedAttention'],
     ['line-repaired', 'JobsNeedAttention'],
-    ['group-held', 'JobsNeedAttention'],
+    ['group-blocked', 'JobsNeedAttention'],
     ['event-late', 'EventsAreLate'],
     ['event-rejected', 'EventsAreLate'],
     ['relay-missed', 'RelayMissesWork'],

@@ -38,7 +38,7 @@ const listTicks = ({ store }: TestBackend) =>
   store
     .all('jobs')
     .filter(({ sk }) => sk === 'job')
-    .map(({ jobKey }) => String(jobKey).slice(18, 23));
+    .map(({ key }) => String(key).slice(18, 23));
 
 describe('a schedule', () => {
   it('submits a job at each tick, with its own key and input, in one group', async () => {

@@ -19,7 +19,7 @@ const input = z.object({ sellerId: z.string() });
 const remind = defineJob({
   name: 'remind',
   input: z.object({ account: z.string(), due: z.iso.date().transform((text) => new Date(text)) }),
-  group: { name: 'account', key: ({ due }) => due.toISOString(), onFailure: 'hold' },
+  group: { name: 'account', key: ({ due }) => due.toISOString(), onFailure: 'block' },
   limit: { rate: { count: 10, per: minutes(1) }, key: ({ account }) => account },
   notifications: { paid: z.string().transform(Number) },
   async run(job) {

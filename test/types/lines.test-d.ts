@@ -12,7 +12,7 @@ describe('a group', () => {
       ...base,
       group: {
         name: 'customers',
-        onFailure: 'hold',
+        onFailure: 'block',
         key(order) {
           expectTypeOf(order).toEqualTypeOf<{ customer: string; total: number }>();
           return order.customer;

@@ -32,7 +32,7 @@ export async function checkJobs(context: DoctorContext): Promise<DoctorReport> {
   try {
     const overdue = await findDueJobs(context, timerPartitions, now - minutes(5));
     const unpublished = await findDueJobs(context, ['send']);
-    const held = await findDueJobs(context, ['held']);
+    const held = await findDueJobs(context, ['blocked']);
     const findings = [
       overdue && describeOverdue(overdue, now),
       unpublished && describeUnpublished(unpublished),
@@ -56,7 +56,7 @@ function describeUnpublished({ count, id }: DueJobs): Finding {
 
 function describeHeld({ count, id, dueAt }: DueJobs, now: number): Finding {
   const message = `failed jobs hold up their groups (${count}), such as ${id}, which failed ${formatAge(now - dueAt)}. Run "lanekeeper jobs show ${id}", then retry or cancel it`;
-  return { level: 'warning', code: 'group-held', message };
+  return { level: 'warning', code: 'group-blocked', message };
 }
 
 /** Checks that the sweeper runs. One that is never started can't report that itself. */

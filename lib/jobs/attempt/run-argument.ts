@@ -29,7 +29,7 @@ export function createRunArgument(
   return {
     ...carryPermissions(permissions),
     id: job.id,
-    key: job.jobKey,
+    key: job.key,
     groupId: job.groupId,
     generation: job.generation,
     idempotencyKey: `${job.id}:${job.incarnation}`,

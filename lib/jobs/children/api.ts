@@ -5,7 +5,7 @@ import type { JobView } from '../client/job-view.ts';
 import type { Job, JobRequest } from '../define/define-job.ts';
 
 /**
- * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. List other kinds of
+ * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. List the other
  * jobs in `uses`.
  *
  * All requests are checked before the first job is created, but a key that is taken shows only when its turn comes.

@@ -42,15 +42,15 @@ export function batchKey(parent: Identity, step: string, number: number): EntryK
 /** The field of a batch's row that says whether a child has succeeded. */
 export const outcomeField = (index: number): string => `ok${index}`;
 
-/** The children of a batch are of one kind, so the row needs only the hashes of their ids. */
+/** The children of a batch have the same name, so the row needs only the hashes of their ids. */
 export function buildBatchWrite(key: EntryKey, children: readonly JobRow[]): Write {
-  const fields = { kind: children[0]?.kind, hashes: children.map(({ id }) => id.slice(-32)) };
+  const fields = { name: children[0]?.name, hashes: children.map(({ id }) => id.slice(-32)) };
   return { table: tables.jobs, key, when: [], kind: 'put', fields };
 }
 
 export function parseBatch(row: Row): Batch {
   const children = (row['hashes'] as readonly string[]).map((hash, index) => ({
-    id: `${row['kind']}-${hash}` as JobId,
+    id: `${row['name']}-${hash}` as JobId,
     hasSucceeded: row[outcomeField(index)] as boolean | undefined,
   }));
   const number = Number(String(row['sk']).split('#')[1]);

@@ -29,7 +29,7 @@ const maxChildren = 100_000;
 /** A call of `job.all`, `job.call` or `job.submit`. */
 export interface ChildrenCall {
   readonly name: string;
-  readonly kind: JobDefinition;
+  readonly definition: JobDefinition;
   readonly requests: readonly ChildRequest<unknown>[];
   /** Whether the parent waits for the jobs. If not, they have no parent, and their batches no rows. */
   readonly isAwaited: boolean;
@@ -58,7 +58,7 @@ export async function startChildren(attempt: AttemptState, call: ChildrenCall): 
 
 async function checkChildren(
   parent: JobRow,
-  { name, kind, requests, isAwaited }: ChildrenCall,
+  { name, definition, requests, isAwaited }: ChildrenCall,
   step: string,
 ): Promise<readonly CheckedRequest[]> {
   if (requests.length > maxChildren)
@@ -68,7 +68,7 @@ async function checkChildren(
     );
   const keyPrefix = `${parent.id}/${parent.incarnation}/${step}`;
   const checked = await checkRequests(
-    kind,
+    definition,
     requests.map((request, index) => ({
       ...request,
       key: request?.key ?? `${keyPrefix}/${index}`,
@@ -87,7 +87,7 @@ async function checkChildren(
   if (blocked === undefined) return checked;
   throw permanent(
     'child-in-parent-group',
-    `a child of step "${name}" is in the group ${JSON.stringify(blocked.groupId)} of "${kind.group?.name}", whose turn its parent or an ancestor holds, so each would wait for the other. Give the child another group, or start it with job.submit`,
+    `a child of step "${name}" is in the group ${JSON.stringify(blocked.groupId)} of "${definition.group?.name}", whose turn its parent or an ancestor holds, so each would wait for the other. Give the child another group, or start it with job.submit`,
   );
 }
 
@@ -180,12 +180,12 @@ function commitBatch(
 ): Promise<CommitResult> {
   const send = (transaction: readonly Write[]) =>
     commitWithRetry(attempt.backend, transaction, attempt);
-  return commitWithSubmissions(writes, send, ({ jobKey }) => {
+  return commitWithSubmissions(writes, send, ({ key }) => {
     // A job reports to one parent, which it gets when it is created.
     if (isAwaited)
       throw permanent(
         'job-key-conflict',
-        `a child has the key ${JSON.stringify(jobKey)}, which belongs to another job. Use a new key, or leave it out`,
+        `a child has the key ${JSON.stringify(key)}, which belongs to another job. Use a new key, or leave it out`,
       );
   });
 }

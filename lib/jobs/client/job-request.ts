@@ -15,7 +15,7 @@ import { chooseLines } from '../lines/settings.ts';
 /** A request that is known to be valid, with its input as canonical JSON. */
 export type CheckedRequest = { readonly json: string } & Pick<
   JobState,
-  'id' | 'kind' | 'jobKey' | 'groupId' | 'group' | 'onFailure' | 'limit' | 'startAt'
+  'id' | 'name' | 'key' | 'groupId' | 'group' | 'onFailure' | 'limit' | 'startAt'
 >;
 
 /**
@@ -28,14 +28,14 @@ export async function checkRequest(
   definition: JobDefinition,
   request: JobRequest<unknown>,
 ): Promise<CheckedRequest> {
-  const { name: kind } = definition;
+  const { name } = definition;
   const names = { key: true, input: true, startAt: true } as const;
-  checkRequestFields(`a request for job "${kind}"`, request, names, requestAdvice);
-  const jobKey = checkKeyText(request.key, 'job-key-invalid', 'a job key');
+  checkRequestFields(`a request for job "${name}"`, request, names, requestAdvice);
+  const key = checkKeyText(request.key, 'job-key-invalid', 'a job key');
   const startAt = checkStartAt(request.startAt);
   const { json, value } = await checkInput(definition, request.input);
-  const id = createJobId(kind, jobKey);
-  return { id, kind, jobKey, json, startAt, ...chooseLines(definition, id, value) };
+  const id = createJobId(name, key);
+  return { id, name, key, json, startAt, ...chooseLines(definition, id, value) };
 }
 
 /** For the options that BullMQ and pg-boss have. */

@@ -26,7 +26,7 @@ export interface JobFilter {
 }
 
 /** The name of a job, and that of its group if it has one. */
-interface Kind {
+interface JobNames {
   readonly name: string;
   readonly groupName: string | undefined;
 }
@@ -44,7 +44,7 @@ const statuses: readonly string[] = [
 const pageSize = 25;
 
 /** @throws Failure `setting-invalid`, `setting-unknown` or `group-id-invalid` */
-export function checkFilter({ name, groupName }: Kind, filter: JobFilter): void {
+export function checkFilter({ name, groupName }: JobNames, filter: JobFilter): void {
   checkRequestFields('jobs.list', filter, { status: true, group: true });
   const { status, group } = filter;
   if (status !== undefined && !statuses.includes(status))
@@ -57,18 +57,18 @@ export function checkFilter({ name, groupName }: Kind, filter: JobFilter): void 
     throw settingFailure(`job "${name}" has no group, so it can't be listed by one. Leave it out`);
 }
 
-/** Reads the jobs of a kind from an index. An index can be out of date, so each job's row decides whether it matches. */
+/** Reads the jobs with one name from an index. An index can be out of date, so each job's row decides whether it matches. */
 export async function* listJobs(
   backend: Pick<Backend, 'store' | 'clock' | 'observe'>,
-  kind: Kind,
+  names: JobNames,
   filter: JobFilter,
 ): AsyncGenerator<JobRow> {
   // A job that changes while we read can turn up in two partitions.
   const seen = new Set<JobId>();
   let page: JobId[] = [];
-  for await (const entry of queryIndex(backend.store, kind, filter)) {
+  for await (const entry of queryIndex(backend.store, names, filter)) {
     const id = parseJobId(entry);
-    if (seen.has(id) || id.slice(0, -33) !== kind.name) continue;
+    if (seen.has(id) || id.slice(0, -33) !== names.name) continue;
     seen.add(id);
     if (page.push(id) < pageSize) continue;
     yield* await readMatches(backend, page, filter);
@@ -90,7 +90,7 @@ async function readMatches(
 /** Open jobs are few among many ended ones, so they come from the index `due`, which has them in no useful order. */
 async function* queryIndex(
   store: Store,
-  { name, groupName = name }: Kind,
+  { name, groupName = name }: JobNames,
   { status, group }: JobFilter,
 ): AsyncGenerator<Row> {
   const query = (index: string, pk: string) =>
@@ -107,9 +107,9 @@ async function* queryIndex(
   yield* mergeNewestFirst(listKeys.map((key) => query(listIndex.index, key)));
 }
 
-function listDuePartitions(kind: string, status: JobFilter['status']): readonly DuePartition[] {
-  if (status === 'waiting') return ['check', `wake#${kind}`, `blocked#${kind}`];
-  return status === 'queued' || status === 'running' ? ['check', `run#${kind}`] : [];
+function listDuePartitions(name: string, status: JobFilter['status']): readonly DuePartition[] {
+  if (status === 'waiting') return ['check', `wake#${name}`, `behind#${name}`];
+  return status === 'queued' || status === 'running' ? ['check', `run#${name}`] : [];
 }
 
 /** Merges shards that are each sorted by `incarnation`, which begins with the time of the submission. */

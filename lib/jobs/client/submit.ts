@@ -76,7 +76,7 @@ export async function submitJobs(
   if (commit.kind !== 'committed')
     throw ownOutage(
       'submit-unconfirmed',
-      `DynamoDB did not respond, so job ${JSON.stringify(drafts[0]?.jobKey)} may or may not exist: submit it again with the same key`,
+      `DynamoDB did not respond, so job ${JSON.stringify(drafts[0]?.key)} may or may not exist: submit it again with the same key`,
     );
   return submissions.map(({ job: submitted }) => {
     const job = existing.get(submitted.id) ?? submitted;

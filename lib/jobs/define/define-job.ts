@@ -241,7 +241,7 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   /** The same in every attempt of the job. Pass it to systems that take an idempotency key. */
   readonly idempotencyKey: string;
   /**
-   * Reads and changes the jobs in `uses`, and other jobs of this kind. These calls are not steps, so every run repeats
+   * Reads and changes the jobs in `uses`, and other jobs with this name. These calls are not steps, so every run repeats
    * them unless you put them into one. To start jobs, use {@link submit}, {@link call} or {@link all}.
    */
   readonly jobs: Omit<JobClient<Used>, 'submit' | 'submitMany' | 'wait'>;

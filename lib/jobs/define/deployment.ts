@@ -58,8 +58,8 @@ export function listLineNames(job: Job): {
   return { group: group?.name ?? (queuesTicks ? name : undefined), limit: limit?.name };
 }
 
-export function findRetention(deployed: DeployedJobs, kind: string): Duration | undefined {
-  return deployed[kind]?.retention;
+export function findRetention(deployed: DeployedJobs, name: string): Duration | undefined {
+  return deployed[name]?.retention;
 }
 
 /**

@@ -54,7 +54,7 @@ export function createJobEvent(
     file: readResult(envelope),
     job: {
       id: envelope.subject as JobIdentity['id'],
-      key: envelope.jobkey,
+      key: envelope.key,
       groupId: envelope.groupid as JobIdentity['groupId'],
       generation: envelope.generation,
       incarnation: envelope.incarnation,

@@ -135,7 +135,7 @@ async function cleanUp(sweep: Sweep, job: JobRow, now: Instant): Promise<void> {
     if (await deleteOrphans(sweep, job)) await mark(sweep, job, countSweep(job, now));
     return;
   }
-  const retention = findRetention(sweep.deployed, job.kind) ?? Number.POSITIVE_INFINITY;
+  const retention = findRetention(sweep.deployed, job.name) ?? Number.POSITIVE_INFINITY;
   // If the retention was raised or removed since the job ended, the mark finds its new time.
   if (job.expiredAt === undefined && elapsed(job.changedAt, now) < retention)
     await mark(sweep, job, {});
@@ -150,7 +150,7 @@ export function countSweep({ sweptAt }: JobRow, now: Instant): ChangedFields {
 }
 
 async function mark(sweep: Sweep, job: JobRow, done: ChangedFields): Promise<void> {
-  const retention = findRetention(sweep.deployed, job.kind);
+  const retention = findRetention(sweep.deployed, job.name);
   const write = buildMark(job, done, { now: sweep.clock.now(), retention });
   if (write !== undefined) await sweep.store.commit([write], sweep.scope);
 }

@@ -80,13 +80,13 @@ function createTimerRule(parts: LocalParts): Rule {
   const { clock, deployed } = parts;
   let lastRun = Number.NEGATIVE_INFINITY;
 
-  const isRead = ({ partition, kind }: DueRow) =>
-    partition !== 'clean' && (kind === undefined || Object.hasOwn(deployed, kind));
+  const isRead = ({ partition, name }: DueRow) =>
+    partition !== 'clean' && (name === undefined || Object.hasOwn(deployed, name));
 
   function findTime({ partition, dueAt }: DueRow): number {
     if (partition === 'wake') return dueAt - durations.timerLookAhead;
-    if (partition === 'held') return dueAt >= lastRun ? dueAt : findNextAudit(clock.now());
-    if (partition !== 'blocked') return dueAt;
+    if (partition === 'blocked') return dueAt >= lastRun ? dueAt : findNextAudit(clock.now());
+    if (partition !== 'behind') return dueAt;
     return findNextAudit(Math.max(clock.now(), dueAt + durations.auditInterval));
   }
 
@@ -133,15 +133,15 @@ export function findScheduleDueTime(
 
 interface DueRow {
   readonly partition: string | undefined;
-  readonly kind: string | undefined;
+  readonly name: string | undefined;
   readonly dueAt: number;
 }
 
 /** Describes the first row in each shard of the index `due`. */
 function listFirstDueRows({ store }: LocalParts): readonly DueRow[] {
   return store.firstIndexRows(tables.jobs, dueIndex.index).map(({ dueKey, dueAt }) => {
-    const [partition, kind] = String(dueKey).split('#').slice(0, -1);
-    return { partition, kind, dueAt: Number(dueAt) };
+    const [partition, name] = String(dueKey).split('#').slice(0, -1);
+    return { partition, name, dueAt: Number(dueAt) };
   });
 }
 

@@ -43,7 +43,7 @@ export class Trace {
 
   addEffect(effect: Effect): void {
     const jobs = effect.kind === 'commit' ? effect.newRows.flatMap((row) => toJob(row) ?? []) : [];
-    for (const job of jobs) this.#jobLabels.set(job.id, `${job.kind} ${job.jobKey}`);
+    for (const job of jobs) this.#jobLabels.set(job.id, `${job.name} ${job.key}`);
     this.add({ time: effect.time, actor: effect.actor, ...describeEffect(effect) });
   }
 
@@ -118,7 +118,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   const [point] = findCommitPoints(commit.writes);
   const others = commit.writes.length === 1 ? '' : ` with ${commit.writes.length - 1} more`;
   return {
-    target: job === undefined ? `table ${write.table}` : `job ${job.kind} ${job.jobKey}`,
+    target: job === undefined ? `table ${write.table}` : `job ${job.name} ${job.key}`,
     text: `${verbs[point ?? ''] ?? formatWrite(write)}${others}${formatResult(commit, index)}`,
     isDetail: point === 'mark' || String(write.key['sk']).startsWith('counter'),
   };
@@ -173,8 +173,8 @@ function shortenKey(key: string): string {
 
 function formatMessage({ groupId, body }: OutgoingMessage): string {
   try {
-    const { type, jobkey } = parseEnvelope(body);
-    return `${type} of ${jobkey}`;
+    const { type, key } = parseEnvelope(body);
+    return `${type} of ${key}`;
   } catch {
     return `a message of group ${groupId}`;
   }

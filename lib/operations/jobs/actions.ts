@@ -118,7 +118,7 @@ export async function checkCorrection(
   job: JobRow | undefined,
 ) {
   // The key doesn't matter for the check, and a missing job is reported afterwards.
-  const request = { key: job?.jobKey ?? id, input };
+  const request = { key: job?.key ?? id, input };
   const { json, group, groupId, limit } = await requireChecks(source).checkRequest(
     getJobName(id),
     request,

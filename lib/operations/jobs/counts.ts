@@ -13,7 +13,7 @@ export async function countJobs(
   const [active, waiting, failed] = await Promise.all([
     Promise.all(names.map((each) => readDue(store, `run#${each}`))),
     Promise.all(
-      names.flatMap((each) => [readDue(store, `wake#${each}`), readDue(store, `blocked#${each}`)]),
+      names.flatMap((each) => [readDue(store, `wake#${each}`), readDue(store, `behind#${each}`)]),
     ),
     Promise.all(names.map((each) => readFailed(store, each))),
   ]);

@@ -96,7 +96,7 @@ function describeSlots({ ids, jobs }: Holders): Text {
   if (ids.length === 0) return say`, whose slots are being passed on`;
   const names = ids.map((id) => {
     const holder = jobs.find((job) => job.id === id);
-    return holder ? link(`${holder.kind} ${formatKey(holder)}`, { kind: 'job', id }) : linkId(id);
+    return holder ? link(`${holder.name} ${formatKey(holder)}`, { kind: 'job', id }) : linkId(id);
   });
   return say`, whose ${ids.length === 1 ? 'slot is' : `${ids.length} slots are`} taken by ${listParts(names)}`;
 }
@@ -112,7 +112,7 @@ function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: J
     ({ status }) => !['succeeded', 'failed', 'cancelled'].includes(status),
   );
   if (child === undefined || waitsFor !== undefined) return [];
-  const name = say`${child.name} ${link(formatKey({ jobKey: child.key }), { kind: 'job', id: child.id })}`;
+  const name = say`${child.name} ${link(formatKey({ key: child.key }), { kind: 'job', id: child.id })}`;
   if (children.some(({ count }) => count > 1) || open > 1)
     return open === 1
       ? say`, of which ${name} has not ended`

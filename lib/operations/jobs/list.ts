@@ -106,7 +106,7 @@ function choosePartitions(
   }
   if (tab === 'active' || tab === 'waiting') {
     const listPartitions = (each: string): DuePartition[] =>
-      tab === 'active' ? [`run#${each}`] : [`wake#${each}`, `blocked#${each}`];
+      tab === 'active' ? [`run#${each}`] : [`wake#${each}`, `behind#${each}`];
     const partitions: DuePartition[] = ['check', ...names.flatMap(listPartitions)];
     // A project without jobs has no table for them.
     return { index: dueIndex, keys: names.length === 0 ? [] : partitions.flatMap(listDueKeys) };

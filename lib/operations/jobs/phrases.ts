@@ -9,14 +9,14 @@ import { code, link, listParts, say, type Text, type TextPart } from '../text.ts
 import type { LineName } from './views.ts';
 
 /** Returns a job's key. For a child without its own key, that is over 80 characters long, so it returns `#3` instead. */
-export function formatKey({ jobKey }: Pick<JobState, 'jobKey'>): string {
-  const [, index] = /-[0-9a-f]{32}\/[0-9A-Z]{26}\/[0-9a-f]{12}\/(\d+)$/.exec(jobKey) ?? [];
-  return index === undefined ? jobKey : `#${Number(index) + 1}`;
+export function formatKey({ key }: Pick<JobState, 'key'>): string {
+  const [, index] = /-[0-9a-f]{32}\/[0-9A-Z]{26}\/[0-9a-f]{12}\/(\d+)$/.exec(key) ?? [];
+  return index === undefined ? key : `#${Number(index) + 1}`;
 }
 
 /** For example "payout po-20931", with a link. */
 export function nameJob(job: JobState): Text {
-  return say`${job.kind} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
+  return say`${job.name} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
 }
 
 /** Links to a job whose row was not read, so that its key is unknown. */

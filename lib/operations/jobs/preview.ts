@@ -135,7 +135,7 @@ async function forecastChange(
 function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, 'title' | 'button'> {
   if (action.kind === 'submit')
     return { title: `Submit ${action.name} ${action.key}?`, button: 'Submit' };
-  const name = job ? `${job.kind} ${formatKey(job)}` : action.job.id;
+  const name = job ? `${job.name} ${formatKey(job)}` : action.job.id;
   const byForce = 'force' in action && action.force ? ' by force' : '';
   switch (action.kind) {
     case 'notify':

@@ -29,7 +29,7 @@ async function findJobs({ backend, catalog }: JobSource, text: string): Promise<
   return [
     ...jobs.map(
       (job): Match => ({
-        title: say`${job.kind} ${job.jobKey}`,
+        title: say`${job.name} ${job.key}`,
         detail: say`It ${describeState(job, now).predicate}.`,
         to: { kind: 'job', id: job.id },
       }),

@@ -32,8 +32,8 @@ export async function readGroups(source: JobSource): Promise<GroupsView> {
   const names = catalog.jobs.flatMap(({ name, group }) => (group === undefined ? [] : name));
   if (names.length === 0) return found([]);
   const [held, blocked] = await Promise.all([
-    readDue(backend.store, 'held'),
-    Promise.all(names.map((name) => readDue(backend.store, `blocked#${name}`))),
+    readDue(backend.store, 'blocked'),
+    Promise.all(names.map((name) => readDue(backend.store, `behind#${name}`))),
   ]);
   const fronts = await findGroups(source, { held, blocked: joinSections(blocked) }, 10);
   const now = backend.clock.now();

@@ -33,7 +33,7 @@ export function readLimits(
       if (key || !limit.hasKey) return readLimit(source, limit, { key: key ?? '' }, depth);
       const jobs = catalog.jobs.filter((job) => job.limit?.name === limit.name);
       const blocked = await Promise.all(
-        jobs.map((job) => readDue(backend.store, `blocked#${job.name}`)),
+        jobs.map((job) => readDue(backend.store, `behind#${job.name}`)),
       );
       return readLimit(source, limit, { blocked: joinSections(blocked) }, depth);
     }),

@@ -60,7 +60,7 @@ export const permissions: readonly Assumption[] = [
     claim: 'In a query of an index, `LeadingKeys` is the partition key of that index',
     source: `Concluded from the ${fineGrained}`,
     code: 'lib/plan/statements.ts',
-    method: "Lists two kinds of jobs with a worker's role",
+    method: "Lists two different jobs with a worker's role",
     async check(context) {
       const { dynamo } = await assumeWorkerRole(context);
       const list = (kind: string) =>

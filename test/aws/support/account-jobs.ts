@@ -11,7 +11,7 @@ const input = v.object({
   previous: v.optional(v.string()),
 });
 
-/** Defines two kinds of jobs that share their groups. A job fails if it starts before the previous one has succeeded. */
+/** Defines two different jobs that share their groups. A job fails if it starts before the previous one has succeeded. */
 export function defineAccountJobs(hasSucceeded: (key: string) => Promise<boolean>) {
   const define = (name: string) =>
     defineJob({

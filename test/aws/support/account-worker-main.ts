@@ -10,11 +10,11 @@ import { context } from './fixtures.ts';
 import type { WorkerCommand, WorkerMessage } from './worker-main.ts';
 
 let clockOffset = zero;
-let jobKey = '';
+let key = '';
 
 /** The job's end is saved at this point, but its event isn't published and its turn isn't passed on. */
 const observe: Observer = ({ kind }) => {
-  if (kind === 'job-succeeded' && jobKey.endsWith('killed-after-end'))
+  if (kind === 'job-succeeded' && key.endsWith('killed-after-end'))
     process.kill(process.pid, 'SIGKILL');
 };
 
@@ -31,7 +31,7 @@ const handler = createHandler(Object.values(kinds), backend);
 process.on('message', async (command: WorkerCommand) => {
   if (command.kind !== 'invoke') return;
   clockOffset = command.clockOffset ?? zero;
-  jobKey = JSON.parse(command.event.Records[0]?.body ?? '{}').jobkey;
+  key = JSON.parse(command.event.Records[0]?.body ?? '{}').key;
   notifyTest({ kind: 'responded', response: await handler(command.event, context) });
 });
 notifyTest({ kind: 'ready' });

@@ -300,6 +300,6 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'the timer audits the lines of blocked jobs',
     test: 'starts after the audit if somebody has deleted the holder',
-    edits: [['timer/timer-handler.ts', 'auditBlockedJobs(run)', 'false']],
+    edits: [['timer/timer-handler.ts', 'auditWaitingJobs(run)', 'false']],
   },
 ];

@@ -20,9 +20,9 @@ export const toRow =
 
 /** Selects the writes that create a job: its row and its entry. */
 export const creating =
-  (jobKey: string): WriteFilter =>
+  (key: string): WriteFilter =>
   (write) =>
-    write.kind === 'put' && (Object(write.fields).job ?? write.fields).jobKey === jobKey;
+    write.kind === 'put' && (Object(write.fields).job ?? write.fields).key === key;
 
 /** A store in which a test decides what happens between two requests, and which rows of a transaction are visible. */
 export class RacingStore implements Store {

@@ -78,7 +78,7 @@ export class Stage {
   }
 
   job(key: string): JobRow | undefined {
-    return this.#listJobs().find(({ jobKey }) => jobKey === key);
+    return this.#listJobs().find((job) => job.key === key);
   }
 
   status(key: string): JobRow['status'] | undefined {
@@ -122,7 +122,7 @@ export class Stage {
       const job = this.#listJobs().findLast(
         (each) => each.needsRelay && !this.#reported.has(formatChange(each)),
       );
-      if (job !== undefined) await this.relay(job.jobKey);
+      if (job !== undefined) await this.relay(job.key);
       else if (this.#commands.length > 0) await this.work();
       else return;
     }
@@ -166,7 +166,7 @@ export class Stage {
   }
 
   async #send(target: string, { body }: OutgoingMessage): Promise<SendResult> {
-    const { id, jobkey: key, type } = JSON.parse(body);
+    const { id, key, type } = JSON.parse(body);
     if (target === targets.events) {
       const action = this.#beforeEvent;
       this.#beforeEvent = undefined;

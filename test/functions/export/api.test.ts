@@ -6,7 +6,7 @@ import { exportJob } from '../../../functions/export/job.ts';
 import { createApi, getCallerPrefix } from '../../../functions/export/routes.ts';
 import { type ApiRequest, createApiEvent, sendRequest } from './requests.ts';
 
-const body = { jobKey: 'a', input: { dataset: 'cars.json' } };
+const body = { key: 'a', input: { dataset: 'cars.json' } };
 const submit = { method: 'POST', body };
 const getStatus = { path: '/exports/a' };
 const getResult = { path: '/exports/a/result' };
@@ -103,13 +103,13 @@ describe('the API', () => {
   });
 
   it.each<[unknown, string]>([
-    [{ ...body, jobKey: undefined }, 'jobKey'],
-    [{ ...body, jobKey: 'a/b' }, 'jobKey'],
-    [{ ...body, jobKey: '..' }, 'jobKey'],
+    [{ ...body, key: undefined }, 'key'],
+    [{ ...body, key: 'a/b' }, 'key'],
+    [{ ...body, key: '..' }, 'key'],
     [{ ...body, groupId: 'ö' }, 'groupId'],
     [{ ...body, group: 'g' }, 'group'],
     [{ ...body, input: { dataset: 1 } }, 'input.dataset'],
-    ['{"jobKey":', 'JSON'],
+    ['{"key":', 'JSON'],
     [undefined, 'undefined'],
   ])('rejects the body %j and mentions %s', async (body, message) => {
     await expectError({ ...submit, body }, 400, 'input-invalid', message);
@@ -149,11 +149,11 @@ describe('the API', () => {
   it('never responds to a random request with a server error', async () => {
     const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('a', '%', '\ud800'));
     const input = fc.oneof(fc.record({ dataset: text }), fc.jsonValue());
-    const nested = `{"jobKey":"a","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
+    const nested = `{"key":"a","input":${'['.repeat(20_000)}${']'.repeat(20_000)}}`;
     const requests = fc.oneof(
       fc.record({
         method: fc.constant('POST'),
-        body: fc.oneof(fc.record({ jobKey: text, input }), fc.jsonValue(), fc.constant(nested)),
+        body: fc.oneof(fc.record({ key: text, input }), fc.jsonValue(), fc.constant(nested)),
       }),
       fc.record({
         method: fc.constantFrom('GET', 'DELETE', '__proto__'),
@@ -167,7 +167,7 @@ describe('the API', () => {
       fc.asyncProperty(requests, async (request) => (await send(request)).status < 500),
       {
         numRuns: 400,
-        examples: [[{ method: 'POST', body: { jobKey: 'a', input: { dataset: '\ud800' } } }]],
+        examples: [[{ method: 'POST', body: { key: 'a', input: { dataset: '\ud800' } } }]],
       },
     );
   });

@@ -18,23 +18,23 @@ async function startSample(runOn: 'lambda' | 'container', { loses = '' } = {}) {
     jobs: [job],
     consumers: [lost.hideFrom(catalogue)],
   });
-  const jobKeys: string[] = [];
+  const keys: string[] = [];
   return {
     local,
     job,
     lost,
-    async submit(jobKey: string, dataset = 'cars.json') {
-      jobKeys.push(jobKey);
-      await local.jobs.submit(job, { key: jobKey, input: { dataset, groupId: 'g' } });
+    async submit(key: string, dataset = 'cars.json') {
+      keys.push(key);
+      await local.jobs.submit(job, { key, input: { dataset, groupId: 'g' } });
     },
-    async retry(jobKey: string) {
+    async retry(key: string) {
       copyFileSync(`${folder}/cars.json`, `${folder}/missing.json`);
-      return local.jobs.retry(job, jobKey);
+      return local.jobs.retry(job, key);
     },
     async runAndCheck(delay?: Duration) {
       if (delay !== undefined) await local.clock.advance(delay);
       expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
-      const views = await Promise.all(jobKeys.map((jobKey) => local.jobs.get(job, jobKey)));
+      const views = await Promise.all(keys.map((key) => local.jobs.get(job, key)));
       return checkCatalogue(
         local.backend.store,
         views.flatMap((view) => (view === undefined ? [] : [view])),
@@ -58,12 +58,12 @@ const oneExport = {
 describe.each(['lambda', 'container'] as const)('the catalogue with runOn: %s', (runOn) => {
   it('shows each export that succeeded, and counts its rows once for its group', async () => {
     await using sample = await startSample(runOn);
-    for (const jobKey of ['a', 'b', 'c']) await sample.submit(jobKey);
+    for (const key of ['a', 'b', 'c']) await sample.submit(key);
 
     expect(await sample.runAndCheck()).toEqual(threeExports);
     const id = (await sample.local.jobs.get(sample.job, 'a'))?.id;
     expect(sample.local.row('catalogue', { pk: `export#${id}`, sk: 'outcome' })).toMatchObject({
-      jobKey: 'a',
+      exportKey: 'a',
       groupId: 'g',
       rows: 406,
       file: expect.stringMatching(/^results\/.*\/export\.csv$/),
@@ -77,7 +77,7 @@ describe.each(['lambda', 'container'] as const)('the catalogue with runOn: %s', 
       const { faults } = sample.local;
       for (let i = 0; i < 3; i++) faults.deliverTwice('catalogue.fifo');
       for (const worker of [1, 2]) faults.crash({ functionName: 'catalogue', worker, step });
-      for (const jobKey of ['a', 'b', 'c']) await sample.submit(jobKey);
+      for (const key of ['a', 'b', 'c']) await sample.submit(key);
 
       expect(await sample.runAndCheck(minutes(20))).toEqual(threeExports);
       const faultKinds = sample.local.triggeredFaults().map(({ kind }) => kind);

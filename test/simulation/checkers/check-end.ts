@@ -41,7 +41,7 @@ function checkAllEnded(jobs: readonly JobRow[]): readonly string[] {
 const hasTurn = (job: JobRow, { group }: JobRow): boolean => job.turn?.line === group;
 
 function checkNothingIsDue({ id, dueKey = '', needsRelay, toRelease }: JobRow): readonly string[] {
-  const isDone = /^($|clean#|held#|blocked#)/.test(dueKey) && !needsRelay && !toRelease;
+  const isDone = /^($|clean#|blocked#|behind#)/.test(dueKey) && !needsRelay && !toRelease;
   return isDone ? [] : [`job ${id} was never followed up`];
 }
 

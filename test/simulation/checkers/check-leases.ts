@@ -74,6 +74,6 @@ export function createOutageChecker(parts: LocalParts): Checker {
   };
 }
 
-function findContainerJob({ settings }: LocalParts, { kind }: JobRow) {
-  return settings.jobs?.find((job) => job.name === kind && runsInContainer(job, settings));
+function findContainerJob({ settings }: LocalParts, { name }: JobRow) {
+  return settings.jobs?.find((job) => job.name === name && runsInContainer(job, settings));
 }

@@ -76,7 +76,7 @@ export function createCommandChecker(): Checker {
     checkEffect(effect) {
       for (const job of findWrittenJobs(effect))
         if (job.status === 'queued')
-          allowedSends.add(describe(targets.commands(job.kind), createCommand(job)));
+          allowedSends.add(describe(targets.commands(job.name), createCommand(job)));
       if (effect.kind !== 'send' || !effect.target.startsWith(targets.commands('')))
         return undefined;
       const { actor, target, messages } = effect;

@@ -12,7 +12,7 @@ export function createExpiryChecker({ settings, clock }: LocalParts): Checker {
   const definitions = (settings.jobs ?? []).map(getDefinition);
 
   function checkTime(job: JobRow, time: number): string | undefined {
-    const retention = definitions.find(({ name }) => name === job.kind)?.retention ?? Infinity;
+    const retention = definitions.find(({ name }) => name === job.name)?.retention ?? Infinity;
     if (hasEnded(job) && job.changedAt + retention <= time) return undefined;
     return `job ${job.id} expires before its retention is over`;
   }

@@ -81,17 +81,17 @@ export function createScheduleChecker({ clock }: LocalParts, schedule: Schedule)
   const submittedTicks = new Set<Instant>();
   const excuses = new SkipExcuses(schedule);
   const isOwnJob = (job: JobRow) =>
-    job.kind === schedule.job.name && job.jobKey.startsWith(`${name}/`);
+    job.name === schedule.job.name && job.key.startsWith(`${name}/`);
 
-  function checkSubmission({ jobKey }: JobRow, now: Instant): string | undefined {
-    const tick = parseIsoTime(jobKey.slice(name.length + 1));
+  function checkSubmission({ key }: JobRow, now: Instant): string | undefined {
+    const tick = parseIsoTime(key.slice(name.length + 1));
     if (
       tick === undefined ||
       findNextTick(schedule, (tick - 1_000) as Instant) !== tick ||
       isAhead(tick, now)
     )
-      return `schedule ${id} submitted ${jobKey}, but no such tick was due`;
-    if (submittedTicks.has(tick)) return `schedule ${id} submitted ${jobKey} twice`;
+      return `schedule ${id} submitted ${key}, but no such tick was due`;
+    if (submittedTicks.has(tick)) return `schedule ${id} submitted ${key} twice`;
     submittedTicks.add(tick);
     excuses.busyUntil = Number.POSITIVE_INFINITY;
     return undefined;

@@ -81,7 +81,7 @@ function defineTasks(common: TaskOptions): { readonly [Name in JobName]: Task<Na
     other: defineTask('other', { ...common, group }),
     ordered: defineTask('ordered', { ...common, group }),
     limited: defineTask('limited', { ...common, group, limit }),
-    held: defineTask('held', { ...common, group: { key, onFailure: 'hold' } }),
+    held: defineTask('held', { ...common, group: { key, onFailure: 'block' } }),
     child: defineTask('child', { ...common, limit }),
   };
 }

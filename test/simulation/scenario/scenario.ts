@@ -160,7 +160,7 @@ class ScenarioRun implements ScenarioInstance<Action> {
       .events(jobs.held)
       .map(({ job }) => local.row('jobs', jobRowKey(job.id)))
       .filter((row) => row?.['status'] === 'failed' && row['turn'] !== undefined);
-    for (const key of new Set(holders.map((row) => String(row?.['jobKey']))))
+    for (const key of new Set(holders.map((row) => String(row?.['key']))))
       this.#track(local.jobs.cancel(jobs.held, key));
     return holders.length > 0;
   }

@@ -15,9 +15,9 @@ import { PostgresBacklog } from './postgres-backlog.tsx';
 const columns: readonly Column<UnpublishedEvent>[] = [
   {
     title: 'Job',
-    render: ({ job, jobKey }) => (
+    render: ({ job, key }) => (
       <a class="name" href={toAddress({ kind: 'job', id: job })}>
-        {jobKey}
+        {key}
       </a>
     ),
   },
