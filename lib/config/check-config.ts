@@ -58,7 +58,7 @@ export function listTables(definitions: readonly Listed[]): readonly UsedTable[]
 
 /** Leaves out the schema, so that the result is plain data. */
 function listTablesOf(definition: Listed): UsedTable[] {
-  const managed = definition.kind === 'job' ? [] : definition.managedTables;
+  const managed = definition.kind === 'consumer' ? definition.managedTables : [];
   return [
     ...getUses(definition).filter(isTable),
     ...managed.map((table) => ({ ...table, access: 'write' as const })),

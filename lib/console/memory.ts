@@ -7,7 +7,7 @@ import type { MemoryQueue } from '../local/sqs/fifo-queue.ts';
 import type { StoredMessage } from '../local/sqs/queue-messages.ts';
 import type { Row } from '../ports/store.ts';
 import {
-  isRecordKey,
+  isCursorKey,
   listKeyAttributes,
   pickKey,
   resolveTable,
@@ -67,7 +67,7 @@ export function listTableRows(memory: Memory) {
   return [...tables.values()].map((table) => {
     const rows = memory.store
       .rawRows(table.name)
-      .filter((row) => !isRecordKey(pickKey(table, row)));
+      .filter((row) => !isCursorKey(pickKey(table, row)));
     const firstRows = rows.slice(0, maxRows);
     const keyNames = listKeyAttributes(table).map(({ name }) => name);
     const fields = firstRows.flatMap(Object.keys).filter((name) => !name.startsWith('_'));

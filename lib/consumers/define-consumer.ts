@@ -12,6 +12,8 @@ import {
   resolveDefinition,
 } from '../definitions/definition.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
+import { type ResolvedTable, resolveTable } from '../ports/table.ts';
+  isBuiltInTable,
 import type { Backend } from '../ports/backend.ts';
 import { inboxIdOfEvent } from '../queue/inbox.ts';
 import {
@@ -57,13 +59,7 @@ export function defineConsumer<const S extends EventSelection, const Used extend
 export function defineConsumer(settings: AnySettings): Consumer {
   checkSettingNames<object>('defineConsumer', settings, settingNames);
   const projections = resolveProjections(settings.projections ?? []);
-  const definition = resolveDefinition(
-    'consumer',
-    settings,
-    projections.flatMap((each) =>
-      each.kind === 'delta' ? [each.table, each.cursorTable] : [each.table],
-    ),
-  );
+  const definition = resolveDefinition('consumer', settings);
   checkCode(settings);
   checkDeliverySettings(settings);
   const resolved = { name: settings.name, source: createEventSource(settings.events), projections };
@@ -71,6 +67,7 @@ export function defineConsumer(settings: AnySettings): Consumer {
     kind: 'consumer',
     ...definition,
     fillsGaps: projections.some(fillsGaps),
+    managedTables: listManagedTables(projections),
     '~createHandler': (backend) => createConsumerHandler(settings, resolved, backend),
   });
 }
@@ -135,6 +132,13 @@ function checkCode(settings: AnySettings): void {
 const fillsGaps = (projection: ProjectionDefinition): boolean =>
   projection.kind === 'delta' && projection.gapPolicy.fillsFromJob;
 
+function listManagedTables(projections: readonly ProjectionDefinition[]): ResolvedTable[] {
+  return projections
+    .flatMap((each) => (each.kind === 'delta' ? [each.table, each.cursorTable] : [each.table]))
+    .map(resolveTable)
+    .filter((table) => !isBuiltInTable(table.name));
+}
+
 /** @throws Failure `table-unknown` or `target-missing` if the backend lacks something that the consumer needs */
 function createConsumerHandler(
   settings: AnySettings,
@@ -149,7 +153,7 @@ function createConsumerHandler(
   }
   const owner = `consumer "${name}"`;
   const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent);
-  const inbox = settings.projections ? undefined : { table: tables.messages, id, consumer: name };
+  const inbox = settings.projections ? undefined : { id, consumer: name };
   if (inbox !== undefined) requireTable(tables.messages, owner, backend);
   const permissions = { owner, name, uses: settings.uses ?? [] };
   const policy = { ...resolveDeliveryPolicy(settings, backend, permissions), inbox };

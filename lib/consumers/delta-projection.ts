@@ -10,7 +10,7 @@ import { findJobRowDefect } from '../jobs/malformed-rows.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Fields, Row, Write } from '../ports/store.ts';
 import {
-  buildRecordKey,
+  buildCursorKey,
   isBuiltInTable,
   type PrimaryKey,
   type ResolvedTable,
@@ -219,7 +219,7 @@ export function buildCursorWrite(delta: CursorOwner, range: EventRange, now: Ins
 }
 
 export function cursorKey(delta: CursorOwner, job: JobId, incarnation: string): PrimaryKey {
-  return buildRecordKey(delta.cursorTable, 'cursor', `${delta.name}#${job}#${incarnation}`);
+  return buildCursorKey(delta.cursorTable, `${delta.name}#${job}#${incarnation}`);
 }
 
 function buildSumWrite(delta: DeltaDefinition, { key, add }: DeltaChange<PrimaryKey>): Write {

@@ -33,14 +33,14 @@ export interface Consumer extends MessageDefinition {
   readonly kind: 'consumer';
   /** Whether a projection reads missing events from the table `jobs`. */
   readonly fillsGaps: boolean;
+  /** Your tables that lanekeeper itself reads and writes: those of the projections. */
+  readonly managedTables: readonly ResolvedTable[];
 }
 
 /** What queues and consumers have in common. */
 export interface MessageDefinition extends Required<FunctionSettings> {
   readonly name: string;
   readonly uses: readonly Usable[];
-  /** Your tables that lanekeeper itself reads and writes: those of the inbox and of projections. */
-  readonly managedTables: readonly ResolvedTable[];
   /**
    * Call `createHandler` instead. Each definition carries its own, so that the bundle of a queue has no code for
    * jobs or consumers.
@@ -63,7 +63,6 @@ export const definitionSettingNames: SettingNames<DefinitionSettings> = {
 export function resolveDefinition(
   kind: 'queue' | 'consumer',
   settings: DefinitionSettings & { readonly uses?: readonly Usable[] },
-  managedTables: readonly (TableReference | undefined)[],
 ): Omit<MessageDefinition, '~createHandler'> {
   const { name } = settings;
   if (!isName(name))
@@ -74,9 +73,6 @@ export function resolveDefinition(
   return {
     name,
     uses: checkUses(owner, settings.uses),
-    managedTables: managedTables
-      .flatMap((table) => (table === undefined ? [] : resolveTable(table)))
-      .filter((table) => !isBuiltInTable(table.name)),
     ...resolveFunctionSettings(owner, settings),
   };
 }

@@ -75,7 +75,7 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
 
   const handlers = [...queues, ...consumers];
-  const managed = handlers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
+  const managed = consumers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
   return {
     workers: [
       ...[...groupByQueue(jobs)].map(([name, own]) => describeWorker('job', name, own)),

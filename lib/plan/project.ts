@@ -69,6 +69,6 @@ export interface TableDescription {
   readonly partitionKey: KeyAttribute;
   readonly sortKey?: KeyAttribute;
   readonly timeToLiveAttribute: string;
-  /** Whether an inbox or a projection keeps rows in it that must expire. */
+  /** Whether a projection keeps rows in it that must expire. */
   readonly hasExpiringRows: boolean;
 }

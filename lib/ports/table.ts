@@ -11,7 +11,7 @@ export interface TableDefinition {
   readonly partitionKey: KeyAttribute;
   /** @default none */
   readonly sortKey?: KeyAttribute;
-  /** The attribute in which inbox entries and the tombstones of a projection store their expiry. @default 'ttl' */
+  /** The attribute in which the tombstones of a projection store their expiry. @default 'ttl' */
   readonly timeToLiveAttribute?: string;
 }
 
@@ -77,29 +77,28 @@ export function compareKeyValues(a: unknown, b: unknown): number {
 }
 
 /**
- * Builds the key of a row that lanekeeper keeps among the user's rows. The partition key identifies it, so the sort
+ * Builds the key of a delta projection's cursor among the user's rows. The partition key identifies it, so the sort
  * key is a constant.
  */
-export function buildRecordKey(
+export function buildCursorKey(
   { partitionKey, sortKey }: KeySchema,
-  kind: 'inbox' | 'cursor',
   id: string,
 ): PrimaryKey {
   const encode = ({ type }: KeyAttribute, text: string) =>
     type === 'binary' ? new TextEncoder().encode(text) : text;
   return {
-    [partitionKey.name]: encode(partitionKey, `${kind}#${id}`),
-    ...(sortKey && { [sortKey.name]: sortKey.type === 'number' ? 0 : encode(sortKey, kind) }),
+    [partitionKey.name]: encode(partitionKey, `cursor#${id}`),
+    ...(sortKey && { [sortKey.name]: sortKey.type === 'number' ? 0 : encode(sortKey, 'cursor') }),
   };
 }
 
-/** Recognizes the keys of {@link buildRecordKey}. */
-export function isRecordKey(key: PrimaryKey): boolean {
+/** Recognizes the keys of {@link buildCursorKey}. */
+export function isCursorKey(key: PrimaryKey): boolean {
   const texts = Object.values(key).map((value) =>
     isBytes(value) ? new TextDecoder().decode(value) : String(value),
   );
-  const ids = texts.filter((text) => !['inbox', 'cursor', '0'].includes(text));
-  return ids.length === 1 && /^(inbox|cursor)#/.test(String(ids[0]));
+  const ids = texts.filter((text) => !['cursor', '0'].includes(text));
+  return ids.length === 1 && String(ids[0]).startsWith('cursor#');
 }
 
 /** Says how a key differs from the keys of its table. It leaves out the values, which may be personal data. */

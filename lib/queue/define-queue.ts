@@ -14,7 +14,6 @@ import {
   type QueueSettings,
   queueSettingNames,
 } from './fifo-handler.ts';
-import { resolveInbox } from './options.ts';
 
 /**
  * Defines a queue and the code that processes its messages. List the result in the `queues` of your config.
@@ -43,7 +42,7 @@ export function defineQueue<Body, In = unknown, const Used extends Usable = neve
 ): Queue<In> {
   const names = { ...queueSettingNames, ...definitionSettingNames, fifo: true };
   checkSettingNames<object>('defineQueue', settings, names);
-  const definition = resolveDefinition('queue', settings, [resolveInbox(settings.inbox)?.table]);
+  const definition = resolveDefinition('queue', settings);
   const { name, fifo = true } = settings;
   const owner = `queue "${name}"`;
   if (typeof fifo !== 'boolean')

@@ -5,13 +5,7 @@ import { checkKeyText } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
 import { type Duration, type Instant, timeToLive } from '../core/time.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { Write } from '../ports/store.ts';
-import {
-  buildRecordKey,
-  type PrimaryKey,
-  resolveTable,
-  type TableReference,
-} from '../ports/table.ts';
+import type { Key, Write } from '../ports/store.ts';
 import { tryCommit } from '../store/commit.ts';
 import { commitWithSubmissions } from '../store/submissions.ts';
 import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
@@ -24,9 +18,8 @@ export async function isDuplicate(
   message: Message<unknown>,
 ): Promise<boolean> {
   if (policy.inbox === undefined) return false;
-  const location = inboxLocation(policy, message);
-  const table = resolveTable(location.table);
-  return (await policy.backend.store.read(table.name, inboxKey(location))) !== undefined;
+  const key = inboxKey(inboxLocation(policy, message));
+  return (await policy.backend.store.read(tables.messages, key)) !== undefined;
 }
 
 /** A message whose handler succeeded, and the writes that complete it. */
@@ -97,7 +90,6 @@ async function commitPrepared(
 
 /** Where the inbox records that a consumer has processed a message or an event. */
 interface InboxLocation {
-  readonly table: TableReference;
   readonly consumer: string;
   /** The id of the message or event. */
   readonly id: string;
@@ -106,7 +98,6 @@ interface InboxLocation {
 /** A queue's messages are recorded under its name, and events under that of their consumer. */
 function inboxLocation({ inbox }: DeliveryPolicy, message: Message<unknown>): InboxLocation {
   return {
-    table: inbox?.table ?? tables.messages,
     consumer: inbox?.consumer ?? queueName(message),
     id: findInboxId(inbox, message),
   };
@@ -120,8 +111,10 @@ function checkInboxId(id: unknown): string {
   return checkKeyText(id, 'inbox-id-invalid', 'the result of inbox.id');
 }
 
-export const inboxKey = ({ table, consumer, id }: InboxLocation): PrimaryKey =>
-  buildRecordKey(resolveTable(table), 'inbox', `${consumer}#${id}`);
+export const inboxKey = ({ consumer, id }: InboxLocation): Key => ({
+  pk: `inbox#${consumer}#${id}`,
+  sk: 'inbox',
+});
 
 /** Builds the write that records a message as processed. It is refused if the message was processed before. */
 export function buildInboxWrite(
@@ -129,14 +122,12 @@ export function buildInboxWrite(
   time: Instant,
   retention: Duration = durations.recordRetention,
 ): Write {
-  const { name, timeToLiveAttribute } = resolveTable(location.table);
   return {
-    table: name,
+    table: tables.messages,
     key: inboxKey(location),
     when: [{ kind: 'absent', guard: 'inbox' }],
     kind: 'put',
-    // Without the underscore, the field could be a key of an index of the user's table.
-    fields: { _processedAt: time, [timeToLiveAttribute]: timeToLive(time, retention) },
+    fields: { processedAt: time, ttl: timeToLive(time, retention) },
   };
 }
 

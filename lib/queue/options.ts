@@ -84,15 +84,10 @@ export const retryNames: SettingNames<RetrySettings> = {
 };
 
 /**
- * Records the processed messages, so that a duplicate is acknowledged without running the handler. The records carry
- * the name of the queue in SQS, so several queues can keep them in one table.
+ * Records the processed messages, so that a duplicate is acknowledged without running the handler. The records are in
+ * the table `messages`, under the name that the queue has in SQS.
  */
 export interface Inbox<Body> {
-  /**
-   * The table of the records. It needs a time to live, and a partition key that is not a number.
-   * @default lanekeeper's table `messages`
-   */
-  readonly table?: TableReference;
   /**
    * Two messages with the same id are duplicates.
    *
@@ -110,7 +105,6 @@ export interface Inbox<Body> {
 
 /** The resolved {@link Inbox}. */
 export interface InboxPolicy extends Inbox<unknown> {
-  readonly table: TableReference;
   /** The name under which a consumer records its events. @default the name of the queue */
   readonly consumer?: string;
 }
@@ -146,7 +140,7 @@ export function resolveDeliveryPolicy(
   const inbox = resolveInbox(settings.inbox);
   const observe = chooseObserver(backend, settings.observe);
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
-  if (inbox !== undefined) requireTable(inbox.table, 'inbox', backend);
+  if (inbox !== undefined) requireTable(tables.messages, 'inbox', backend);
   return {
     permissions,
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),
@@ -170,13 +164,11 @@ function resolvePoison(poison: PoisonPolicy = 'dead-letter'): PoisonPolicy {
 }
 
 /** @throws Failure `setting-unknown` or `setting-invalid` */
-export function resolveInbox(inbox: true | Inbox<never> | undefined): InboxPolicy | undefined {
+function resolveInbox(inbox: true | Inbox<never> | undefined): InboxPolicy | undefined {
   if (inbox === undefined) return undefined;
-  if (inbox === true) return { table: tables.messages };
-  checkSettingNames('a handler', inbox, { table: true, id: true, retention: true }, 'inbox.');
-  const { table = tables.messages } = inbox;
-  checkInboxTable(table);
-  return { ...(inbox as Inbox<unknown>), table };
+  if (inbox === true) return {};
+  checkSettingNames('a handler', inbox, { id: true, retention: true }, 'inbox.');
+  return inbox as Inbox<unknown>;
 }
 
 /**
@@ -229,21 +221,6 @@ export function requireTable(reference: TableReference, setting: string, { store
     'table-unknown',
     `${setting} needs the table "${table}", which the backend does not have. Add it to the tables of the backend`,
     { facts: { table } },
-  );
-}
-
-/** Checks that a table can hold an inbox. @throws Failure `setting-invalid` */
-export function checkInboxTable(table: TableReference): void {
-  const { name, partitionKey } = resolveTable(table);
-  // No deployed role may write an inbox entry there.
-  if (name === tables.jobs)
-    throw settingFailure(
-      `table "${name}" can't hold an inbox. Use the table "${tables.messages}", or one of your own`,
-    );
-  // The id of an inbox entry is text, which a numeric key can't hold.
-  if (partitionKey.type !== 'number') return;
-  throw settingFailure(
-    `table "${name}" can't hold an inbox: its partition key ${partitionKey.name} is a number. Keep the inbox in the table "${tables.messages}". Your writes can still go to "${name}"`,
   );
 }
 

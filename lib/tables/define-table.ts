@@ -73,7 +73,7 @@ export interface TableSettings<Name, Stored, Item, PK, SK> {
   readonly partitionKey: KeySetting<PK, Stored>;
   /** Like `partitionKey`. @default none */
   readonly sortKey?: KeySetting<SK, Stored>;
-  /** The attribute in which inbox entries and the tombstones of a projection store their expiry. @default 'ttl' */
+  /** The attribute in which the tombstones of a projection store their expiry. @default 'ttl' */
   readonly timeToLiveAttribute?: string;
 }
 

@@ -7,7 +7,7 @@ import {
   checkKey,
   compareKeyValues,
   findKeyMismatch,
-  isRecordKey,
+  isCursorKey,
   type KeyValue,
   type PrimaryKey,
   pickKey,
@@ -21,7 +21,7 @@ import { type InUses, type Permissions, requireUse } from './uses.ts';
  * For indexes and filters, use the AWS SDK.
  *
  * The table's schema parses each row. A read throws the Failure `item-invalid` if that refuses one, `key-invalid` for a
- * key that doesn't fit the table, and `not-in-uses`. Rows that an inbox or a projection keeps for itself are left out.
+ * key that doesn't fit the table, and `not-in-uses`. Rows that a projection keeps for itself are left out.
  */
 export interface Tables<in Used = Table> {
   /** Returns a row, or `undefined` if none has this key. */
@@ -112,12 +112,11 @@ function readItems(table: Table, read: () => AsyncIterable<Row> | Iterable<Row>)
   });
 }
 
-/** Rules out an inbox entry, the cursor of a delta projection, and the tombstone of a snapshot projection. */
+/** Rules out the cursor of a delta projection and the tombstone of a snapshot projection. */
 function isUserRow(table: Table, row: Row): boolean {
   const isTombstone = row['_removed'] === true && '_job' in row;
   if (isTombstone) return false;
-  const hasRecordField = '_processedAt' in row || '_sequence' in row;
-  return !(hasRecordField && isRecordKey(pickKey(table, row)));
+  return !('_sequence' in row && isCursorKey(pickKey(table, row)));
 }
 
 const parseRow = (table: Table, row: Row) => parseItem(table, row, 'a stored row');

@@ -200,5 +200,11 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
           .toContain(text);
       expect(await page.getByRole('main').locator('img').count(), address).toBe(0);
     }
+
+    await page.goto(`${payouts.url}queue?name=mails`);
+    await page.getByRole('button', { name: 'Show failures and bodies' }).click();
+    await page.getByText(`unknown ${note}`).waitFor();
+    expect(await page.getByRole('main').textContent()).toContain(seller);
+    expect(await page.getByRole('main').locator('img').count()).toBe(0);
   });
 });

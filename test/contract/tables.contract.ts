@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { defineTable, type Table } from '../../lib/index.ts';
 import { createLocalTables, type LocalTables } from '../../lib/local/local-tables.ts';
 import type { Store } from '../../lib/ports/store.ts';
-import { buildRecordKey, resolveTable } from '../../lib/ports/table.ts';
+import { buildCursorKey, resolveTable } from '../../lib/ports/table.ts';
 import type { Condition } from '../../lib/tables/writes.ts';
 import { createTestBackend } from '../support/backend.ts';
 
@@ -137,7 +137,7 @@ export function tablesContract(
     });
 
     it('scans all rows except the cursors of a projection', async () => {
-      const key = buildRecordKey(resolveTable(texts), 'cursor', 'totals#job');
+      const key = buildCursorKey(resolveTable(texts), 'cursor', 'totals#job');
       await store.commit([{ kind: 'put', table: texts.name, key, when: [], fields: {} }]);
       const rows = await tables.scan(texts).toArray();
 

@@ -1,7 +1,7 @@
 import { aws_dynamodb as dynamodb, Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineQueue, defineTable, type Table } from '../../lib/index.ts';
+import { defineConsumer, defineQueue, defineTable, snapshotProjection, type Table } from '../../lib/index.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
 import { listPermissions } from './permissions.ts';
 import {
@@ -74,7 +74,7 @@ describe('a table in uses', () => {
 });
 
 describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
-  function validate(definition: Table, timeToLiveAttribute?: string, hasInbox = true): string {
+  function validate(definition: Table, timeToLiveAttribute?: string, hasProjection = true): string {
     const stack = createStack();
     const table = new dynamodb[kind](stack, 'Shop', {
       partitionKey: { name: 'PK', type: dynamodb.AttributeType.BINARY },
@@ -85,10 +85,14 @@ describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
       name: 'orders',
       schema: v.string(),
       uses: [definition],
-      ...(hasInbox && { inbox: { table: definition } }),
       handle: async () => {},
     });
-    const props = { jobs: [], consumers: [], queues: [orders], monitoring: false };
+    const job = defineEmptyJob('copy');
+    const change = () => ({ kind: 'skip' }) as const;
+    const states = snapshotProjection({ events: job, name: 'states', table: definition, change });
+    const consumer = defineConsumer({ name: 'states', events: job, projections: [states] });
+    const consumers = hasProjection ? [consumer] : [];
+    const props = { jobs: [job], consumers, queues: [orders], monitoring: false };
     return createLanekeeper({ ...props, tables: { [definition.name]: table } }, stack)
       .node.validate()
       .join();
@@ -112,7 +116,7 @@ describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
     );
   });
 
-  it('is refused if its time to live would never delete the entries of an inbox', () => {
+  it('is refused if its time to live would never delete the removed rows of a projection', () => {
     expect(validate(shop, 'expiresAt')).toMatch(/is expiresAt, but .* needs ttl/);
     expect(validate(expiring)).toMatch(/is not set, but .* needs expiresAt/);
   });

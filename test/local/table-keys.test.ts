@@ -10,7 +10,7 @@ import {
 } from '../../lib/index.ts';
 import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { buildRecordKey, isRecordKey, resolveTable } from '../../lib/ports/table.ts';
+import { buildCursorKey, isCursorKey, resolveTable } from '../../lib/ports/table.ts';
 import { keysContract } from '../contract/keys.contract.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
@@ -87,9 +87,9 @@ describe('a table with its own keys', () => {
       partitionKey: { name: 'hash', type: 'binary' },
     });
 
-    expect(isRecordKey(buildRecordKey(resolveTable(table), 'cursor', 'totals#job'))).toBe(true);
-    expect(isRecordKey({ hash: Uint8Array.of(1) })).toBe(false);
-    expect(isRecordKey({ PK: 'user#1', SK: 'inbox#7' })).toBe(false);
+    expect(isCursorKey(buildCursorKey(resolveTable(table), 'totals#job'))).toBe(true);
+    expect(isCursorKey({ hash: Uint8Array.of(1) })).toBe(false);
+    expect(isCursorKey({ PK: 'user#1', SK: 'cursor#7' })).toBe(false);
   });
 
   it.each([

@@ -69,7 +69,7 @@ async function startOrders(
 const succeed: Work = async () => {};
 const once = { retry: { maxAttempts: 1 } };
 const inbox: DeliverySettings<string> = {
-  inbox: { table: 'own', id: ({ body }) => body },
+  inbox: { id: ({ body }) => body },
 };
 const logKey = { pk: 'log', sk: 'row' };
 const appendToLog = (name: string) => ({ update: own, key: logKey, append: { names: [name] } });
@@ -223,7 +223,7 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
   it('asks again for the results behind a message that another worker has committed meanwhile', async () => {
     const key = { pk: 'inbox#orders.fifo#A2', sk: 'inbox' };
     await using local = await start(async (_, { store }) => {
-      await store.commit([{ kind: 'put', table: 'own', key, when: [], fields: {} }]);
+      await store.commit([{ kind: 'put', table: 'messages', key, when: [], fields: {} }]);
     }, inbox);
     await local.run('A1', 'A2', 'A3');
     expect(local.calls).toEqual(['A1 A2 A3', 'A3']);

@@ -15,20 +15,20 @@ import {
 } from '../support/sqs-events.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 
-const mails = { consumer: 'mails', table: 'sent', id: 'j:i:2' };
+const mails = { consumer: 'mails', id: 'j:i:2' };
 
 guardContract('an inbox entry', {
   write: () => buildInboxWrite(mails, testTime(0), days(1)),
   on: [undefined],
-  refused: { inbox: { _processedAt: testTime(0) } },
+  refused: { inbox: { processedAt: testTime(0) } },
 });
 
 describe('an inbox entry', () => {
-  it('is stored per consumer in the given table, and expires after its retention', () => {
+  it('is stored per consumer, and expires after its retention', () => {
     expect(buildInboxWrite(mails, testTime(0), days(1))).toMatchObject({
-      table: 'sent',
+      table: 'messages',
       key: { pk: 'inbox#mails#j:i:2', sk: 'inbox' },
-      fields: { _processedAt: testTime(0), ttl: testTime(days(1)) / 1_000 },
+      fields: { processedAt: testTime(0), ttl: testTime(days(1)) / 1_000 },
     });
     expect(inboxKey({ ...mails, consumer: 'totals' })).not.toEqual(inboxKey(mails));
   });
@@ -180,7 +180,7 @@ describe('an inbox', () => {
     const backend = new QueueBackend(createTestClock());
 
     const { runs, failed } = await deliverEach(backend, deliveredTwice, {
-      inbox: { table: 'own' },
+      inbox: {},
     });
 
     expect(failed).toEqual([[], []]);
@@ -191,7 +191,6 @@ describe('an inbox', () => {
   it('detects a message that was sent twice by a custom id', async () => {
     const backend = new QueueBackend(createTestClock());
     const inbox: Inbox<string> = {
-      table: 'own',
       id: ({ body }) => body,
     };
     const twice = [sqsRecord('A1', { body: 'x' }), sqsRecord('A2', { body: 'x' })];
@@ -207,7 +206,7 @@ describe('an inbox', () => {
     const handler = fifoHandler(
       {
         schema: z.object({ order: z.string() }),
-        inbox: { table: 'own', id: ({ body }) => body.order },
+        inbox: { id: ({ body }) => body.order },
         async handle({ body }) {
           runs.push(body.order);
         },
@@ -241,7 +240,7 @@ describe('an inbox', () => {
     ],
   ])('fails the message if its custom id is %s', async (_, id) => {
     const backend = new QueueBackend(createTestClock());
-    const inbox = { table: 'own', id: id as () => string };
+    const inbox = { id: id as () => string };
 
     const { runs, failed } = await deliverEach(backend, [sqsRecord('A1'), sqsRecord('B1')], {
       inbox,
@@ -249,16 +248,16 @@ describe('an inbox', () => {
 
     expect(runs).toEqual([]);
     expect(failed).toEqual([['A1'], ['B1']]);
-    expect(backend.store.all('own')).toEqual([]);
+    expect(backend.store.all('messages').filter(({ sk }) => sk === 'inbox')).toEqual([]);
   });
 
   it('lets another queue process a message with the same id', async () => {
     const backend = new QueueBackend(createTestClock());
 
-    await deliverEach(backend, [sqsRecord('A1')], { inbox: { table: 'own' } });
+    await deliverEach(backend, [sqsRecord('A1')], { inbox: {} });
     const eventSourceARN = 'arn:aws:sqs:eu-west-1:123456789012:other.fifo';
     const other = await deliverEach(backend, [{ ...sqsRecord('A1'), eventSourceARN }], {
-      inbox: { table: 'own' },
+      inbox: {},
     });
 
     expect(other.runs).toEqual(['A1']);

@@ -190,9 +190,9 @@ describe('a fifoHandler', () => {
       'the backend has no target "dead-letters"',
     ],
     [
-      'an inbox in an unknown table',
+      'an inbox with a table',
       () => handler({ inbox: { table: 'none' } }),
-      'inbox needs the table "none"',
+      'unknown setting "inbox.table"',
     ],
     ['an inbox that is false', () => handler({ inbox: false as never }), 'must be an object'],
   ])('is refused at start with %s', (_, create, message) => {

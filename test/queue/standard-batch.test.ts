@@ -144,7 +144,7 @@ describe.each(['lambda', 'container'] as const)(
     });
 
     it('gets a message once, although the batch has it twice', async () => {
-      const inbox = { table: 'own', id: ({ body }: { body: string }) => body };
+      const inbox = { id: ({ body }: { body: string }) => body };
 
       const result = await run(['a', 'b', 'a'], async () => {}, { inbox });
 

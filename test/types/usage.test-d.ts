@@ -131,7 +131,7 @@ export const orders = (own: Backend) =>
       schema: Order,
       unwrap: 'sns',
       poison: 'block',
-      inbox: { table: 'orders', id: (order) => order.body.id },
+      inbox: { id: (order) => order.body.id },
       retry: {
         maxAttempts: 6,
         classify: (error) =>

@@ -138,13 +138,13 @@ it('rejects invalid poison and inbox settings', () => {
   // @ts-expect-error a policy without a backend
   fifoHandler({ schema: Order, poison: 'dead-letter', async handle() { } });
   // @ts-expect-error an inbox without a backend
-  fifoHandler({ schema: Order, inbox: { table: 'orders' }, async handle() { } });
+  fifoHandler({ schema: Order, inbox: true, async handle() { } });
   // @ts-expect-error writes without a backend
   fifoHandler({ schema: Order, async handle(_, { done }) { return done({ writes: [] }); } });
   // @ts-expect-error an unknown policy
   fifoHandler({ schema: Order, poison: 'drop', async handle() { } }, backend);
   // @ts-expect-error an id made of a field that the body lacks
-  fifoHandler({ schema: Order, inbox: { table: 'orders', id: ({ body }) => body.idd }, async handle() { } }, backend);
+  fifoHandler({ schema: Order, inbox: { id: ({ body }) => body.idd }, async handle() { } }, backend);
 });
 
 it('rejects invalid consumers and projections', () => {

@@ -61,7 +61,7 @@ function listDefinitionRules(
     },
     {
       holds: !hasExpiringRows || timeToLive === timeToLiveAttribute,
-      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but an inbox or a projection of ${config} needs ${timeToLiveAttribute}. Set the same on the table and in defineTable`,
+      message: `the timeToLiveAttribute of tables.${name} is ${timeToLive ?? 'not set'}, but a projection of ${config} needs ${timeToLiveAttribute}. Set the same on the table and in defineTable`,
     },
   ];
 }
