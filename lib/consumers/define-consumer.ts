@@ -12,9 +12,8 @@ import {
   resolveDefinition,
 } from '../definitions/definition.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
-import { type ResolvedTable, resolveTable } from '../ports/table.ts';
-  isBuiltInTable,
 import type { Backend } from '../ports/backend.ts';
+import { isBuiltInTable, type ResolvedTable, resolveTable } from '../ports/table.ts';
 import { inboxIdOfEvent } from '../queue/inbox.ts';
 import {
   checkDeliverySettings,

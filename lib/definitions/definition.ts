@@ -9,12 +9,7 @@ import { isName } from '../core/ids.ts';
 import type { SettingNames } from '../core/setting-names.ts';
 import type { DefinedJob } from '../jobs/define/declare-job.ts';
 import type { Backend } from '../ports/backend.ts';
-import {
-  isBuiltInTable,
-  type ResolvedTable,
-  resolveTable,
-  type TableReference,
-} from '../ports/table.ts';
+import type { ResolvedTable } from '../ports/table.ts';
 import { checkUses, type Usable } from '../tables/uses.ts';
 
 /** What one function runs: a job, the jobs of a shared queue, a queue or a consumer. */

@@ -80,10 +80,7 @@ export function compareKeyValues(a: unknown, b: unknown): number {
  * Builds the key of a delta projection's cursor among the user's rows. The partition key identifies it, so the sort
  * key is a constant.
  */
-export function buildCursorKey(
-  { partitionKey, sortKey }: KeySchema,
-  id: string,
-): PrimaryKey {
+export function buildCursorKey({ partitionKey, sortKey }: KeySchema, id: string): PrimaryKey {
   const encode = ({ type }: KeyAttribute, text: string) =>
     type === 'binary' ? new TextEncoder().encode(text) : text;
   return {

@@ -176,16 +176,10 @@ describe('the tables of a config', () => {
     expect(listAccess({ queues: [writer, reader] })).toEqual(['sellers write']);
   });
 
-  it('include those of inboxes and projections, but not the table messages', () => {
-    const queues = [{ table: sellers }, true as const].map((inbox, index) =>
-      defineQueue({ name: `q${index}`, parse: String, inbox, async handle() {} }),
-    );
+  it('include those of projections, but not the table messages', () => {
+    const queues = [defineQueue({ name: 'q', parse: String, inbox: true, async handle() {} })];
 
-    expect(listAccess({ queues, consumers: [overview] })).toEqual([
-      'sellers write',
-      'sums write',
-      'cursors write',
-    ]);
+    expect(listAccess({ queues, consumers: [overview] })).toEqual(['sums write', 'cursors write']);
     expect(overview.fillsGaps).toBe(true);
   });
 });

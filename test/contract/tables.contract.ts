@@ -137,7 +137,7 @@ export function tablesContract(
     });
 
     it('scans all rows except the cursors of a projection', async () => {
-      const key = buildCursorKey(resolveTable(texts), 'cursor', 'totals#job');
+      const key = buildCursorKey(resolveTable(texts), 'totals#job');
       await store.commit([{ kind: 'put', table: texts.name, key, when: [], fields: {} }]);
       const rows = await tables.scan(texts).toArray();
 

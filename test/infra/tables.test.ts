@@ -1,7 +1,13 @@
 import { aws_dynamodb as dynamodb, Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineConsumer, defineQueue, defineTable, snapshotProjection, type Table } from '../../lib/index.ts';
+import {
+  defineConsumer,
+  defineQueue,
+  defineTable,
+  snapshotProjection,
+  type Table,
+} from '../../lib/index.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
 import { listPermissions } from './permissions.ts';
 import {

@@ -4,6 +4,12 @@ import type { Consumer } from '../../lib/index.ts';
 
 /** Gives the events to any handler, such as one that records their raw bodies. */
 export function subscribeHandler(name: string, factory: HandlerFactory): Consumer {
-  const definition = resolveDefinition('consumer', { name }, []);
-  return { ...definition, kind: 'consumer', fillsGaps: false, '~createHandler': factory };
+  const definition = resolveDefinition('consumer', { name });
+  return {
+    ...definition,
+    kind: 'consumer',
+    fillsGaps: false,
+    managedTables: [],
+    '~createHandler': factory,
+  };
 }
