@@ -138,7 +138,8 @@ export function tablesContract(
 
     it('scans all rows except the cursors of a projection', async () => {
       const key = buildCursorKey(resolveTable(texts), 'totals#job');
-      await store.commit([{ kind: 'put', table: texts.name, key, when: [], fields: {} }]);
+      const fields = { _sequence: 1 };
+      await store.commit([{ kind: 'put', table: texts.name, key, when: [], fields }]);
       const rows = await tables.scan(texts).toArray();
 
       expect(rows.map(({ name }) => name).sort()).toEqual(['0', 'a', 'aa', 'ab', 'b']);
