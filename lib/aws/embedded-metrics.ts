@@ -53,7 +53,7 @@ function measure(event: TelemetryEvent): readonly Measurement[] {
   if (event.kind === 'outbox-measured')
     return [
       { name, value: event.oldest, unit: 'Milliseconds' },
-      { name: 'outbox-holds', value: event.holds, unit: 'None' },
+      { name: 'outbox-blocks', value: event.blocks, unit: 'None' },
     ];
   return countEvent(event);
 }

@@ -53,7 +53,7 @@ export interface ResourceCheckSettings
 export interface DoctorSettings extends ResourceCheckSettings {
   /** The ids of event source mappings, by name. @default the JSON object in `LANEKEEPER_MAPPINGS`, or none */
   readonly mappings?: NameMap;
-  /** Whether to look for overdue jobs, unpublished events and held groups, which have alarms too. @default false */
+  /** Whether to look for overdue jobs, unpublished events and blocked groups, which have alarms too. @default false */
   readonly checkJobs?: boolean;
   /** @default alarms, waiting messages, dead letters and the metrics of functions are not checked */
   readonly monitoring?: MonitoringSettings | undefined;

@@ -69,7 +69,7 @@ type AcknowledgedOutcome =
 /**
  * The message stays in its queue, and its group stops.
  *
- * SQS redelivers it after `delay`, or else after the queue's own visibility timeout. `blockedBy` is the id of an
+ * SQS redelivers it after `delay`, or else after the queue's own visibility timeout. `behind` is the id of an
  * earlier message that stopped the group.
  */
 export type UnacknowledgedOutcome =
@@ -84,10 +84,10 @@ export type UnacknowledgedOutcome =
   | {
       readonly kind: 'deferred';
       readonly delay?: Duration;
-      readonly blockedBy?: string | undefined;
+      readonly behind?: string | undefined;
     }
   /** The invocation had no time left for the message. */
-  | { readonly kind: 'not-started'; readonly blockedBy?: string };
+  | { readonly kind: 'not-started'; readonly behind?: string };
 
 /** A group that stopped because one of its messages was not acknowledged. */
 export interface StoppedGroup<M> {
@@ -293,7 +293,7 @@ function stopGroup<M>(run: BatchRun<M>, group: StoppedGroup<M>): void {
   const { head, outcome, rest } = group;
   recordOutcome(run, head, outcome);
   const kind = outcome.kind === 'not-started' ? 'not-started' : 'deferred';
-  for (const message of rest) recordOutcome(run, message, { kind, blockedBy: describe(head).id });
+  for (const message of rest) recordOutcome(run, message, { kind, behind: describe(head).id });
   if (onGroupStopped) run.pendingStops.push(onGroupStopped(group, run.invocationScope));
 }
 
@@ -347,8 +347,8 @@ function endUnfinishedMessages<M>(run: BatchRun<M>): void {
   for (const group of splitIntoGroups(run.batch)) {
     const head = group.find((message) => run.running.has(message));
     if (head) recordOutcome(run, head, { kind: 'failed', failure: timeoutFailure() });
-    const blockedBy = head && run.batch.describe(head).id;
+    const behind = head && run.batch.describe(head).id;
     // Messages that have an outcome already keep it.
-    for (const message of group) recordOutcome(run, message, { kind: 'deferred', blockedBy });
+    for (const message of group) recordOutcome(run, message, { kind: 'deferred', behind });
   }
 }

@@ -55,7 +55,7 @@ function createOutcomeEvent(
     }
     case 'deferred':
     case 'not-started':
-      return { ...fields, kind: `message-${outcome.kind}`, blockedBy: outcome.blockedBy };
+      return { ...fields, kind: `message-${outcome.kind}`, behind: outcome.behind };
     default:
       return assertNever(outcome);
   }

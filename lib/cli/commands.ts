@@ -141,12 +141,12 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'postgres backlog',
-    summary: 'List the rows in the outbox in PostgreSQL, and why they are held',
+    summary: 'List the rows in the outbox in PostgreSQL, and what blocks them',
     load: async () => (await import('./postgres.ts')).postgresBacklog,
   },
   {
     name: 'postgres retry',
-    summary: 'Let the relay try the held rows again',
+    summary: 'Let the relay try the blocked groups again',
     load: async () => (await import('./postgres.ts')).postgresRetry,
   },
   {

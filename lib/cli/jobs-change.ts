@@ -19,7 +19,7 @@ export const changeOptions = {
 
 export const jobsCancel = defineCommand({
   arguments: jobArguments,
-  notes: 'A failed job that holds its group stays failed, and lets the group go on.',
+  notes: 'A failed job that blocks its group stays failed, and lets the group go on.',
   options: {
     force: {
       type: 'boolean',

@@ -55,7 +55,7 @@ export function parseJobArguments([idOrName = '', key]: readonly string[]): JobI
   if (key !== undefined) return createJobId(idOrName, key);
   if (isJobId(idOrName)) return idOrName;
   throw usageError(
-    `a job id is the job's name, a dash and 32 hex digits, got "${idOrName}". You can also pass the name and the job key`,
+    `a job id is the job's name, a dash and 32 hex digits, got "${idOrName}". You can also pass the name and the key`,
   );
 }
 

@@ -3,7 +3,7 @@
 import { pathToFileURL } from 'node:url';
 import { permanent } from '../core/failure.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
-import { formatAge, formatCount, formatError } from '../operations/format.ts';
+import { formatAge, formatError } from '../operations/format.ts';
 import { callDatabase, type PostgresBacklog, readPostgresBacklog } from '../operations/postgres.ts';
 import { postgresSchema } from '../postgres/sql/schema.ts';
 import { defineCommand, dryRunOption, jsonOption, parseInteger, type Shell } from './command.ts';
@@ -54,16 +54,17 @@ export const postgresBacklog = defineCommand({
 
 export const postgresRetry = defineCommand({
   options: { 'dry-run': dryRunOption, ...databaseOptions },
-  notes: 'The relay then tries the held rows in its next run.',
+  notes: 'The relay then tries the blocked groups in its next run.',
   async run(shell, options) {
     const dryRun = options['dry-run'];
     const postgres = await loadPostgres(shell, options.config);
-    const result = await callDatabase<{ database: string; holds: number }>(
+    const result = await callDatabase<{ database: string; blocks: number }>(
       postgres['~database'],
-      'end_holds',
+      'end_blocks',
       { dryRun },
     ).catch(explainFailure('did not confirm the change'));
-    const ended = `${dryRun ? 'would end' : 'ended'} ${formatCount(result.holds, 'hold')} in the database "${result.database}"`;
+    const count = `${result.blocks} ${result.blocks === 1 ? 'group or target' : 'groups or targets'}`;
+    const ended = `${dryRun ? 'would unblock' : 'unblocked'} ${count} in the database "${result.database}"`;
     const text = `${ended}. The relay runs at least every ${formatAge(postgres.interval)}`;
     shell.print(options.json ? JSON.stringify({ ...result, dryRun }) : text);
     return 'succeeded';
@@ -126,14 +127,14 @@ const explainFailure =
 function formatBacklog({ groups, now }: PostgresBacklog): readonly string[] {
   if (groups.length === 0) return ['no rows wait for their target'];
   return formatTable(
-    groups.map(({ id, target, group, rows, committedAt, hold }) => ({
+    groups.map(({ id, target, group, rows, committedAt, block }) => ({
       id,
       target,
       group,
       rows,
       since: formatTime(committedAt, now),
-      'next try': hold ? formatTime(hold.retryAt, now) : undefined,
-      'last error': hold?.reason,
+      'next try': block ? formatTime(block.retryAt, now) : undefined,
+      'last error': block?.reason,
     })),
   );
 }

@@ -46,7 +46,7 @@ import {
  * duplicates by themselves. Every consumer skips a replay that is for others.
  *
  * Failures are retried as in `defineQueue`. A message that is not an event is poison at once. An event whose data
- * doesn't match its schema holds its group for `retry.maxUnavailable`, because a newer consumer may be able to read it.
+ * doesn't match its schema blocks its group for `retry.maxUnavailable`, because a newer consumer may be able to read it.
  *
  * @throws Failure `setting-unknown`, `setting-invalid`, `job-not-defined` or `projection-not-defined`
  * @example

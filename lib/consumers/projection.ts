@@ -87,7 +87,7 @@ export function resolveProjectionSettings<S extends EventSelection, Change>(
   checkConsumerName(name, "a projection's name");
   if (typeof table.name !== 'string' || table.name === '')
     throw settingFailure(`projection "${name}" needs a table, got ${typeof settings.table}`);
-  // IAM would deny each write, which counts as an outage and so holds up the event's group.
+  // IAM would deny each write, which counts as an outage and so blocks the event's group.
   if (isBuiltInTable(table.name))
     throw settingFailure(
       `projection "${name}" can't keep its rows in lanekeeper's table "${table.name}". Use a table of your own`,

@@ -88,11 +88,11 @@ export function transient<Facts extends object>(
 }
 
 /**
- * Creates the error to throw if another system is down, so that any message would fail. The message or job holds its
+ * Creates the error to throw if another system is down, so that any message would fail. The message or job blocks its
  * group and is tried again, but not before `retryAfter`. No failure is counted until `retry.maxUnavailable` is over,
  * 24 hours by default. From then on, the error counts like a {@link transient} one.
  *
- * A handler without a backend holds the group too, but only for as long as the queue's redrive policy or the stream's
+ * A handler without a backend blocks the group too, but only for as long as the queue's redrive policy or the stream's
  * event source mapping keeps retrying.
  */
 export function unavailable<Facts extends object>(

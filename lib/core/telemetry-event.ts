@@ -25,10 +25,10 @@ export interface TelemetryEvents {
   'message-dead-lettered': MessageFields & { attempt: number; failure: Failure };
   /** A redriven dead letter was processed. Look for the reason why it failed, and check that it was fixed. */
   'message-redriven': MessageFields;
-  /** A message returns later, and no failure is counted. `blockedBy` is the id of a message that it waits for. */
-  'message-deferred': MessageFields & { blockedBy: string | undefined };
+  /** A message returns later, and no failure is counted. `behind` is the id of the message ahead of it. */
+  'message-deferred': MessageFields & { behind: string | undefined };
   /** The invocation ran out of time before the message was started. */
-  'message-not-started': MessageFields & { blockedBy: string | undefined };
+  'message-not-started': MessageFields & { behind: string | undefined };
   /** A message is retried because an object was not found. Look for reads before the write, and for early deletes. */
   'not-found-retried': MessageFields & { attempt: number | undefined; failure: Failure };
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
@@ -104,7 +104,7 @@ export interface TelemetryEvents {
   'job-stuck': JobFields;
   /** A group, a limit or a parent waited for a job that was deleted or edited, and now goes on. Look for manual edits. */
   'line-repaired': { line: string; reason: string };
-  /** Failed jobs hold up their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. */
+  /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. */
   'group-blocked': { job: JobId };
   /** The timer found ended jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
   'relay-missed': { count: number };
@@ -119,9 +119,9 @@ export interface TelemetryEvents {
   'event-late': { target: string; event: string; age: Duration };
 
   /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. An alarm fires if this is missing. */
-  'outbox-measured': { oldest: Duration; holds: number };
+  'outbox-measured': { oldest: Duration; blocks: number };
   /** A row of the PostgreSQL outbox was not sent. Its group waits behind it, or its whole target if `groupId` is empty. */
-  'outbox-held': { target: string; groupId: string; row: string; failure: Failure };
+  'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
   /** The PostgreSQL relay could not read or change the outbox, and tries again. */
   'outbox-relay-failed': { failure: Failure };
 
@@ -223,7 +223,7 @@ export const metricNames = [
   'line-repaired',
   'group-blocked',
   'relay-missed',
-  'outbox-held',
+  'outbox-blocked',
   'outbox-relay-failed',
 ] as const;
 

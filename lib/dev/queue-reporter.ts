@@ -94,9 +94,9 @@ export class QueueReporter {
     const name = this.#name;
     if (event.kind === 'outbox-relay-failed')
       this.#emit({ kind: 'invocation-failed', name, reason: formatFailure(event.failure) });
-    else if (event.kind === 'outbox-held') {
+    else if (event.kind === 'outbox-blocked') {
       const subject = `row ${event.row} for ${event.target}`;
-      const outcome = 'is held, and its group waits';
+      const outcome = 'blocks its group';
       this.#emit({ kind: 'outcome', name, subject, outcome, reason: event.failure.message });
     } else consoleObserver(event);
   }

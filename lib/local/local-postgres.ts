@@ -106,14 +106,14 @@ export class LocalPostgres implements DatabaseWatch {
   }
 
   #observe(event: TelemetryEvent): void {
-    if (event.kind === 'outbox-held' || event.kind === 'outbox-relay-failed') {
+    if (event.kind === 'outbox-blocked' || event.kind === 'outbox-relay-failed') {
       const { code, message } = event.failure;
       const refusedSince = code === 'refused' ? (this.#refusedSince ?? event.at) : undefined;
       this.#noteBacklog(`the relay last failed with ${code}: ${message}`, refusedSince);
     }
     if (event.kind !== 'outbox-measured') return;
     if (event.oldest === 0) this.#backlog = undefined;
-    else this.#noteBacklog(this.#backlog ?? 'it has held rows', this.#refusedSince);
+    else this.#noteBacklog(this.#backlog ?? 'it has blocked groups', this.#refusedSince);
   }
 
   /**

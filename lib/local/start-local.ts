@@ -155,9 +155,9 @@ export async function startLocal<
 >(settings: LocalSettings<Queues, ClockKind>): Promise<LocalEnvironment<Queues, ClockKind>> {
   checkSettingNames<object>('startLocal', settings, settingNames);
   const parts = assembleParts(settings);
-  // The holds of an earlier test go by its clock, which may be days ahead. This statement also fails at once for a missing
+  // The blocks of an earlier test go by its clock, which may be days ahead. This statement also fails at once for a missing
   // database, for which the relay would wait until `runUntilIdle` gives up.
-  await settings.postgres?.['~database'].call('end_holds', { dryRun: false });
+  await settings.postgres?.['~database'].call('end_blocks', { dryRun: false });
   return startEnvironment(parts);
 }
 

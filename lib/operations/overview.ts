@@ -56,16 +56,16 @@ async function readJobParts(
   } = source;
   // A project without jobs has no table for them.
   if (catalog.jobs.length === 0) return { findings: [], groups: found([]), jobs: [], limits: [] };
-  const [names, held, unchecked] = await Promise.all([
+  const [names, blocked, unchecked] = await Promise.all([
     Promise.all(catalog.jobs.map(({ name }) => readIndexes(store, name))),
     readDue(store, 'blocked'),
     readDue(store, 'check'),
   ]);
-  const blocked = joinSections(names.map((each) => each.blocked));
+  const behind = joinSections(names.map((each) => each.behind));
   const [fronts, failed, limits] = await Promise.all([
-    findGroups(source, { held, blocked }, 5),
+    findGroups(source, { blocked, behind }, 5),
     checkFailedJobs(source, names),
-    readLimits(source, blocked),
+    readLimits(source, behind),
   ]);
   const now = source.backend.clock.now();
   const overdue = checkOverdue(
@@ -74,7 +74,7 @@ async function readJobParts(
     now,
   );
   return {
-    findings: [checkGroups(fronts, held, await areEventsLate, now), failed, overdue],
+    findings: [checkGroups(fronts, blocked, await areEventsLate, now), failed, overdue],
     groups: mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now))),
     jobs: names.map(countTotals),
     limits,
@@ -82,27 +82,27 @@ async function readJobParts(
 }
 
 async function readIndexes(store: Store, name: string): Promise<NameIndexes> {
-  const [active, waking, blocked, failed] = await Promise.all([
+  const [active, waking, behind, failed] = await Promise.all([
     readDue(store, `run#${name}`),
     readDue(store, `wake#${name}`),
     readDue(store, `behind#${name}`),
     readFailed(store, name),
   ]);
-  return { name, active, waking, blocked, failed };
+  return { name, active, waking, behind, failed };
 }
 
-function readLimits(source: Source, blocked: Section<readonly DueEntry[]>) {
+function readLimits(source: Source, behind: Section<readonly DueEntry[]>) {
   const depth = { keys: 2, holders: 0, waiting: 15 };
   return Promise.all(
     listLimits(source.catalog).map((limit) =>
-      readLimit(source, limit, limit.hasKey ? { blocked } : { key: '' }, depth),
+      readLimit(source, limit, limit.hasKey ? { behind } : { key: '' }, depth),
     ),
   );
 }
 
-function countTotals({ name, active, blocked, failed }: NameIndexes): JobTotals {
-  // A blocked job that is in no line waits for its children.
-  const inLine = mapSection(blocked, (entries) => entries.filter(({ line }) => line !== undefined));
+function countTotals({ name, active, behind, failed }: NameIndexes): JobTotals {
+  // A job of `behind` that is in no line waits for its children.
+  const inLine = mapSection(behind, (entries) => entries.filter(({ line }) => line !== undefined));
   return {
     name,
     active: countItems(active),

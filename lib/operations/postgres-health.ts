@@ -12,7 +12,7 @@ export interface DatabaseFacts {
   readonly isSequenceBehind: boolean;
   readonly synchronousCommit: string;
   readonly deadRows: number;
-  readonly backlog: { readonly oldest: Duration; readonly holds: number };
+  readonly backlog: { readonly oldest: Duration; readonly blocks: number };
   /** The oldest transaction that keeps dead rows from vacuum. */
   readonly transaction: {
     readonly pid: number;
@@ -64,14 +64,14 @@ function findErrors({
 
 function findWarnings(facts: DatabaseFacts): Problems {
   const { backlog, synchronousCommit, deadRows, transaction } = facts;
-  const { oldest, holds } = backlog;
+  const { oldest, blocks } = backlog;
   const showBacklog = 'Run "lanekeeper postgres backlog"';
   return {
     'postgres-outbox-late':
       oldest >= thresholds.outboxAge &&
       `has a message that has waited for ${formatAge(oldest)}. ${showBacklog}`,
-    'postgres-outbox-held':
-      holds > 0 && `has groups or targets whose last send has failed (${holds}). ${showBacklog}`,
+    'postgres-outbox-blocked':
+      blocks > 0 && `has groups or targets that a failed send blocks (${blocks}). ${showBacklog}`,
     'postgres-commit-asynchronous':
       synchronousCommit === 'off' &&
       'has synchronous_commit = off, so a crash can undo a transaction whose message was already sent. Turn it on',

@@ -29,7 +29,7 @@ export interface WaitingGroup {
   readonly id: string;
   readonly committedAt: Instant;
   /** `null` unless the last try has failed, for this group or for its whole target. */
-  readonly hold: {
+  readonly block: {
     readonly retryAt: Instant;
     readonly attempts: number;
     readonly reason: string;
@@ -59,13 +59,13 @@ export async function checkPostgres(source: Source): Promise<Findings> {
     return { alerts: [reportUnreadable('the outbox in PostgreSQL', backlog.reason)], checks: [] };
   const { groups, now } = backlog.value;
   const late = groups.find(
-    ({ hold, committedAt }) => hold || now - committedAt >= thresholds.outboxAge,
+    ({ block, committedAt }) => block || now - committedAt >= thresholds.outboxAge,
   );
   if (late === undefined)
     return { alerts: [], checks: [{ name: 'PostgreSQL', detail: 'no row is late' }] };
   const age = formatAge(elapsed(late.committedAt, now));
-  const cause = late.hold
-    ? say`The last error was ${code(late.hold.reason)}.`
+  const cause = late.block
+    ? say`The last error was ${code(late.block.reason)}.`
     : say`Check that the relay runs.`;
   const alert = {
     kind: 'events',

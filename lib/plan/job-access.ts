@@ -89,8 +89,8 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
  * reveals little, because an entry there has hardly more than a job's id.
  */
 function allowListing(jobs: Jobs): Statement {
-  const kinds = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
-  return allowIndexes(tables.jobs, jobIndexes, ['check#?', ...kinds, ...listGroupRows(jobs)]);
+  const partitions = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
+  return allowIndexes(tables.jobs, jobIndexes, ['check#?', ...partitions, ...listGroupRows(jobs)]);
 }
 
 /** What the worker of jobs may reach. */
@@ -104,7 +104,7 @@ export interface WorkerReach {
 
 /**
  * A worker passes the turn of its group to the next job, which may have another name. That job then joins the line of
- * its own limit, where a free slot may go to a third kind. There it ends, since a job with a slot needs no other line.
+ * its own limit, where a free slot may go to a third job. There it ends, since a job with a slot needs no other line.
  */
 export function findWorkerReach(ownJobs: Jobs, usedJobs: Jobs, allJobs: Jobs): WorkerReach {
   const called = unite(ownJobs, usedJobs);
@@ -180,6 +180,6 @@ function checkPolicySize(rows: readonly string[], owner: string, jobs: Jobs): vo
   const { length } = JSON.stringify(rows);
   if (length <= maxKeysLength) return;
   throw settingFailure(
-    `${owner} uses ${jobs.length} kinds of jobs, whose keys take ${length} characters, but its policy has room for ${maxKeysLength}. List fewer jobs, split its sharedQueue, or share its group or limit with fewer jobs`,
+    `${owner} uses ${jobs.length} jobs, whose keys take ${length} characters, but its policy has room for ${maxKeysLength}. List fewer jobs, split its sharedQueue, or share its group or limit with fewer jobs`,
   );
 }

@@ -158,7 +158,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
   /**
    * Adds a job to the outbox, as {@link send} does a message. Jobs of one group run in the order of their commits.
    *
-   * `jobs.get` finds the job only once the relay has submitted it. If its key exists with another input, the relay holds
+   * `jobs.get` finds the job only once the relay has submitted it. If its key exists with another input, the row blocks
    * its group until you drop the row.
    *
    * @throws Failure `transaction-missing`, or that of `jobs.submit` for an invalid request

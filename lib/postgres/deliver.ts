@@ -18,7 +18,7 @@ import { jobsTarget, type OutboxRow, readTrace, toOutgoingMessage } from './outb
 export type SendRow = (row: OutboxRow) => Promise<SendResult>;
 
 /** A row that failed. Its group waits behind it, or its whole target if `group` is empty. */
-export interface Hold {
+export interface Block {
   readonly id: string;
   readonly target: string;
   readonly group: string;
@@ -26,45 +26,45 @@ export interface Hold {
   readonly reason: string;
 }
 
-/** Returns the rows that their targets have confirmed, and the holds for those that failed. The others were not tried. */
+/** Returns the rows that their targets have confirmed, and the blocks for those that failed. The others were not tried. */
 export async function deliverGroups(
   groups: Iterable<readonly OutboxRow[]>,
   sendRow: SendRow,
   hasTimeLeft: () => boolean,
-): Promise<{ readonly sent: readonly OutboxRow[]; readonly holds: readonly Hold[] }> {
+): Promise<{ readonly sent: readonly OutboxRow[]; readonly blocks: readonly Block[] }> {
   const sent: OutboxRow[] = [];
-  const holds: Hold[] = [];
+  const blocks: Block[] = [];
   async function deliverGroup(rows: readonly OutboxRow[]): Promise<void> {
     for (const row of rows) {
       if (!hasTimeLeft()) return;
       const result = await sendRow(row);
-      if (result.kind !== 'sent') return void holds.push(createHold(row, result));
+      if (result.kind !== 'sent') return void blocks.push(createBlock(row, result));
       sent.push(row);
     }
   }
   await Promise.all([...groups].map(deliverGroup));
-  return { sent, holds: mergeOutages(holds, sent) };
+  return { sent, blocks: mergeOutages(blocks, sent) };
 }
 
-function createHold(
+function createBlock(
   { id, target, group }: OutboxRow,
-  { kind, reason }: Pick<Hold, 'kind' | 'reason'>,
-): Hold {
+  { kind, reason }: Pick<Block, 'kind' | 'reason'>,
+): Block {
   // A reason can quote anything, and PostgreSQL refuses some characters.
   const text = escapeControlCharacters(toWellFormed(reason.slice(0, 1_000)));
   return { id, target, group, kind, reason: text };
 }
 
 /**
- * Holds a whole target if it took nothing, and several groups found it down. Otherwise the relay would try each of
+ * Blocks a whole target if it took nothing, and several groups found it down. Otherwise the relay would try each of
  * perhaps thousands of groups. One group is no proof, because the error may come from its row.
  */
-function mergeOutages(holds: readonly Hold[], sent: readonly OutboxRow[]): readonly Hold[] {
-  return [...new Set(holds.map(({ target }) => target))].flatMap((target) => {
-    const own = holds.filter((hold) => hold.target === target);
+function mergeOutages(blocks: readonly Block[], sent: readonly OutboxRow[]): readonly Block[] {
+  return [...new Set(blocks.map(({ target }) => target))].flatMap((target) => {
+    const own = blocks.filter((block) => block.target === target);
     const outages = own.filter(({ kind }) => kind === 'outage');
     const isDown = outages.length > 1 && !sent.some((row) => row.target === target);
-    return isDown ? [{ ...(outages[0] as Hold), group: '' }] : own;
+    return isDown ? [{ ...(outages[0] as Block), group: '' }] : own;
   });
 }
 

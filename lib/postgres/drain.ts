@@ -15,7 +15,7 @@ interface Read {
   readonly rows: readonly OutboxRow[];
   /** Whether one of the limits has left rows out. */
   readonly hasMore: boolean;
-  /** When the first hold ends. */
+  /** When the first block ends. */
   readonly nextRetry: Instant | null;
 }
 
@@ -64,16 +64,23 @@ export class Drain {
 
   async #deliver(groups: Iterable<readonly OutboxRow[]>, deadline: Instant): Promise<void> {
     const { clock, observe } = this.#backend;
-    const { sent, holds } = await deliverGroups(
+    const { sent, blocks } = await deliverGroups(
       groups,
       this.#sendRow,
       () => clock.now() < deadline,
     );
-    const report = { now: this.#formatNow(), sent: sent.map(({ id }) => id), failed: holds };
+    const report = { now: this.#formatNow(), sent: sent.map(({ id }) => id), failed: blocks };
     await this.#database.call('finish', report);
-    for (const { id, target, group, kind, reason } of holds) {
+    for (const { id, target, group, kind, reason } of blocks) {
       const failure = transient(kind, reason);
-      observe({ kind: 'outbox-held', at: clock.now(), target, groupId: group, row: id, failure });
+      observe({
+        kind: 'outbox-blocked',
+        at: clock.now(),
+        target,
+        groupId: group,
+        row: id,
+        failure,
+      });
     }
   }
 

@@ -32,7 +32,7 @@ const timing = {
   /** How long the relay reads on after a wake-up: the second whose other wake-ups were dropped, and one for skewed clocks. */
   linger: seconds(2),
   pauseWhileLingering: milliseconds(100),
-  /** The next wake-ups wait behind this invocation, so it keeps reading until a hold ends. */
+  /** The next wake-ups wait behind this invocation, so it keeps reading until a block ends. */
   pauseBeforeRetry: seconds(1),
 } as const;
 
@@ -109,7 +109,7 @@ async function drainWithRetries(run: RelayRun): Promise<'busy' | 'done'> {
   for (let pause = seconds(1); ; pause = multiply(pause, 2)) {
     try {
       const state = await drainUntilEmpty(run);
-      const backlog = await database.call<{ oldest: Duration; holds: number }>('measure');
+      const backlog = await database.call<{ oldest: Duration; blocks: number }>('measure');
       observe({ kind: 'outbox-measured', at: clock.now(), ...backlog });
       return state;
     } catch (error) {

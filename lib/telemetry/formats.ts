@@ -69,7 +69,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'event-rejected': { level: 'error', unit: 'Count', dimension: 'target' },
   'event-late': { level: 'error', unit: 'Count', dimension: 'target' },
   'outbox-measured': { level: 'debug', unit: 'Milliseconds', value: 'oldest' },
-  'outbox-held': { level: 'error', unit: 'Count', dimension: 'target' },
+  'outbox-blocked': { level: 'error', unit: 'Count', dimension: 'target' },
   'outbox-relay-failed': { level: 'error', unit: 'Count' },
   'event-duplicate': { level: 'debug', unit: 'Count', dimension: 'consumer' },
   'event-stale': { level: 'debug', unit: 'Count', dimension: 'consumer' },

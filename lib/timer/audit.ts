@@ -77,6 +77,6 @@ export async function reportBlockedGroups(run: FollowUpRun): Promise<void> {
       }))
         return observe({ kind: 'group-blocked', at: clock.now(), job: parseJobId(indexRow) });
   } catch (error) {
-    reportFailure(run, `index ${dueIndex.index}, held`, error);
+    reportFailure(run, `index ${dueIndex.index}, blocked`, error);
   }
 }

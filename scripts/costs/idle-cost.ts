@@ -65,9 +65,9 @@ function calculateRun(template: Template, id: string, event: Record<string, unkn
     });
   if (id.includes('Canary')) return ['the canary’s jobs', invoke(0.1) + calculateCanaryJob()];
   if (id.includes('Timer')) {
-    // It queries the keys check, send and held, and for each job name the keys run and wake.
-    const kinds = Object.keys(JSON.parse(Environment.Variables.LANEKEEPER_JOBS)).length;
-    return ['the timer', invoke(0.2) + price({ readUnits: (3 + 2 * kinds) * readUnitsPerDueKey })];
+    // It queries the keys check, send and blocked, and for each job name the keys run and wake.
+    const names = Object.keys(JSON.parse(Environment.Variables.LANEKEEPER_JOBS)).length;
+    return ['the timer', invoke(0.2) + price({ readUnits: (3 + 2 * names) * readUnitsPerDueKey })];
   }
   if (id.includes('Doctor')) {
     const { seconds, ...requests } = estimateDoctorRun(template, 'monitoring' in event);

@@ -132,7 +132,7 @@ describe('a batch near its deadline', () => {
     expect(failedIds(await response)).toEqual(['A1', 'A2']);
     expect(backend.telemetry).toMatchObject([
       { kind: 'message-failed', messageId: 'A1', failure: { code: 'timed-out' } },
-      { kind: 'message-deferred', messageId: 'A2', blockedBy: 'A1' },
+      { kind: 'message-deferred', messageId: 'A2', behind: 'A1' },
     ]);
   });
 

@@ -78,8 +78,8 @@ describe('runBatch', () => {
       expect(batch.telemetry).toMatchObject([
         { messageId: 'A1', kind: 'message-done' },
         { messageId: 'A2', kind: `message-${outcome.kind}` },
-        { messageId: 'A3', kind: 'message-deferred', blockedBy: 'A2' },
-        { messageId: 'A4', kind: 'message-deferred', blockedBy: 'A2' },
+        { messageId: 'A3', kind: 'message-deferred', behind: 'A2' },
+        { messageId: 'A4', kind: 'message-deferred', behind: 'A2' },
       ]);
     },
   );
@@ -93,11 +93,11 @@ describe('runBatch', () => {
     expect(await batch.unacknowledged).toEqual(['A2', 'A3', 'B1', 'B2']);
     expect(batch.startedIds()).toEqual(['A1']);
     expect(batch.telemetry).toMatchObject([
-      { messageId: 'B1', kind: 'message-not-started', blockedBy: undefined },
-      { messageId: 'B2', kind: 'message-not-started', blockedBy: 'B1' },
+      { messageId: 'B1', kind: 'message-not-started', behind: undefined },
+      { messageId: 'B2', kind: 'message-not-started', behind: 'B1' },
       { messageId: 'A1', kind: 'message-done' },
-      { messageId: 'A2', kind: 'message-not-started', blockedBy: undefined },
-      { messageId: 'A3', kind: 'message-not-started', blockedBy: 'A2' },
+      { messageId: 'A2', kind: 'message-not-started', behind: undefined },
+      { messageId: 'A3', kind: 'message-not-started', behind: 'A2' },
     ]);
   });
 });

@@ -37,7 +37,7 @@ describe('an SQS handler', () => {
     expect(failedIds(await response)).toEqual(['A1', 'A2']);
     expect(backend.telemetry.slice(1)).toMatchObject([
       { kind: 'message-failed', messageId: 'A1', failure: { code: 'timed-out' } },
-      { kind: 'message-deferred', messageId: 'A2', blockedBy: 'A1' },
+      { kind: 'message-deferred', messageId: 'A2', behind: 'A1' },
     ]);
     expect(backend.visibility.calls).toEqual([]);
   });

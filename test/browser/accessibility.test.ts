@@ -70,7 +70,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
 });
 
 describe('the keyboard alone', () => {
-  it('finds a group, opens and closes a dialog, and cancels the job that holds the group', async () => {
+  it('finds a group, opens and closes a dialog, and cancels the job that blocks the group', async () => {
     await using ownScene = await startScene();
     const page = await open(ownScene.writable, 'overview');
     const { keyboard } = page;

@@ -89,7 +89,7 @@ async function causeProblems(
   for (const key of ['po-21017', 'po-21102', 'po-21188', 'rf-0412', 'po-21266'])
     await pay(key, 'seller-4821', hours(5));
 
-  // A failed payout holds its group.
+  // A failed payout blocks its group.
   await pay('po-21340', 'seller-0377', minutes(5), { iban: 'DE00' });
   for (const key of ['po-21371', 'po-21388']) await pay(key, 'seller-0377', minutes(10));
 

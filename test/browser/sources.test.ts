@@ -179,7 +179,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
     expect(await page.getByRole('main').textContent()).toContain('address-unknown');
   });
 
-  it('leads from the overview to a group that a failed job holds, and lets it go on', async () => {
+  it('leads from the overview to a group that a failed job blocks, and lets it go on', async () => {
     const payouts = getPayouts();
     await payouts.submit('holder', { seller: 'grace', plan: 'fail' }, { status: 'failed' });
     await payouts.submit('next', { seller: 'grace' }, { reason: 'turn' });

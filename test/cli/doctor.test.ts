@@ -85,7 +85,7 @@ describe('lanekeeper doctor for a stack', () => {
       'checked  targets: events, commands-count, dead-letters, wake-ups',
       'checked  3 event source mappings, with their queues and functions',
       'checked  the sweeper is not behind',
-      'checked  overdue jobs, unpublished events and held groups',
+      'checked  overdue jobs, unpublished events and blocked groups',
       "checked  this machine's clock: within 2 s of that of AWS",
       'errors: 0, warnings: 0',
     ]);

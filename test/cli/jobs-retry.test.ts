@@ -48,7 +48,7 @@ describe('lanekeeper jobs retry with filters', () => {
     expect([code, await readStatuses()]).toEqual([0, ['queued', 'queued']]);
   });
 
-  it('selects by code, age and kind, and changes nothing in a dry run', async () => {
+  it('selects by code, age and name, and changes nothing in a dry run', async () => {
     const { old, recent, update, retry, readStatuses } = await setUp();
     await update(recent, { failure: { code: 'worse', message: 'no' } });
     const effect = 'It runs again with the same input, and its failures count from zero.';

@@ -21,7 +21,7 @@ async function show(source: Source, id: JobId, hasData = false) {
 }
 
 describe('the output of "jobs show"', () => {
-  it('begins with what a job waits for and who holds that, and later says how long it waited', async () => {
+  it('begins with what a job waits for and which job is ahead of it, and later says how long it waited', async () => {
     const { local, source, submit, settle } = startProject();
     const [holder, id] = [await submit('first', 'confirm'), await submit('second')];
 
@@ -32,7 +32,7 @@ describe('the output of "jobs show"', () => {
     expect(output).toMatch(
       /^It waits for its turn in the group ada, behind payout first, which waits for the notification "confirmation"\./,
     );
-    expect(output).toMatch(new RegExp(`\nheld by +${holder}\n`));
+    expect(output).toMatch(new RegExp(`\nwaits behind +${holder}\n`));
     expect((await show(source, id)).output).toMatch(/Z +2 s +Its turn +done\n/);
   });
 

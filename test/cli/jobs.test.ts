@@ -231,20 +231,22 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
 
   it('lets the group of a failed job go on with cancel, and says that the job stays failed', async () => {
     const job = defineJob({
-      name: 'hold',
+      name: 'blocking',
       input: v.null(),
       group: { key: () => 'ada', onFailure: 'block' },
       run: async () => {
         throw permanent('bad', 'bad input');
       },
     });
-    const id = createJobId('hold', 'a');
+    const id = createJobId('blocking', 'a');
     await createJobs(backend).submit(job, { key: 'a', input: null });
     await createHandler(job, backend)(
       { Records: [await readCommandRecord(backend, { id })] },
       context,
     );
-    expect((await lanekeeper('jobs', 'show', id)).stdout).toContain('it holds the group ada');
+    expect((await lanekeeper('jobs', 'show', id)).stdout).toContain(
+      'it has the turn in the group ada',
+    );
 
     const { stdout } = await lanekeeper('jobs', 'cancel', id);
 

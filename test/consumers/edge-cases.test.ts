@@ -120,7 +120,7 @@ it('needs no table for an inbox with projections', async () => {
   expect(local.row('own', { pk: job.id, sk: 'row' })).toMatchObject({ id: first.id });
 });
 
-it('holds an event whose gap a malformed row cannot fill, until the row is repaired', async () => {
+it('blocks the group of an event whose gap a malformed row cannot fill, until the row is repaired', async () => {
   const projections = [sumsProjection('fill')];
   await using local = await startLocal({
     handlers: {

@@ -86,7 +86,7 @@ describe('"From BullMQ"', () => {
 });
 
 describe('"From pg-boss"', () => {
-  it('holds a group during two retries, and after the job has failed until it is cancelled', async () => {
+  it('blocks a group during two retries, and after the job has failed until it is cancelled', async () => {
     const requests = fakeServer(...repeat(new Error('a bug'), 3));
     const { syncOrder } = loadExample<{ syncOrder: Job }>('from-pg-boss.ts');
     await using local = await startLocal({ jobs: [syncOrder] });

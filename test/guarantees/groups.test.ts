@@ -35,7 +35,7 @@ describe('the jobs of a group', () => {
   it.each([
     ['retry', [0, 1, 2]],
     ['cancel', [1, 2]],
-  ] as const)('wait behind a failure with hold until a %s', async (action, order) => {
+  ] as const)('are blocked by a failure until a %s', async (action, order) => {
     const { payout, ended } = defineOrdered(failFirstAttemptOfFirst, { onFailure: 'block' });
     await using local = await startLocal({ jobs: [payout] });
     await submitEach(local, payout, 'ada', range(3));

@@ -12,7 +12,7 @@ import {
 } from '../support/tasks.ts';
 
 describe('a limit', () => {
-  it('lets as many jobs run at once as it says, across the kinds that share it', async () => {
+  it('lets as many jobs run at once as it says, across the job names that share it', async () => {
     const { seen, run } = createWork();
     const limit = { name: 'bank', concurrency: 3 };
     const pay = defineLimited(limit, { name: 'pay', run });

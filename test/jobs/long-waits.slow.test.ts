@@ -48,7 +48,7 @@ describe('a job that polls with retryLater', () => {
 });
 
 describe('a job whose partner is unavailable', () => {
-  it('holds its group for 24 hours, then fails, and gets new time with a retry', async () => {
+  it('blocks its group for 24 hours, then fails, and gets new time with a retry', async () => {
     const job = defineGrouped(async ({ key }) =>
       key === 'a' ? Promise.reject(partnerIsDown()) : undefined,
     );

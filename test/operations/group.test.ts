@@ -41,7 +41,7 @@ describe('the page of a group', () => {
         `payout first ${cause}`,
       ]);
       expect(requireValue(group.line.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
-      expect(group.line.isStuck).toBe(plan === 'fail');
+      expect(group.line.isBlocked).toBe(plan === 'fail');
       expect(await getStatus('third')).toBe('succeeded');
     },
   );
@@ -137,9 +137,9 @@ describe('the page of a group', () => {
     await store.commit([{ ...row, kind: 'delete' }]);
     const gone = await readSeller();
 
-    expect(listTitles(malformed)).toEqual([`Could not read ${id}, which holds up the others`]);
+    expect(listTitles(malformed)).toEqual([`Could not read ${id}, which is ahead of the others`]);
     expect(toWords(gone.causes[0]?.detail)).toContain('its row is missing');
-    expect(requireValue(await readGroups(source))).toMatchObject([{ key: 'ada', isStuck: true }]);
+    expect(requireValue(await readGroups(source))).toMatchObject([{ key: 'ada', isBlocked: true }]);
     const denied = denyReads(source, /^group#/);
     await expect(readGroup(denied, { name: 'seller', key: 'ada' })).rejects.toThrow(
       'access denied',

@@ -54,7 +54,7 @@ describe('the sentence on a job', () => {
       await submit('second');
 
       expect(toWords((await read('first')).sentence)).toBe(
-        `${sentence} Meanwhile it holds the group ada, with 1 job behind it.`,
+        `${sentence} Meanwhile it has the turn in the group ada, with 1 job behind it.`,
       );
       expect(toWords((await read('second')).sentence)).toContain(
         `It waits for its turn in the group ada, behind payout first, which ${sentence.slice(3, sentence.indexOf('. If'))}.`,

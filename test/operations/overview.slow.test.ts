@@ -57,7 +57,7 @@ describe('the overview', () => {
     expect(alerts).toEqual([]);
     expect(checks.map(({ name }) => name)).toEqual(['Failed jobs', 'Waits', 'Queues', 'Events']);
     expect(requireValue(groups)).toMatchObject([
-      { key: 'ada', cause: 'Notification', isStuck: false },
+      { key: 'ada', cause: 'Notification', isBlocked: false },
     ]);
     expect(jobs[0]).toMatchObject({
       name: 'payout',
@@ -66,7 +66,7 @@ describe('the overview', () => {
     });
   });
 
-  it('reports held and retrying groups, dead letters, and failed jobs by their code', async () => {
+  it('reports failed and retrying groups, dead letters, and failed jobs by their code', async () => {
     const { local, source, submit } = startProject({ queues: [webhooks] });
     await submit('blocked', 'fail');
     for (const [seller, plan] of [
@@ -81,15 +81,15 @@ describe('the overview', () => {
     await local.clock.advance(minutes(10));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      'ada has not moved for 65 min: It is held by payout held, which has failed with "iban-rejected" in the step "pay".',
-      'bob has not moved for 65 min: 1 job waits behind payout bob-1, which waits for a retry, after "bank-busy" in the step "pay".',
+      'ada is blocked, and has not moved for 65 min: It waits behind payout blocked, which has failed with "iban-rejected" in the step "pay".',
+      'bob is blocked, and has not moved for 65 min: 1 job waits behind payout bob-1, which waits for a retry, after "bank-busy" in the step "pay".',
       '1 payout job has failed: 1 with "iban-rejected", the latest 65 min ago.',
       '1 transfer job has failed: 1 with "bank-refused", the latest 65 min ago.',
       expect.stringMatching(/^The queue webhooks has about 1 dead letter/),
     ]);
   });
 
-  it('counts the held groups that it has no room for, and says that the codes are a sample', async () => {
+  it('counts the blocked groups that it has no room for, and says that the codes are a sample', async () => {
     const { source } = startProject();
     for (let i = 0; i < 12; i++)
       await plantLine(source.backend, {
@@ -99,7 +99,7 @@ describe('the overview', () => {
       });
 
     expect(listAlerts(await readOverview(source)).slice(5)).toEqual([
-      expect.stringMatching(/^Failed jobs hold 7 other groups/),
+      expect.stringMatching(/^Failed jobs block 7 other groups/),
       '12 payout jobs have failed: Of the newest 10: 10 with "planted", the latest 0 s ago.',
     ]);
   });
@@ -144,7 +144,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(10));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      expect.stringMatching(/^host has not moved for 65 min/),
+      expect.stringMatching(/^host is blocked, and has not moved for 65 min/),
     ]);
   });
 
@@ -159,7 +159,7 @@ describe('the overview', () => {
     });
   });
 
-  it('doesn’t say that no failed job holds a group while the events of such a job are late', async () => {
+  it('doesn’t say that no failed job blocks a group while the events of such a job are late', async () => {
     const { local, source, submit } = startProject();
     local.faults.outage('events', hours(1));
     await submit('blocked', 'fail');
@@ -190,7 +190,7 @@ describe('the overview', () => {
 
   it('reads no table of jobs in a project that has only queues', async () => {
     const { source } = startProject({ jobs: [], queues: [webhooks] });
-    const denied = denyReads(source, /^(held|check|send)#/);
+    const denied = denyReads(source, /^(blocked|check|send)#/);
 
     expect((await readOverview(denied)).alerts).toEqual([]);
     expect((await readJobs(denied, { tab: 'waiting' })).jobs).toEqual({ kind: 'read', value: [] });

@@ -43,7 +43,7 @@ export async function plantEndedJobs(
   ]);
 }
 
-/** Plants a failed job with the key `KEY-holder` that holds a group, and behind it `KEY-0` and up. Returns the holder's id. */
+/** Plants a failed job with the key `KEY-holder` that blocks a group, and behind it `KEY-0` and up. Returns the holder's id. */
 export async function plantLine(
   ground: Ground,
   {

@@ -50,7 +50,7 @@ export const transfer = defineJob({
   },
 });
 
-/** Saves the step `reserve`, and then does what its plan says. A failure holds its group. */
+/** Saves the step `reserve`, and then does what its plan says. A failure blocks its group. */
 export const payout = defineJob({
   name: 'payout',
   input,

@@ -39,7 +39,7 @@ describe('an event that its target rejects', () => {
     expect(sentEvents(backend)).toMatchObject([{ key: 'b' }, { key: 'a', data: { n: 1 } }]);
   });
 
-  it('holds back the later events of its job, but not its command', async () => {
+  it('blocks the later events of its job, but not its command', async () => {
     const backend = await createEndedJobs();
     const failing = countJob(async () => {
       throw permanent('no', 'no');

@@ -35,7 +35,7 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
       expect(new Set(await project.startBundles())).toEqual(new Set(['function']));
     });
 
-    it('has a bundled handler that holds a group behind a failure, and contains no job code', async () => {
+    it('has a bundled handler that blocks a group behind a failure, and contains no job code', async () => {
       const file = (await project.shell('grep -l "out of stock" cdk.out/asset.*/index.*js')).trim();
       const Records = [
         createRecord('a', 'ada', 0),

@@ -33,8 +33,8 @@ function openOutbox(pool: Pool) {
       }),
     async relay() {
       while ((await drain.runPass()).kind !== 'empty');
-      // Otherwise a slow machine would see the first hold end after a second.
-      await pool.query("update lanekeeper.holds set retry_at = now() + interval '1 hour'");
+      // Otherwise a slow machine would see the first block end after a second.
+      await pool.query("update lanekeeper.blocks set retry_at = now() + interval '1 hour'");
     },
     inspect: () => postgres['~database'].call<DatabaseFacts>('inspect'),
   };
@@ -81,7 +81,7 @@ describe('lanekeeper postgres', () => {
     });
   });
 
-  it('retry ends the holds, and keeps their rows', async () => {
+  it('retry unblocks the groups, and keeps their rows', async () => {
     const shop = await createShop();
     const outbox = openOutbox(shop.pool);
     await outbox.send('ada', ['poison']);
@@ -91,10 +91,10 @@ describe('lanekeeper postgres', () => {
     const { stdout } = await shop.start(['postgres', 'retry']).result;
 
     expect(stdout).toBe(
-      `ended 1 hold in the database "${shop.name}". The relay runs at least every 60 s\n`,
+      `unblocked 1 group or target in the database "${shop.name}". The relay runs at least every 60 s\n`,
     );
     const backlog = await shop.start(['postgres', 'backlog', '--json']).result;
-    expect(parseJsonLines(backlog.stdout)).toMatchObject([{ group: 'ada', rows: 1, hold: null }]);
+    expect(parseJsonLines(backlog.stdout)).toMatchObject([{ group: 'ada', rows: 1, block: null }]);
   });
 
   it('says that the database was not read if it lacks the schema, refuses the connection, or never answers', async () => {
@@ -169,7 +169,7 @@ describe('the doctor', () => {
     expect(outbox.arrived).toEqual(['first', 'second', 'third']);
   });
 
-  it('warns of late and held rows, and of commits that a crash can undo', async () => {
+  it('warns of late rows, of blocked groups, and of commits that a crash can undo', async () => {
     const { pool } = await createDatabase(postgresSchema);
     const outbox = openOutbox(pool);
     await outbox.send('ada', ['poison']);
@@ -181,7 +181,7 @@ describe('the doctor', () => {
 
     expect(listCodes(await outbox.inspect())).toEqual([
       'postgres-outbox-late',
-      'postgres-outbox-held',
+      'postgres-outbox-blocked',
       'postgres-commit-asynchronous',
     ]);
   });

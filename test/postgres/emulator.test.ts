@@ -157,19 +157,21 @@ describe('lanekeeper dev', () => {
     return { shop, dev, read };
   }
 
-  it('relays from the database of the app, keeps the messages of an outside target, and shows a held row in the console', async () => {
+  it('relays from the database of the app, keeps the messages of an outside target, and shows a blocked group in the console', async () => {
     const { shop, dev, read } = await runShop([]);
 
     // The key exists with another input, so the relay refuses this row.
     await shop.placeOrder('order-2', 'order-1');
-    await waitUntil(async () => (await count(shop.pool, 'lanekeeper.holds')) > 0);
+    await waitUntil(async () => (await count(shop.pool, 'lanekeeper.blocks')) > 0);
 
-    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs is held.*: job-key-conflict/);
+    await dev.waitForOutput(
+      /postgres.fifo {2}row \S+ for jobs blocks its group.*: job-key-conflict/,
+    );
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({
       database: shop.name,
       groups: [
-        { target: 'jobs', rows: 1, hold: { reason: expect.stringContaining('job-key-conflict') } },
+        { target: 'jobs', rows: 1, block: { reason: expect.stringContaining('job-key-conflict') } },
       ],
     });
     expect(JSON.stringify((await read('overview')).alerts)).toContain(

@@ -58,7 +58,7 @@ describe('submit', () => {
     expect(await shop.readEffects()).toEqual(['once']);
   });
 
-  it('holds only the group of a job whose key exists with another input', async () => {
+  it('blocks only the group of a job whose key exists with another input', async () => {
     const shop = createShop(adapter);
     const { postgres } = shop;
     const open = defineGrouped('open', shop);
@@ -76,7 +76,7 @@ describe('submit', () => {
 
     expect(Object(result).waiting).toContainEqual(expect.stringContaining('job-key-conflict'));
     expect((await shop.readEffects()).toSorted()).toEqual(['first', 'other']);
-    expect(local.telemetry('outbox-measured').at(-1)?.holds).toBe(1);
+    expect(local.telemetry('outbox-measured').at(-1)?.blocks).toBe(1);
   });
 
   it('lets days pass with few runs of the relay although a job is refused, and still sends other rows in time', async () => {
@@ -108,7 +108,7 @@ describe('submit', () => {
     expect(local.telemetry('outbox-measured').length).toBeLessThan(50);
   });
 
-  it('holds a job that is not deployed yet, and says so', async () => {
+  it('blocks the group of a job that is not deployed yet, and says so', async () => {
     const shop = createShop(adapter);
     const { postgres } = shop;
     const open = defineGrouped('open', shop);

@@ -175,7 +175,7 @@ describe('the relay', () => {
     expect(await shop.readEffects()).toEqual(['a', 'b', 'c']);
   });
 
-  it('holds a whole target during its outage, and then sends everything in order', async () => {
+  it('blocks a whole target during its outage, and then sends everything in order', async () => {
     const shop = createShop(adapter);
     await using local = await startLocal({ postgres: shop.postgres });
     local.faults.outage('sqs', minutes(10));
@@ -197,7 +197,7 @@ describe('the relay', () => {
     await local.clock.advance(seconds(0.2));
 
     expect(textsOf(local.sentTo('audit'))).toEqual(['b1', 'a1', 'a2']);
-    expect(local.telemetry('outbox-held')).toMatchObject([{ target: 'audit', groupId: 'ada' }]);
+    expect(local.telemetry('outbox-blocked')).toMatchObject([{ target: 'audit', groupId: 'ada' }]);
   });
 
   it('gives a quiet group its turn behind several busy ones', async () => {
@@ -215,9 +215,9 @@ describe('the relay', () => {
     expect(numbers).toEqual(Array.from({ length: 600 }, (_, index) => 600 + index));
   });
 
-  it('ignores the holds of an earlier test, whose clock was ahead', async () => {
+  it('ignores the blocks of an earlier test, whose clock was ahead', async () => {
     const shop = createShop(adapter);
-    await db.exec("insert into lanekeeper.holds values ('audit', '', '2026-02-01', 9, 'outage')");
+    await db.exec("insert into lanekeeper.blocks values ('audit', '', '2026-02-01', 9, 'outage')");
     await using local = await startLocal({ postgres: shop.postgres });
 
     await shop.send('audit', 'ada', 'a');

@@ -164,7 +164,7 @@ describe('two days after a message was sent', () => {
 });
 
 describe('unavailable(…)', () => {
-  it('holds the event of a consumer until maxUnavailable is over', async () => {
+  it('blocks the group of a consumer until maxUnavailable is over', async () => {
     const ship = defineJob({ name: 'ship', input: z.null(), run: async () => {} });
     const settings = {
       name: 'mail',
@@ -193,7 +193,7 @@ describe('unavailable(…)', () => {
     },
   };
 
-  it('holds its group without a backend', async () => {
+  it('blocks its group without a backend', async () => {
     const handler = fifoHandler(plainSettings);
 
     const response = await handler(sqsEvent('A1', 'A2', 'B1'), contextWithoutDeadline);

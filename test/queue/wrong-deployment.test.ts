@@ -18,7 +18,7 @@ describe.each([
   ['key-mismatched', wrongKey],
 ])('a deployment that causes %s', (code, wrongWrite) => {
   it.each(['writes', 'reads'])(
-    'holds the messages of a handler that %s until it is fixed',
+    'keeps the messages of a handler that %s until it is fixed',
     async (access) => {
       let write: typeof rightWrite = wrongWrite;
       const createHandler = (backend: Backend) =>
@@ -52,7 +52,7 @@ describe.each([
 });
 
 describe('a table that has other keys', () => {
-  it('holds a job until it is fixed', async () => {
+  it('keeps a job waiting until it is fixed', async () => {
     let write: typeof rightWrite = wrongKey;
     const add = defineJob({
       name: 'add',

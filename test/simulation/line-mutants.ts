@@ -34,7 +34,7 @@ export const lineMutants: Mutants = {
   ],
 
   // A group with `onFailure: 'block'` goes on after a failure.
-  'failure-never-holds': [
+  'failure-never-blocks': [
     { file: transitions, find: "job.onFailure === 'block'", replace: 'false' },
   ],
 

@@ -77,7 +77,7 @@ describe('a Kinesis handler', () => {
     expect(telemetry).toMatchObject([
       { kind: 'message-done', queue, groupId: 'A', messageId: id },
       { kind: 'message-failed', queue, groupId: 'B', failure: { code: 'handler-threw' } },
-      { kind: 'message-deferred', queue, groupId: 'B', blockedBy: id },
+      { kind: 'message-deferred', queue, groupId: 'B', behind: id },
     ]);
     const line = telemetry[1] && JSON.stringify(toLogEntry(telemetry[1]));
     expect(line).toContain('"kind":"message-failed"');

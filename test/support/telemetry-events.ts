@@ -44,8 +44,8 @@ export const sampleEvents: {
   'message-failed': { ...message, kind: 'message-failed', attempt: 2, failure },
   'message-dead-lettered': { ...message, kind: 'message-dead-lettered', attempt: 4, failure },
   'message-redriven': { ...message, kind: 'message-redriven' },
-  'message-deferred': { ...message, kind: 'message-deferred', blockedBy: 'm-0' },
-  'message-not-started': { ...message, kind: 'message-not-started', blockedBy: undefined },
+  'message-deferred': { ...message, kind: 'message-deferred', behind: 'm-0' },
+  'message-not-started': { ...message, kind: 'message-not-started', behind: undefined },
   'not-found-retried': { ...message, kind: 'not-found-retried', attempt: 2, failure },
   'batch-split': { kind: 'batch-split', ...message, size: 3, failure },
   'queue-request-failed': {
@@ -107,10 +107,10 @@ export const sampleEvents: {
   'events-replayed': { ...several, kind: 'events-replayed' },
   'orphans-collected': { ...several, kind: 'orphans-collected' },
   'jobs-deleted': { ...several, kind: 'jobs-deleted' },
-  'outbox-measured': { at: testTime(7), kind: 'outbox-measured', oldest: seconds(1), holds: 1 },
-  'outbox-held': {
+  'outbox-measured': { at: testTime(7), kind: 'outbox-measured', oldest: seconds(1), blocks: 1 },
+  'outbox-blocked': {
     at: testTime(7),
-    kind: 'outbox-held',
+    kind: 'outbox-blocked',
     target: 'orders',
     groupId: 'ada',
     row: 'row-1',

@@ -101,11 +101,11 @@ describe('a monitored function', () => {
 
   it.each([
     [0, 0, ['outbox-measured shop 0']],
-    [301, 2, ['outbox-measured shop 301000', 'outbox-holds shop 2']],
+    [301, 2, ['outbox-measured shop 301000', 'outbox-blocks shop 2']],
   ])(
     'reports a PostgreSQL outbox whose oldest row is %i s old, since silence is an alarm too',
-    (age, holds, metrics) => {
-      expect(measure({ ...sampleEvents['outbox-measured'], oldest: seconds(age), holds })).toEqual(
+    (age, blocks, metrics) => {
+      expect(measure({ ...sampleEvents['outbox-measured'], oldest: seconds(age), blocks })).toEqual(
         metrics,
       );
     },

@@ -120,7 +120,7 @@ describe('the timer', () => {
     await local.clock.advance(minutes(3));
 
     expect(local.telemetry('timer-failed').map(({ subject }) => subject)).toEqual([
-      'index due, held',
+      'index due, blocked',
       'index due, check#0 and 31 more',
     ]);
   });

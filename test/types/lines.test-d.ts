@@ -30,7 +30,7 @@ describe('a group', () => {
     defineJob({ ...base, group: 'customers' });
     // @ts-expect-error: a name alone says nothing about the key.
     defineJob({ ...base, group: { name: 'customers' } });
-    // @ts-expect-error: a group either continues or holds.
+    // @ts-expect-error: a group either continues or is blocked.
     defineJob({ ...base, group: { key: () => 'a', onFailure: 'stop' } });
   });
 });

@@ -22,7 +22,7 @@ interface DueJobs {
 
 const rowsPerShard = 10;
 
-/** Looks for jobs that the timer is late for, events that their target has not accepted, and held groups. */
+/** Looks for jobs that the timer is late for, events that their target has not accepted, and blocked groups. */
 export async function checkJobs(context: DoctorContext): Promise<DoctorReport> {
   const now = systemClock.now();
   const timerPartitions = [
@@ -32,13 +32,13 @@ export async function checkJobs(context: DoctorContext): Promise<DoctorReport> {
   try {
     const overdue = await findDueJobs(context, timerPartitions, now - minutes(5));
     const unpublished = await findDueJobs(context, ['send']);
-    const held = await findDueJobs(context, ['blocked']);
+    const blocked = await findDueJobs(context, ['blocked']);
     const findings = [
       overdue && describeOverdue(overdue, now),
       unpublished && describeUnpublished(unpublished),
-      held && describeHeld(held, now),
+      blocked && describeBlocked(blocked, now),
     ].filter((finding) => finding !== undefined);
-    return { findings, checked: ['overdue jobs, unpublished events and held groups'] };
+    return { findings, checked: ['overdue jobs, unpublished events and blocked groups'] };
   } catch (error) {
     return reportTableError(error);
   }
@@ -54,8 +54,8 @@ function describeUnpublished({ count, id }: DueJobs): Finding {
   return { level: 'error', code: 'events-unpublished', message };
 }
 
-function describeHeld({ count, id, dueAt }: DueJobs, now: number): Finding {
-  const message = `failed jobs hold up their groups (${count}), such as ${id}, which failed ${formatAge(now - dueAt)}. Run "lanekeeper jobs show ${id}", then retry or cancel it`;
+function describeBlocked({ count, id, dueAt }: DueJobs, now: number): Finding {
+  const message = `failed jobs block their groups (${count}), such as ${id}, which failed ${formatAge(now - dueAt)}. Run "lanekeeper jobs show ${id}", then retry or cancel it`;
   return { level: 'warning', code: 'group-blocked', message };
 }
 

@@ -128,7 +128,7 @@ function defineJobAlarms(scope: Construct): AlarmDefinitions {
       ...holdFor(75),
       metric: getTotal(scope, 'JobsNeedAttention'),
       runbook: 'jobs-need-attention',
-      text: 'A failed job holds up its group, a job is overdue or stuck, a row is missing or damaged, or jobs leave objects behind.',
+      text: 'A failed job blocks its group, a job is overdue or stuck, a row is missing or damaged, or jobs leave objects behind.',
     },
   };
 }

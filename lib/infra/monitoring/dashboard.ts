@@ -100,14 +100,14 @@ function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloud
 function drawPostgres({ scope, plan }: Deployment): cloudwatch.IWidget[] {
   if (plan.postgres === undefined) return [];
   const oldest = getTotal(scope, 'outbox-measured', { statistic: 'max' });
-  const holds = getTotal(scope, 'outbox-holds', { statistic: 'max' });
+  const blocks = getTotal(scope, 'outbox-blocks', { statistic: 'max' });
   return [
     drawGraph(
       'PostgreSQL: oldest row',
       [oldest],
       [{ value: thresholds.outboxAge, label: 'alarm' }],
     ),
-    drawGraph('PostgreSQL: held groups and targets', [holds]),
+    drawGraph('PostgreSQL: blocked groups and targets', [blocks]),
   ];
 }
 

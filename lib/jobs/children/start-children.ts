@@ -87,7 +87,7 @@ async function checkChildren(
   if (blocked === undefined) return checked;
   throw permanent(
     'child-in-parent-group',
-    `a child of step "${name}" is in the group ${JSON.stringify(blocked.groupId)} of "${definition.group?.name}", whose turn its parent or an ancestor holds, so each would wait for the other. Give the child another group, or start it with job.submit`,
+    `a child of step "${name}" is in the group ${JSON.stringify(blocked.groupId)} of "${definition.group?.name}", in which its parent or an ancestor has the turn, so each would wait for the other. Give the child another group, or start it with job.submit`,
   );
 }
 

@@ -63,7 +63,7 @@ export const allFaults: readonly (keyof Faults)[] = [
  * and pass your `check`. A failing run is shrunk to the faults that it needs.
  *
  * Schedules stop when `scenario` returns. The run then goes on until every job has ended, however long it waits,
- * or is held up by a failed job of its group.
+ * or is in a group that a failed job blocks.
  *
  * Each seed runs twice and must give identical results, so handlers must take time and randomness from their backend.
  *

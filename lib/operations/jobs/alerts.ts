@@ -22,26 +22,26 @@ export interface NameIndexes {
   /** Waiting, with a time at which the timer wakes them. */
   readonly waking: Section<readonly DueEntry[]>;
   /** Waiting for other jobs: in a line, or for their children. */
-  readonly blocked: Section<readonly DueEntry[]>;
+  readonly behind: Section<readonly DueEntry[]>;
   readonly failed: Section<readonly JobId[]>;
 }
 
 /** No index has the code of a failure. So the rows of this many jobs are read, shared among the names that have any. */
 const sampleSize = 10;
 
-/** @param areEventsLate - a failed job joins the partition `held` only once its event is published */
+/** @param areEventsLate - a failed job joins the partition `blocked` only once its event is published */
 export function checkGroups(
   fronts: Section<readonly GroupFront[]>,
-  held: Section<readonly DueEntry[]>,
+  blocked: Section<readonly DueEntry[]>,
   areEventsLate: boolean,
   now: Instant,
 ): Findings {
-  const alerts = listItems(fronts).flatMap((front) => reportStuck(front, now) ?? []);
+  const alerts = listItems(fronts).flatMap((front) => reportBlocked(front, now) ?? []);
   if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
-  if (held.kind === 'failed') return { alerts, checks: [] };
+  if (blocked.kind === 'failed') return { alerts, checks: [] };
   const checks = [
-    ...(held.value.length === 0 && !areEventsLate
-      ? [{ name: 'Failed jobs', detail: 'none holds a group' }]
+    ...(blocked.value.length === 0 && !areEventsLate
+      ? [{ name: 'Failed jobs', detail: 'none blocks a group' }]
       : []),
     ...(fronts.kind === 'cut-off'
       ? [{ name: 'Lines', detail: `examined only the first ${fronts.value.length}` }]
@@ -50,25 +50,25 @@ export function checkGroups(
 
   const reported = listItems(fronts).flatMap(({ holders }) => holders.ids);
   const others = found(
-    held.value.filter(({ id }) => !reported.includes(id)),
-    held.kind === 'cut-off',
+    blocked.value.filter(({ id }) => !reported.includes(id)),
+    blocked.kind === 'cut-off',
   );
   const [oldest] = others.value;
   if (oldest !== undefined)
     alerts.push({
       kind: 'group',
       severity: 'error',
-      title: say`Failed jobs hold ${formatCount(others, others.value.length < held.value.length ? 'other group' : 'group')}`,
-      detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A held group waits until you retry or cancel its job.`,
+      title: say`Failed jobs block ${formatCount(others, others.value.length < blocked.value.length ? 'other group' : 'group')}`,
+      detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A blocked group waits until you retry or cancel its job.`,
       link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
     });
   return { alerts, checks };
 }
 
-function reportStuck(front: GroupFront, now: Instant): Alert | undefined {
+function reportBlocked(front: GroupFront, now: Instant): Alert | undefined {
   const { name, key, holders, waiting } = front;
-  const { isStuck, since = now } = describeGroupLine(front, now);
-  if (!isStuck) return undefined;
+  const { isBlocked, since = now } = describeGroupLine(front, now);
+  if (!isBlocked) return undefined;
   const common = {
     kind: 'group',
     severity: 'error',
@@ -78,18 +78,18 @@ function reportStuck(front: GroupFront, now: Instant): Alert | undefined {
   if (holder === undefined)
     return {
       ...common,
-      title: say`Could not read the job that holds ${key}`,
+      title: say`Could not read the job that has the turn in ${key}`,
       detail: say`${holders.unreadable[0]?.reason}`,
     };
 
   const { length } = waiting.value;
   const subject =
     length === 0
-      ? say`It is held by ${nameJob(holder)}`
+      ? say`It waits behind ${nameJob(holder)}`
       : say`${formatCount(waiting, 'job')} ${length === 1 ? 'waits' : 'wait'} behind ${nameJob(holder)}`;
   return {
     ...common,
-    title: say`${key} has not moved for ${formatAge(elapsed(since, now))}`,
+    title: say`${key} is blocked, and has not moved for ${formatAge(elapsed(since, now))}`,
     detail: say`${subject}, which ${describeState(holder, now).predicate}.`,
   };
 }

@@ -4,7 +4,7 @@ import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
-import { holdsAfterFailure } from '../lines/group-lines.ts';
+import { blocksGroup } from '../lines/group-lines.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
@@ -37,24 +37,24 @@ export async function describeJob(
   settings: ChildrenSettings,
 ): Promise<JobDetails> {
   const { store, clock } = source.backend;
-  const [children, refusedWrites, blockers, behind, behindSlot] = await Promise.all([
+  const [children, refusedWrites, ahead, behind, behindSlot] = await Promise.all([
     readChildren(source, job, settings),
     readRefusedWrites(store, job),
-    readBlockers(source, job),
+    readJobsAhead(source, job),
     describeJobsBehind(source, job),
     describeJobsBehindSlot(source, job),
   ]);
-  // A job that waits for its turn is held up by whatever holds up the job that has the turn.
-  const first = blockers.turnHolder ?? job;
+  // A job that waits for its turn depends on the job that has it.
+  const first = ahead.turnHolder ?? job;
   const now = clock.now();
   const { predicate, outlook } = describeState(job, now);
-  const clause = job.reason === 'children' ? describeOpenChildren(children, job) : blockers.clause;
+  const clause = job.reason === 'children' ? describeOpenChildren(children, job) : ahead.clause;
   return {
     job: summarizeJob(job, now),
     sentence: joinSentences(
       say`It ${predicate}${clause}.`,
       describeRemoval(source, job) ??
-        (first !== job && holdsAfterFailure(first)
+        (first !== job && blocksGroup(first)
           ? say`If you do nothing, it waits for ever. Retry or cancel that job.`
           : outlook),
       behind,
@@ -63,7 +63,7 @@ export async function describeJob(
     offers: listOffers(source, job),
     parent: job.parent?.id,
     limit: findLimit(job),
-    facts: listFacts(job, blockers.ids, now),
+    facts: listFacts(job, ahead.ids, now),
     waterfall: buildWaterfall(job, now),
     children,
     changes: listChanges(job),
@@ -72,7 +72,7 @@ export async function describeJob(
 }
 
 /** Reads who has the turn or the slots for which a job waits. */
-async function readBlockers({ backend: { store, clock } }: JobSource, { entry }: JobRow) {
+async function readJobsAhead({ backend: { store, clock } }: JobSource, { entry }: JobRow) {
   if (entry === undefined) return { ids: [], clause: [] };
   try {
     const holders = await readHolders(store, entry.pk, 3);
@@ -132,7 +132,7 @@ async function describeJobsBehind(
         : `with ${formatCount(waiting, 'job')} behind it`,
     (error) => `whose line could not be read (${formatError(error)})`,
   );
-  return say`Meanwhile it holds the group ${linkGroup(job)}, ${behind}.`;
+  return say`Meanwhile it has the turn in the group ${linkGroup(job)}, ${behind}.`;
 }
 
 async function describeJobsBehindSlot(
@@ -150,13 +150,13 @@ async function describeJobsBehindSlot(
   );
 }
 
-function listFacts(job: JobRow, blockers: readonly JobId[], now: Instant): readonly Fact[] {
+function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly Fact[] {
   const { failures, crashes, interruptions, result, input, inputKey, dueAt, ttl } = job;
   const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
   const size = input && `${formatCount(countBytes(input), 'byte')} in the row`;
   return toFacts({
     Version: say`${`${job.version}, generation ${job.generation}`}`,
-    'Held by': blockers.length > 0 && listParts(blockers.map(linkId)),
+    'Waits behind': ahead.length > 0 && listParts(ahead.map(linkId)),
     'Last change': at(job.changedAt),
     'Attempts used': say`${`failures ${failures}, crashes ${crashes}, interruptions ${interruptions}`}`,
     'Lease ends': job.status === 'running' && at(job.leaseUntil),

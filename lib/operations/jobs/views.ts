@@ -77,7 +77,7 @@ export interface Match {
 
 export interface JobDetails {
   readonly job: JobSummary;
-  /** What the job does or waits for, who holds what it needs, and whom it holds up. */
+  /** What the job does or waits for, which job is ahead of it, and which wait behind it. */
   readonly sentence: Text;
   /** The most useful one comes first. */
   readonly offers: readonly Offer[];
@@ -190,10 +190,10 @@ export interface GroupLine extends LineView {
   /** Since when the holder has had the turn. */
   readonly since: Instant | undefined;
   /** Whether somebody has to act. A long wait is not enough, because a job may wait for days on purpose. */
-  readonly isStuck: boolean;
+  readonly isBlocked: boolean;
 }
 
-/** The groups that failed jobs hold, and those of the jobs that have waited longest. */
+/** The groups that failed jobs block, and those of the jobs that have waited longest. */
 export type GroupsView = Section<readonly GroupLine[]>;
 
 export interface GroupView {

@@ -11,11 +11,11 @@ import { describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
-import { findTurnStart, holdsAfterFailure } from './group-lines.ts';
+import { blocksGroup, findTurnStart } from './group-lines.ts';
 import { type LineFront, readHolders } from './line-front.ts';
 
 /** What a job waits for, if that is another job. */
-interface Blocker {
+interface JobAhead {
   /** Introduces that job. */
   readonly sentence: Text;
   readonly job?: JobRow | undefined;
@@ -48,11 +48,9 @@ export async function readCauses(
       ? say`${line} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
     detail: joinSentences(
-      say`It has held the group since ${time(findTurnStart(holder))}.`,
+      say`It has had the turn since ${time(findTurnStart(holder))}.`,
       saved && say`${saved}.`,
-      !holdsAfterFailure(holder) &&
-        hasLine &&
-        say`If you do nothing, the next job starts when it ends.`,
+      !blocksGroup(holder) && hasLine && say`If you do nothing, the next job starts when it ends.`,
     ),
     offers: cancel ? [cancel] : [],
   };
@@ -64,40 +62,42 @@ async function followWaits(
   job: JobRow,
   depth: number,
 ): Promise<readonly Cause[]> {
-  const blocker = await findBlocker(source, job).catch(
-    (error): Blocker => ({ sentence: say`Could not read who holds it up: ${formatError(error)}.` }),
+  const ahead = await findJobAhead(source, job).catch(
+    (error): JobAhead => ({
+      sentence: say`Could not read what it waits for: ${formatError(error)}.`,
+    }),
   );
   // The first cause already offers to cancel the holder.
   const cancel = depth > 1 ? findCancelOffer(job, formatKey(job)) : undefined;
   const cause = {
-    ...describeCause(source, job, blocker),
+    ...describeCause(source, job, ahead),
     offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
   if (depth === maxDepth) return [cause];
-  if (blocker?.unreadable) return [cause, describeUnreadable(blocker.unreadable)];
-  // A job that has ended is about to free what it has, unless it holds its group.
-  if (!blocker?.job || (hasEnded(blocker.job) && !holdsAfterFailure(blocker.job))) return [cause];
-  return [cause, ...(await followWaits(source, blocker.job, depth + 1))];
+  if (ahead?.unreadable) return [cause, describeUnreadable(ahead.unreadable)];
+  // A job that has ended is about to free what it has, unless it blocks its group.
+  if (!ahead?.job || (hasEnded(ahead.job) && !blocksGroup(ahead.job))) return [cause];
+  return [cause, ...(await followWaits(source, ahead.job, depth + 1))];
 }
 
 function describeCause(
   source: JobSource,
   job: JobRow,
-  blocker: Blocker | undefined,
+  ahead: JobAhead | undefined,
 ): Omit<Cause, 'offers'> {
   const { predicate, outlook } = describeState(job, source.backend.clock.now());
   return {
     kind:
       job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
     title: say`${nameJob(job)} ${predicate}`,
-    detail: joinSentences(blocker?.sentence, describeRemoval(source, job) ?? outlook),
+    detail: joinSentences(ahead?.sentence, describeRemoval(source, job) ?? outlook),
   };
 }
 
-async function findBlocker(
+async function findJobAhead(
   { backend: { store } }: JobSource,
   job: JobRow,
-): Promise<Blocker | undefined> {
+): Promise<JobAhead | undefined> {
   if (job.reason === 'children') {
     const id = await findOpenChild(store, job);
     const {
@@ -128,6 +128,6 @@ async function findBlocker(
 }
 
 function describeUnreadable({ id, reason }: UnreadableJob): Cause {
-  const title = say`Could not read ${linkId(id)}, which holds up the others`;
+  const title = say`Could not read ${linkId(id)}, which is ahead of the others`;
   return { kind: 'unreadable', title, detail: say`The reason: ${reason}.`, offers: [] };
 }

@@ -22,21 +22,21 @@ export function listLines(entries: readonly DueEntry[]): readonly string[] {
 }
 
 /**
- * Reads the groups that failed jobs hold, and then those of the other lines.
+ * Reads the groups that failed jobs block, and then those of the other lines.
  *
- * The index `due` already shows that a held group is stuck, but for any other group only its line does. So if there are
- * others, at most half of the groups that are read are held ones.
+ * The index `due` already shows that a failed job blocks its group, but for any other group only its line does. So if there are
+ * others, at most half of the groups that are read come from the partition `blocked`.
  */
 export async function readGroupFronts(
   store: Store,
-  { held, lines }: { readonly held: readonly DueEntry[]; readonly lines: readonly string[] },
+  { blocked, lines }: { readonly blocked: readonly DueEntry[]; readonly lines: readonly string[] },
   most: number,
 ): Promise<{ readonly fronts: readonly GroupFront[]; readonly isCutOff: boolean }> {
   const others = lines.filter(isGroupLine);
-  const mostHeld = Math.max(Math.ceil(most / 2), most - others.length);
+  const mostBlocked = Math.max(Math.ceil(most / 2), most - others.length);
   const { jobs, unreadable } = await readRows(
     store,
-    held.slice(0, mostHeld).map(({ id }) => id),
+    blocked.slice(0, mostBlocked).map(({ id }) => id),
   );
   const all = [...new Set([...jobs.flatMap(({ turn }) => turn?.line ?? []), ...others])];
   const fronts = await Promise.all(
@@ -48,26 +48,25 @@ export async function readGroupFronts(
       return group ? [{ ...front, ...group }] : [];
     }),
   );
-  const isCutOff = all.length > most || held.length > mostHeld || unreadable.length > 0;
+  const isCutOff = all.length > most || blocked.length > mostBlocked || unreadable.length > 0;
   return { fronts: fronts.flat(), isCutOff };
 }
 
 export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
-  const needsHelp =
-    holder !== undefined && (holdsAfterFailure(holder) || hasRetriedLong(holder, now));
+  const needsHelp = holder !== undefined && (blocksGroup(holder) || hasRetriedLong(holder, now));
   return {
     name,
     key,
     ...describeLineFront(front, now),
     cause: holder ? nameCause(holder, now) : nameMissingHolder(front),
     since: holder && findTurnStart(holder),
-    isStuck: needsHelp || holders.unreadable.length > 0,
+    isBlocked: needsHelp || holders.unreadable.length > 0,
   };
 }
 
-export const holdsAfterFailure = ({ status, turn }: JobRow): boolean =>
+export const blocksGroup = ({ status, turn }: JobRow): boolean =>
   status === 'failed' && turn !== undefined;
 
 /** Whether the job's attempts have kept failing for an hour, without a saved step or an operator's retry in between. */
@@ -108,6 +107,6 @@ function nameCause(holder: JobRow, now: Instant): string {
 }
 
 function nameMissingHolder({ holders, waiting }: LineFront): string {
-  if (holders.unreadable.length > 0) return 'Holder not readable';
+  if (holders.unreadable.length > 0) return 'Job not readable';
   return waiting.value.length > 0 ? 'Passing the turn on' : 'No open job';
 }

@@ -18,38 +18,38 @@ import { readCauses } from './causes.ts';
 import { describeGroupLine, type GroupFront, listLines, readGroupFronts } from './group-lines.ts';
 import { readLineFront } from './line-front.ts';
 
-/** No index lists the groups. A page finds the ones to show through these signs that work is held up. */
-interface Holdups {
-  /** The failed jobs that hold their groups. */
-  readonly held: Section<readonly DueEntry[]>;
-  /** The jobs that wait for other jobs. */
+/** No index lists the groups. A page finds the ones to show through these signs that jobs wait. */
+interface Signs {
+  /** The failed jobs that block their groups. */
   readonly blocked: Section<readonly DueEntry[]>;
+  /** The jobs that wait for other jobs. */
+  readonly behind: Section<readonly DueEntry[]>;
 }
 
-/** Reads the groups that failed jobs hold, and those whose jobs have waited longest. */
+/** Reads the groups that failed jobs block, and those whose jobs have waited longest. */
 export async function readGroups(source: JobSource): Promise<GroupsView> {
   const { backend, catalog } = source;
   const names = catalog.jobs.flatMap(({ name, group }) => (group === undefined ? [] : name));
   if (names.length === 0) return found([]);
-  const [held, blocked] = await Promise.all([
+  const [blocked, behind] = await Promise.all([
     readDue(backend.store, 'blocked'),
     Promise.all(names.map((name) => readDue(backend.store, `behind#${name}`))),
   ]);
-  const fronts = await findGroups(source, { held, blocked: joinSections(blocked) }, 10);
+  const fronts = await findGroups(source, { blocked, behind: joinSections(behind) }, 10);
   const now = backend.clock.now();
   return mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now)));
 }
 
-/** Reads up to `most` groups: first the held ones, then those with the longest wait. */
+/** Reads up to `most` groups: first the blocked ones, then those with the longest wait. */
 export function findGroups(
   { backend }: JobSource,
-  { held, blocked }: Holdups,
+  { blocked, behind }: Signs,
   most: number,
 ): Promise<Section<readonly GroupFront[]>> {
   return readSection(async () => {
-    const entries = joinSections([held, blocked]);
+    const entries = joinSections([blocked, behind]);
     if (entries.kind === 'failed') return entries;
-    const toRead = { held: listItems(held), lines: listLines(listItems(blocked)) };
+    const toRead = { blocked: listItems(blocked), lines: listLines(listItems(behind)) };
     const { fronts, isCutOff } = await readGroupFronts(backend.store, toRead, most);
     return found(fronts, isCutOff || entries.kind === 'cut-off');
   });

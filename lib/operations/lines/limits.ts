@@ -32,19 +32,19 @@ export function readLimits(
         : { keys: 4, holders: 3, waiting: 15 };
       if (key || !limit.hasKey) return readLimit(source, limit, { key: key ?? '' }, depth);
       const jobs = catalog.jobs.filter((job) => job.limit?.name === limit.name);
-      const blocked = await Promise.all(
+      const behind = await Promise.all(
         jobs.map((job) => readDue(backend.store, `behind#${job.name}`)),
       );
-      return readLimit(source, limit, { blocked: joinSections(blocked) }, depth);
+      return readLimit(source, limit, { behind: joinSections(behind) }, depth);
     }),
   );
 }
 
-/** Reads the line of one key, or the lines in which some blocked jobs wait. */
+/** Reads the line of one key, or the lines in which some jobs wait. */
 export async function readLimit(
   { backend: { store, clock } }: JobSource,
   { name, concurrency, interval, hasKey }: CatalogLimit,
-  of: { readonly key: string } | { readonly blocked: Section<readonly DueEntry[]> },
+  of: { readonly key: string } | { readonly behind: Section<readonly DueEntry[]> },
   depth: Depth,
 ): Promise<LimitView> {
   async function readLine(line: string): Promise<readonly LimitLine[]> {
@@ -61,7 +61,7 @@ export async function readLimit(
   const keys =
     'key' in of
       ? found([formatLine('limit', name, of.key)])
-      : mapSection(of.blocked, (entries) => listLines(entries).filter(isOwn));
+      : mapSection(of.behind, (entries) => listLines(entries).filter(isOwn));
   const lines = await readSection(async () => {
     if (keys.kind === 'failed') return keys;
     const read = await Promise.all(keys.value.slice(0, depth.keys).map(readLine));

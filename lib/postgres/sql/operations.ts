@@ -1,6 +1,6 @@
 /** The SQL of the command line, the doctor and the console. Times and ages are in milliseconds. */
 export const operationsSql = `
--- Returns the first row of each group, with its hold. It looks only at the oldest rows, so a long backlog costs no more.
+-- Returns the first row of each group, with its block. It looks only at the oldest rows, so a long backlog costs no more.
 create or replace function lanekeeper.backlog(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
   with oldest as (
@@ -19,24 +19,24 @@ language sql security definer set search_path = pg_catalog, pg_temp set jit = of
     'groups', coalesce(json_agg(json_build_object(
       'id', id, 'target', target, 'group', group_id, 'rows', row_count,
       'committedAt', floor(extract(epoch from committed_at) * 1000),
-      'hold', (
+      'block', (
         select json_build_object('retryAt', floor(extract(epoch from retry_at) * 1000), 'attempts', attempts, 'reason', reason)
-        from lanekeeper.holds where holds.target = shown.target and holds.group_id in ('', shown.group_id)
+        from lanekeeper.blocks where blocks.target = shown.target and blocks.group_id in ('', shown.group_id)
         order by retry_at desc limit 1)
     ) order by position), '[]'))::text
   from shown
 $$;
 
-create or replace function lanekeeper.end_holds(request text) returns text
+create or replace function lanekeeper.end_blocks(request text) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  hold_count bigint := (select count(*) from lanekeeper.holds);
+  block_count bigint := (select count(*) from lanekeeper.blocks);
 begin
-  if not (request::jsonb->'dryRun')::boolean then delete from lanekeeper.holds; end if;
-  return json_build_object('database', current_database(), 'holds', hold_count);
+  if not (request::jsonb->'dryRun')::boolean then delete from lanekeeper.blocks; end if;
+  return json_build_object('database', current_database(), 'blocks', block_count);
 end $$;
 
--- Returns a row, and deletes it with the hold of its group. The hold of its target stays while that has other rows.
+-- Returns a row, and deletes it with the block of its group. The block of its target stays while that has other rows.
 create or replace function lanekeeper.drop_row(request text) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -46,7 +46,7 @@ begin
   if not found then return json_build_object('database', current_database(), 'row', null); end if;
   if not (request::jsonb->'dryRun')::boolean then
     delete from lanekeeper.outbox where id = dropped.id;
-    delete from lanekeeper.holds where target = dropped.target
+    delete from lanekeeper.blocks where target = dropped.target
       and (group_id = dropped.group_id or not exists (select from lanekeeper.outbox where target = dropped.target));
   end if;
   return json_build_object('database', current_database(), 'row', json_build_object(

@@ -1,7 +1,7 @@
-/** The SQL of the relay. Holds go by the relay's clock, whose time comes as `now`, so that a test can advance it. */
+/** The SQL of the relay. Blocks go by the relay's clock, whose time comes as `now`, so that a test can advance it. */
 export const relaySql = `
 -- A group that the relay leaves alone until retry_at. An empty group_id stands for the whole target.
-create table if not exists lanekeeper.holds (
+create table if not exists lanekeeper.blocks (
   target text,
   group_id text,
   retry_at timestamptz not null,
@@ -10,7 +10,7 @@ create table if not exists lanekeeper.holds (
   primary key (target, group_id)
 );
 
--- Looks at the oldest rows of the groups that are neither held nor skipped. It returns the first few of each group, and
+-- Looks at the oldest rows of the groups that are neither blocked nor skipped. It returns the first few of each group, and
 -- stops after a number of bytes. It locks nothing.
 create or replace function lanekeeper.read(request text) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
@@ -29,8 +29,8 @@ begin
     with oldest as (
       select position, id, target, group_id, body, trace from lanekeeper.outbox
       where position is not null
-        and (target, '') not in (select target, group_id from lanekeeper.holds where retry_at > relay_time)
-        and (target, group_id) not in (select target, group_id from lanekeeper.holds where retry_at > relay_time)
+        and (target, '') not in (select target, group_id from lanekeeper.blocks where retry_at > relay_time)
+        and (target, group_id) not in (select target, group_id from lanekeeper.blocks where retry_at > relay_time)
         and target || ' ' || group_id not in (select unnest(skipped))
       order by position limit max_rows
     ), ranked as (
@@ -42,13 +42,13 @@ begin
     select json_build_object(
       'rows', coalesce(json_agg(row_to_json(fields) order by position), '[]'),
       'hasMore', (select count(*) from oldest) > count(*) or count(*) = max_rows,
-      'nextRetry', (select ceil(extract(epoch from min(retry_at)) * 1000) from lanekeeper.holds where retry_at > relay_time))
+      'nextRetry', (select ceil(extract(epoch from min(retry_at)) * 1000) from lanekeeper.blocks where retry_at > relay_time))
     from measured, lateral (select id, target, group_id as "group", body, trace) as fields
     where bytes_before < max_bytes
   );
 end $$;
 
--- Deletes the rows that their target has confirmed, and holds the groups and targets that failed. A hold lasts a
+-- Deletes the rows that their target has confirmed, and blocks the groups and targets that failed. A block lasts a
 -- second, and doubles with each further failure up to 5 minutes.
 create or replace function lanekeeper.finish(request text) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
@@ -63,29 +63,29 @@ begin
     where ctid = any (array(select ctid from lanekeeper.outbox where id = any (sent) for update skip locked))
     returning target, group_id
   )
-  delete from lanekeeper.holds using deleted
-  where holds.target = deleted.target and holds.group_id in ('', deleted.group_id);
+  delete from lanekeeper.blocks using deleted
+  where blocks.target = deleted.target and blocks.group_id in ('', deleted.group_id);
 
-  -- Another relay may have sent a row that failed here. Nothing would ever end a hold for it.
-  insert into lanekeeper.holds as hold (target, group_id, reason, retry_at)
+  -- Another relay may have sent a row that failed here. Nothing would ever end a block for it.
+  insert into lanekeeper.blocks as block (target, group_id, reason, retry_at)
   select target, "group", reason, relay_time + interval '1 second'
   from jsonb_to_recordset(report->'failed') as failed (id uuid, target text, "group" text, reason text)
   where exists (select from lanekeeper.outbox where outbox.id = failed.id)
   order by 1, 2
   on conflict (target, group_id) do update set
-    attempts = hold.attempts + 1,
+    attempts = block.attempts + 1,
     reason = excluded.reason,
-    retry_at = relay_time + least(2 ^ least(hold.attempts, 9), 300) * interval '1 second';
+    retry_at = relay_time + least(2 ^ least(block.attempts, 9), 300) * interval '1 second';
   return 'null';
 end $$;
 
--- Returns the age of the oldest row in milliseconds, which is 0 only if there is none, and the number of holds.
+-- Returns the age of the oldest row in milliseconds, which is 0 only if there is none, and the number of blocks.
 create or replace function lanekeeper.measure(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
   select json_build_object(
     'oldest', coalesce((
       select greatest(1, ceil(extract(epoch from clock_timestamp() - committed_at) * 1000))
       from lanekeeper.outbox where position is not null order by position limit 1), 0),
-    'holds', (select count(*) from lanekeeper.holds))::text
+    'blocks', (select count(*) from lanekeeper.blocks))::text
 $$;
 `;

@@ -48,8 +48,10 @@ export const permissions: readonly Assumption[] = [
             send({ ConditionCheck: locate(own) }, { ConditionCheck: locate(line) }),
         },
         denied: {
-          'updating its job and then another kind': () => send(update(own), update(foreign)),
-          'updating another kind and then its job': () => send(update(foreign), update(own)),
+          'updating its job and then one with another name': () =>
+            send(update(own), update(foreign)),
+          'updating a job with another name and then its job': () =>
+            send(update(foreign), update(own)),
           'deleting its job': () => send({ Delete: locate(own) }),
         },
       });
@@ -63,18 +65,18 @@ export const permissions: readonly Assumption[] = [
     method: "Lists two different jobs with a worker's role",
     async check(context) {
       const { dynamo } = await assumeWorkerRole(context);
-      const list = (kind: string) =>
+      const list = (name: string) =>
         dynamo.send(
           new QueryCommand({
             TableName: context.resources.tables[tables.jobs],
             IndexName: listIndex.index,
             KeyConditionExpression: `${listIndex.key.pk} = :key`,
-            ExpressionAttributeValues: { ':key': { S: `${kind}#0` } },
+            ExpressionAttributeValues: { ':key': { S: `${name}#0` } },
           }),
         );
       return expectAccess({
-        allowed: { 'listing its own kind': () => list('task') },
-        denied: { 'listing another kind': () => list('child') },
+        allowed: { 'listing its own jobs': () => list('task') },
+        denied: { 'listing jobs with another name': () => list('child') },
       });
     },
   },

@@ -5,7 +5,7 @@ import type { LocalParts } from '../../../lib/local/assemble.ts';
 import { isSweepPending } from '../../../lib/local/simulation/run.ts';
 import { readJobs } from '../../../lib/local/start-local.ts';
 import type { Bucket } from '../../../lib/ports/bucket.ts';
-import { findHeldGroups, findLineLeftovers } from './check-lines.ts';
+import { findBlockedGroups, findLineLeftovers } from './check-lines.ts';
 
 /** Checks the jobs, events and objects once no work is left. Returns a description of each violation. */
 export async function checkEndState(
@@ -25,16 +25,17 @@ export async function checkEndState(
   ];
 }
 
-/** Only a held group may keep jobs waiting: its own, and their parents. */
+/** Only a blocked group may keep jobs waiting: its own, and their parents. */
 function checkAllEnded(jobs: readonly JobRow[]): readonly string[] {
-  const heldGroups = findHeldGroups(jobs);
+  const blockedGroups = findBlockedGroups(jobs);
   const open = jobs.filter((job): boolean => !hasEnded(job));
-  const isHeldUp = (job: JobRow): boolean =>
+  const isBlocked = (job: JobRow): boolean =>
     job.reason === 'turn'
-      ? heldGroups.has(job.group) || open.some((other) => hasTurn(other, job) && isHeldUp(other))
-      : open.some((child) => child.parent?.incarnation === job.incarnation && isHeldUp(child));
+      ? blockedGroups.has(job.group) ||
+        open.some((other) => hasTurn(other, job) && isBlocked(other))
+      : open.some((child) => child.parent?.incarnation === job.incarnation && isBlocked(child));
   return open
-    .filter((job) => !isHeldUp(job))
+    .filter((job) => !isBlocked(job))
     .map(({ id, status, reason }) => `job ${id} is still ${status}${reason ? ` (${reason})` : ''}`);
 }
 

@@ -61,8 +61,8 @@ function submitList(key: string, wait: Action['wait']): Action {
   return { kind: 'submit-many', job: 'ordered', key, group: 'A', count: 4, wait };
 }
 
-/** A job fails and holds its group, until an operator retries, cancels or erases it. */
-export function generateHeldGroup(pick: Picker): Workload {
+/** A job fails and blocks its group, until an operator retries, cancels or erases it. */
+export function generateBlockedGroup(pick: Picker): Workload {
   const submit = (key: string, wait = seconds(1)) =>
     ({ ...pick.submitAction(key, wait), job: 'held', group: 'A' }) as const;
   const failed = { job: 'held', key: 'a', wait: minutes(pick.oneOf([1, 70])) } as const;

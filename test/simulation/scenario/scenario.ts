@@ -153,7 +153,7 @@ class ScenarioRun implements ScenarioInstance<Action> {
     }
   }
 
-  /** Cancels the failed jobs that hold their group. Returns whether there was one. */
+  /** Cancels the failed jobs that block their group. Returns whether there was one. */
   #cancelHolders(): boolean {
     const local = this.#local;
     const holders = local

@@ -162,7 +162,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, containers.generateLateRenewals, 'renewal-shortens-lease'],
   [2, generateFewReceives, 'followers-return-together', 'work-starts-without-time'],
   [1, generateCrashingJob, 'crash-counts-for-neighbours'],
-  [1, lines.generateHeldGroup, 'failure-never-holds'],
+  [1, lines.generateBlockedGroup, 'failure-never-blocks'],
   [1, lines.generateSplitTransactions],
   [1, lines.generateSplitLists, 'earlier-entries-unchecked'],
   [1, lines.generateCloseJoin],

@@ -24,7 +24,7 @@ locals {
       threshold   = 10
     }
     JobsNeedAttention = {
-      description = "A failed job holds up its group, a job is overdue or stuck, a row is damaged, or jobs leave objects behind."
+      description = "A failed job blocks its group, a job is overdue or stuck, a row is damaged, or jobs leave objects behind."
       runbook     = "jobs-need-attention"
       needs       = "relay"
       periods     = 15

@@ -11,11 +11,11 @@ const columns: readonly Column<WaitingGroup>[] = [
   { title: 'Target', render: ({ target }) => <span class="name">{target}</span> },
   { title: 'Group', render: ({ group }) => <span class="name">{group}</span> },
   { title: 'First row', class: 'wide tight', render: ({ id }) => <code>{id}</code> },
-  { title: 'Last error', render: ({ hold }) => hold?.reason ?? '–' },
+  { title: 'Last error', render: ({ block }) => block?.reason ?? '–' },
   {
     title: 'Next try',
     class: 'wide',
-    render: ({ hold }) => hold && <Time time={hold.retryAt} as="distance" />,
+    render: ({ block }) => block && <Time time={block.retryAt} as="distance" />,
   },
   { title: 'Rows', class: 'number', render: ({ rows }) => formatNumber(rows) },
   {
@@ -39,7 +39,7 @@ export function PostgresBacklog() {
       </NowContext.Provider>
       {groups.length === 0 && <p class="note">No row waits for its target.</p>}
       {section.kind === 'cut-off' && <p class="note">More rows wait than these.</p>}
-      {groups.some(({ hold }) => hold) && (
+      {groups.some(({ block }) => block) && (
         <p class="note">
           The relay keeps trying. To give up on a row, run <code>lanekeeper postgres drop ID</code>.
         </p>

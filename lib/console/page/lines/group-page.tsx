@@ -1,10 +1,9 @@
-import type { Cause, GroupLine, GroupView } from '../../../operations/jobs/views.ts';
+import type { Cause, GroupView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
 import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
-import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
 import { OfferButtons } from '../job/job-buttons.tsx';
 import { Loaded } from '../shell/loaded.tsx';
@@ -24,7 +23,7 @@ export function GroupPage() {
         {(view) => (
           <>
             <Title text={key} trail={trail}>
-              <StuckPill line={view.line} />
+              {view.line.isBlocked && <span class="pill red">Blocked</span>}
             </Title>
             <section class="card" aria-label="Why the group waits">
               <LargeLane line={view.line} lastEnded={view.lastEnded} />
@@ -37,22 +36,6 @@ export function GroupPage() {
         )}
       </Loaded>
     </>
-  );
-}
-
-function StuckPill({ line: { isStuck, since } }: { line: GroupLine }) {
-  if (!isStuck) return null;
-  return (
-    <span class="pill red">
-      <span>
-        Not moving{' '}
-        {since !== undefined && (
-          <>
-            for <Time time={since} as="age" />
-          </>
-        )}
-      </span>
-    </span>
   );
 }
 

@@ -19,11 +19,11 @@ const columns: readonly Column<GroupLine>[] = [
   { title: 'Line', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
   { title: 'Cause', render: ({ cause }) => cause },
   {
-    title: 'Held for',
+    title: 'Waiting',
     class: 'number',
-    render({ since, isStuck }) {
+    render({ since, isBlocked }) {
       const age = since !== undefined && <Time time={since} as="age" />;
-      return isStuck ? <b class="red">{age}</b> : age;
+      return isBlocked ? <b class="red">{age}</b> : age;
     },
   },
 ];

@@ -19,8 +19,8 @@ export function GroupsPage() {
         </div>
       </Title>
       <p class="intro">
-        The jobs of a group run one at a time. These are the groups that a failed job holds, and
-        those that have waited longest.
+        The jobs of a group run one at a time. These are the blocked groups, and those that have
+        waited longest.
       </p>
       <Loaded poll={poll}>
         {(groups) => (

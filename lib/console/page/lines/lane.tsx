@@ -4,7 +4,7 @@ import { toAddress } from '../address.ts';
 import { getJobLook, type Tone } from '../components/looks.ts';
 import { Time } from '../components/time.tsx';
 
-// A *lane* is the drawing of a line: the job that holds the group, and those that wait behind it.
+// A *lane* is the drawing of a line: the job that has the turn, and those that wait behind it.
 
 const toJob = ({ id }: JobSummary) => toAddress({ kind: 'job', id });
 
@@ -46,7 +46,7 @@ export function LargeLane({
         {line.holders.map((job) => (
           <a key={job.id} class={`holder ${getHolderTone(line, job)}`} href={toJob(job)}>
             <KeyWithIcon job={job} />
-            <small>holds the group</small>
+            <small>has the turn</small>
           </a>
         ))}
         {listItems(line.waiting)
@@ -90,7 +90,7 @@ function Rest({ line: { waiting }, shown }: { line: GroupLine; shown: number }) 
   return <small>{waiting.kind === 'read' ? `+${count}` : `${count}+ more`}</small>;
 }
 
-function getHolderTone({ isStuck }: GroupLine, holder: JobSummary): Tone {
-  if (isStuck) return 'red';
+function getHolderTone({ isBlocked }: GroupLine, holder: JobSummary): Tone {
+  if (isBlocked) return 'red';
   return holder.reason === 'retry' ? 'amber' : 'blue';
 }

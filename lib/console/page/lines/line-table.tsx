@@ -25,7 +25,7 @@ export function LineTable({ line: { holders, waiting, unreadable } }: { line: Li
   const place: Column<JobSummary> = {
     title: 'Place',
     class: 'tight',
-    render: (_, index) => (index < holders.length ? <b>Holder</b> : index - holders.length + 1),
+    render: (_, index) => (index < holders.length ? <b>Current</b> : index - holders.length + 1),
   };
   return (
     <>
