@@ -16,7 +16,10 @@ describe('docs/reference/limits.md', () => {
     ['An SQS message', `${sizeLimits.sqsMessage / 2 ** 20} MiB`],
     ['All steps and waits of a job', `${sizeLimits.steps / 1_024} KiB`],
     ['The value of a step', `${sizeLimits.stepValue / 2 ** 20} MiB`],
-    ["A value that is stored in the job's row", `${sizeLimits.inlineStepValue / 1_024} KiB`],
+    [
+      "The values of steps that are stored in the job's row",
+      `${sizeLimits.inlineStepValues / 1_024} KiB in all`,
+    ],
     ['A notification', `${sizeLimits.notification / 1_024} KiB`],
     ['All notifications of a job', `${sizeLimits.notifications / 1_024} KiB`],
     ['One attempt under `startWorker`', `up to ${durations.maxAttemptTimeout / minutes(60)} hours`],

@@ -25,17 +25,18 @@ async function sweep(backend: TestBackend): Promise<string[]> {
 }
 
 describe('the values of steps', () => {
-  it('go to S3 above 4 KB each, or above 32 KB in all', async () => {
+  it('go to S3 if they would bring those in the row above 4 KB', async () => {
     const { deliver, backend, row } = await submitSteps(async (job) => {
       await job.step('large', createStep(4_097));
-      for (let n = 1; n <= 9; n++) await job.step(`s${n}`, createStep(4_096));
+      for (let n = 1; n <= 5; n++) await job.step(`s${n}`, createStep(1_024));
+      await job.step('tiny', createStep(32));
       await job.sleep('pause', days(3));
     });
 
     await deliver();
 
     expect(row()).not.toHaveProperty('mayHaveOrphans');
-    expect(await sweep(backend)).toEqual(['steps/large', 'steps/s9']);
+    expect(await sweep(backend)).toEqual(['steps/large', 'steps/s5']);
   });
 
   it('have room for 200 steps of the worst size, and no step runs without room', async () => {
