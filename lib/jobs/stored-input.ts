@@ -1,6 +1,6 @@
 // A job's input is in its row. Only one above 16 KB is an object in S3, which is uploaded before the row is written.
 
-import { sha256 } from '../core/ids.ts';
+import { type JobId, sha256 } from '../core/ids.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { countBytes } from '../core/json.ts';
 import { ownOutage } from '../core/own-errors.ts';
@@ -23,6 +23,9 @@ const uploadPrefix = 'input#';
 /** Returns the start of the S3 keys of a job's inputs. It has several if they were corrected. */
 export const inputPrefix = ({ id, incarnation }: Identity): string =>
   `inputs/${id}/${incarnation}/`;
+
+/** Whether an S3 key is that of an input of this job, in any incarnation. */
+export const isInputOf = (id: JobId, key: string): boolean => key.startsWith(`inputs/${id}/`);
 
 /**
  * Returns the fields that give a job this input, and uploads it if it is large.

@@ -6,7 +6,8 @@ import { tryCommit } from '../../store/commit.ts';
 import { createEngine } from '../client/early-send.ts';
 import { changeJob } from '../client/operator-actions.ts';
 import { historyKey } from '../history.ts';
-import { type JobRow, readJobRow } from '../job-row.ts';
+import type { JobRow } from '../job-row.ts';
+import { readJobOrThrow } from '../malformed-rows.ts';
 import { getIncarnationPrefix } from '../row-format.ts';
 import { inputPrefix } from '../stored-input.ts';
 
@@ -36,7 +37,8 @@ export async function eraseJob(
   { reason }: { readonly reason: string },
 ): Promise<EraseResult> {
   const { kind } = await changeJob(createEngine(backend), id, { kind: 'erase', reason });
-  const job = await readJobRow(backend.store, id);
+  // The row says which objects are deleted, so it must be checked: it could have the id of another job.
+  const job = await readJobOrThrow(backend.store, id);
   // A row that isn't erased now belongs to a new job, which got the key after the old one's retention.
   if (kind === 'missing' || job?.erasedAt === undefined) return { kind: 'missing' };
 

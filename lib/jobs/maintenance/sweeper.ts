@@ -15,9 +15,9 @@ import { findRetention, readDeployedJobs } from '../define/deployment.ts';
 import { listDueKeys } from '../due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../job-row.ts';
 import { buildMark, buildPostponement } from '../job-writes.ts';
-import { parseJobRowOrReport, readJobOrThrow } from '../malformed-rows.ts';
+import { parseJobRowOrReport, readJobOrThrow, reportMalformedRow } from '../malformed-rows.ts';
 import { getIncarnationPrefix } from '../row-format.ts';
-import { findUploadedInput, inputPrefix } from '../stored-input.ts';
+import { findUploadedInput, inputPrefix, isInputOf } from '../stored-input.ts';
 import type { ChangedFields } from '../transitions.ts';
 import { expireJob } from './retention.ts';
 
@@ -104,8 +104,11 @@ async function* findDueRows(sweep: Sweep, dueKey: string): AsyncGenerator<Row> {
 /** Deletes a large input that was uploaded a day ago, unless its job has it. See stored-input.ts. */
 async function sweepInput(sweep: Sweep, entry: Row, inputKey: string): Promise<void> {
   const { store, bucket, scope, report } = sweep;
-  const job = await readJobOrThrow(store, parseJobId(entry));
-  if (job?.inputKey !== inputKey) {
+  const id = parseJobId(entry);
+  // Whoever may submit one job can write such a row, and name any object in it.
+  if (!isInputOf(id, inputKey))
+    reportMalformedRow(sweep, entry, 'it names an object that is no input of its job');
+  else if ((await readJobOrThrow(store, id))?.inputKey !== inputKey) {
     report.found += 1;
     await bucket.delete(inputKey, scope);
     report.deleted += 1;

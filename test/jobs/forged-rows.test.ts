@@ -1,0 +1,85 @@
+// The role of any job may write its own rows, and those of all groups and limits. These tests misuse that.
+
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { tables } from '../../lib/core/resources.ts';
+import { defineJob, hours, minutes } from '../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
+import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import type { Fields, Row } from '../../lib/ports/store.ts';
+import { listKeys } from './helpers.ts';
+
+async function put({ backend }: LocalEnvironment, { pk, sk, ...fields }: Row) {
+  const key = { pk: String(pk), sk: String(sk) };
+  await backend.store.commit([{ table: tables.jobs, key, when: [], kind: 'put', fields }]);
+}
+
+describe("a forged row deletes none of another job's files", () => {
+  const invoice = defineJob({
+    name: 'invoice',
+    input: v.string(),
+    run: async (job) =>
+      job.complete({ file: await job.writeFile('a.txt', 'paid', { contentType: 'text/plain' }) }),
+  });
+  const thumbnail = defineJob({ name: 'thumbnail', input: v.null(), run: async () => {} });
+  const ownId = createJobId('thumbnail', 'a');
+  const ownKey = jobRowKey(ownId);
+
+  /** The invoice has two objects: its large input and its result. */
+  async function start() {
+    const local = await startLocal({ jobs: [invoice, thumbnail] });
+    const { id } = await local.jobs.submit(invoice, { key: 'a', input: 'x'.repeat(20_000) });
+    await local.jobs.submit(thumbnail, { key: 'a', input: null });
+    await local.clock.advance(minutes(10));
+    const keys = await listKeys(local.backend.bucket, '');
+    expect(keys).toHaveLength(2);
+    const now = local.clock.now();
+    return {
+      local,
+      keys,
+      now,
+      victim: { id, incarnation: local.row(tables.jobs, jobRowKey(id))?.['incarnation'] } as Fields,
+      due: { dueKey: 'clean#0', dueAt: now },
+      erased: { ...local.row(tables.jobs, ownKey), erasedAt: now },
+      [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),
+    };
+  }
+
+  it('if an expired job names them as the files of its step, and as its input', async () => {
+    await using scene = await start();
+    const { local, keys, now, due, erased } = scene;
+    const step = { generation: 1, rank: 1, time: now, files: keys.map((key) => ({ key })) };
+    const names = { 'step#a': step, inputKey: String(keys[0]) };
+
+    await put(local, { ...erased, ...due, ...names, status: 'failed', expiredAt: now });
+    await local.clock.advance(hours(2));
+
+    expect(local.row(tables.jobs, ownKey)).toBeUndefined();
+    expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
+  });
+
+  it('if it names them as inputs that were uploaded in vain', async () => {
+    await using scene = await start();
+    const { local, keys, due } = scene;
+
+    for (const key of keys) await put(local, { pk: ownKey.pk, sk: `input#${key}`, ...due });
+    await local.clock.advance(hours(3));
+
+    expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
+    const report = { key: ownKey.pk, reason: 'it names an object that is no input of its job' };
+    expect(local.telemetry('row-malformed')).toMatchObject([report, report]);
+  });
+
+  it('if it has the id of that job, and is cleaned up or erased', async () => {
+    await using scene = await start();
+    const { local, keys, victim, due, erased } = scene;
+
+    await put(local, { ...erased, ...due, ...victim, mayHaveOrphans: true } as Row);
+    await local.clock.advance(hours(2));
+    const erasure = eraseJob(local.backend, ownId, { reason: 'asked' });
+
+    await expect(erasure).rejects.toMatchObject({ code: 'row-malformed' });
+    expect(await listKeys(local.backend.bucket, '')).toEqual(keys);
+  });
+});
