@@ -33,8 +33,8 @@ function describeEvent(event: TelemetryEvent, key: string): string | undefined {
         : `${key}: fails with ${event.failure.code}.`;
     case 'response-lost':
       return "DynamoDB's response to a write is lost. The worker safely sends the write again.";
-    case 'job-taken-over':
-      return `${key}: its worker has stopped, so another worker takes over.`;
+    case 'job-crashed':
+      return `${key}: its worker has stopped, so the job is retried.`;
     case 'write-refused':
       return `${key}: its old worker wakes up and tries to complete it a second time. Refused.`;
     case 'message-duplicate':

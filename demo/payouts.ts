@@ -22,8 +22,7 @@ export async function runPayouts(seed: number, print: (text: string) => void) {
     jobs: [payout],
     seed,
     observe({ kind }) {
-      if (kind === 'job-taken-over')
-        tell('ada-1: its worker has crashed, so another worker takes over.');
+      if (kind === 'job-crashed') tell('ada-1: its worker has crashed, so the job is retried.');
     },
   });
   const start = local.clock.now();

@@ -14,7 +14,7 @@ export async function buildReport({ local, keys, duplicateSubmissions }: Scenari
   const publishedEvents = new Set(events.map(({ id }) => id)).size;
   return {
     jobs,
-    takeovers: local.telemetry('job-taken-over').length,
+    crashes: local.telemetry('job-crashed').length,
     refusedWrites: local.telemetry('write-refused').map((write) => ({
       key: views.find(({ id }) => id === write.job)?.key,
       action: write.action,

@@ -56,7 +56,7 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
     keysById.set(id, request.key);
   }
 
-  // In 20 minutes the leases expire, and other workers take over from the crashed and the frozen one.
+  // In 20 minutes the leases expire, and the jobs of the crashed and the frozen worker are retried.
   await local.clock.advance(minutes(20));
   copyDataset(lateExport.dataset, folder);
   frozenWorker.thaw();

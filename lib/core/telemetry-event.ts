@@ -71,8 +71,8 @@ export interface TelemetryEvents {
   'job-cancelled': JobFields;
   /** A job failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
-  /** A lease expired, so another worker runs the job. Look for workers that crash, freeze, time out or lack memory. */
-  'job-taken-over': JobFields & { leaseExpiredFor: Duration };
+  /** A worker did not end its attempt in time, so the job is retried. Look for workers that crash, freeze, time out or lack memory. */
+  'job-crashed': JobFields & { leaseExpiredFor: Duration };
   /** A progress note was too large or not JSON, so the job went on without it. Reported once per attempt. */
   'progress-skipped': JobFields & { failure: Failure };
   /** A job in a container could not renew its lease or save its work, and keeps trying. Reported once per outage. */
@@ -199,7 +199,7 @@ export interface Gap {
 /** The kinds that alarms and the dashboard count. A monitored function writes a metric for each event. */
 export const metricNames = [
   'write-refused',
-  'job-taken-over',
+  'job-crashed',
   'orphans-collected',
   'sweep-failed',
   'event-rejected',

@@ -16,7 +16,7 @@ export interface DevPlan {
   readonly tables: readonly TableReference[];
 }
 
-/** These are shorter than in a container, because a developer waits for each takeover and reload. */
+/** These are shorter than in a container, because a developer waits for each crashed job and each reload. */
 export const workerTimes = {
   leaseDuration: seconds(20),
   shutdownTimeout: seconds(3),

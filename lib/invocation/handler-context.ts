@@ -18,7 +18,7 @@ import { findWorkerLink, type WorkerLink } from './worker-link.ts';
 /** The second argument of your handler. It shows how much time is left for the message. */
 export interface HandlerContext {
   /**
-   * Fires `margin` before Lambda's timeout. For a job, it also fires when the worker finds that the job was taken over
+   * Fires `margin` before Lambda's timeout. For a job, it also fires when the worker finds that the job was taken from it
    * or cancelled. Its reason is a {@link Failure} with the code `deadline`, `superseded` or `cancelled`. Under
    * `startWorker`, it can also be `shutdown`, `message-lost` or `lease-expired`.
    */

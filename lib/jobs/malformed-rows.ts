@@ -38,9 +38,8 @@ export function findJobRowDefect(row: Row): string | undefined {
 /** A wait must have something that ends it. */
 function listWaitShapes({ reason }: Row): Record<string, Shape> {
   if (reason === 'turn' || reason === 'slot') return { entry: optionalFields.entry };
-  if (reason === 'rate') return { limit: optionalFields.limit };
   if (reason === 'children') return { waitsForChildren: [isText] };
-  return { reason: isOneOf(['time', 'notification', 'retry']), wakeAt: isTime };
+  return { reason: isOneOf(['time', 'notification', 'retry', 'rate']), wakeAt: isTime };
 }
 
 function listOptionalShapes(row: Row): Record<string, Shape> {

@@ -1,4 +1,5 @@
 import type { StoredEvent } from '../core/cloud-event.ts';
+import type { Failure } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
@@ -153,7 +154,9 @@ export async function resendEvents(
   onPublished?: (jobCount: number) => void,
 ) {
   const unsent: { readonly event: string; readonly reason: string }[] = [];
+  let error: Failure | undefined;
   const run = await createFollowUpRun(backend, (report) => {
+    if (report.kind === 'follow-up-failed') error = report.failure;
     if (report.kind === 'publish-delayed' || report.kind === 'event-rejected')
       unsent.push({ event: report.event, reason: report.failure.message });
   });
@@ -162,6 +165,7 @@ export async function resendEvents(
     const failuresBefore = unsent.length;
     const job = await readWellFormedJob(run.store, id);
     if (job !== undefined) await followUp(run, job);
+    if (error !== undefined) throw error;
     if (unsent.length === failuresBefore) published += 1;
     onPublished?.(published);
   }

@@ -96,7 +96,7 @@ export class Inbox<Tx> {
 }
 
 function supersededFailure(step: string): Failure {
-  const message = `this attempt can't run step "${step}" any more: another worker has taken over its job`;
+  const message = `this attempt can't run step "${step}" any more: a later attempt has its job`;
   return new Failure('superseded', message, { action: 'retry-uncounted' });
 }
 

@@ -15,6 +15,8 @@ import type { Delivery } from './process-message.ts';
 const firstRecordedReceive = 3;
 
 export async function isSuspect(policy: DeliveryPolicy, message: Message<string>) {
+  // No crash can have been recorded yet, so the message costs no read.
+  if (readReceiveCount(message.record) <= firstRecordedReceive) return false;
   const counts = await readFailureCounts(policy, message);
   return counts !== undefined && counts.crashes > 0;
 }

@@ -43,7 +43,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'job-succeeded': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-cancelled': { level: 'debug', unit: 'Count', dimension: 'job' },
   'job-failed': { level: 'error', unit: 'Count', dimension: 'job' },
-  'job-taken-over': {
+  'job-crashed': {
     level: 'warn',
     unit: 'Milliseconds',
     value: 'leaseExpiredFor',

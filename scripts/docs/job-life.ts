@@ -18,7 +18,7 @@ const shapes = [
   drawStatus('cancelled', 550, 420, colours.grey),
   drawArrow('M330 20V64', 'you submit it', 274, 42),
   drawArrow('M330 114V224', 'a worker\nclaims it', 286, 166),
-  drawArrow('M260 236H226V260H258', 'the worker crashes,\nanother takes over', 142, 243),
+  drawArrow('M260 236H226V260H258', 'the worker crashes,\nthe job is retried', 142, 243),
   drawArrow('M330 274V394', 'it returns', 378, 366),
   drawArrow('M285 274 160 394', 'an error, or too\nmany tries', 156, 316),
   drawArrow('M375 274 500 394', 'you cancel it', 506, 346),

@@ -126,7 +126,6 @@ class JobDriver {
         attemptId: random.ulid(),
         now,
         leaseUntil: addDuration(now, minutes(5)),
-        maxCrashes: 1,
       },
       { isOpen: () => true },
     );

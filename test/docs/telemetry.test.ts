@@ -52,7 +52,7 @@ const recoveries: readonly TelemetryEvent['kind'][] = [
   'message-redriven',
   'not-found-retried',
   'command-deferred',
-  'job-taken-over',
+  'job-crashed',
   'response-lost',
   'jobs-overdue',
   'line-repaired',

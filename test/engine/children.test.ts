@@ -149,7 +149,7 @@ describe('a parent', () => {
 
     await local.runUntilIdle();
 
-    expect(local.telemetry('job-taken-over')).toHaveLength(1);
+    expect(local.telemetry('job-crashed')).toHaveLength(1);
     expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ output: 2 });
   });
 

@@ -72,7 +72,7 @@ describe('200 jobs of two kinds in 10 shared groups', () => {
         expect(
           ends.filter(({ groupId }) => groupId === customer).map(({ job }) => keys.get(job)),
         ).toEqual(range(20).map((n) => `${customer}-${n}`));
-      expect(local.telemetry('job-taken-over').length).toBeGreaterThan(10);
+      expect(local.telemetry('job-crashed').length).toBeGreaterThan(10);
       expect(await findLineRows(local)).toEqual([]);
     },
   );

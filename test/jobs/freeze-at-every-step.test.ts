@@ -30,7 +30,7 @@ async function runScenario(ending: PathEnding, functionName: string, step: numbe
     published,
     result: await getFile(local.jobs, fullPathJob, 'a'),
     refusedWrites: local.telemetry('write-refused').length,
-    takenOver: local.telemetry('job-taken-over').length,
+    takenOver: local.telemetry('job-crashed').length,
   };
 }
 

@@ -306,7 +306,7 @@ describe('a job of hours in the local environment', () => {
     await local.runUntilIdle();
 
     // The crash comes right after a renewal. The next worker allows 2 seconds for clock skew, and 1 for SQS.
-    expect(local.telemetry('job-taken-over')).toMatchObject([{ leaseExpiredFor: seconds(3) }]);
+    expect(local.telemetry('job-crashed')).toMatchObject([{ leaseExpiredFor: seconds(3) }]);
   });
 
   it('hears of a cancel within 30 seconds', async () => {

@@ -34,7 +34,7 @@ async function runToEnd(
     runs,
     row: local.row('jobs', jobRowKey(createJobId('limited', 'a'))),
     events: local.events(job),
-    takeovers: local.telemetry('job-taken-over').length,
+    takeovers: local.telemetry('job-crashed').length,
   };
 }
 

@@ -47,7 +47,7 @@ describe('a worker that was frozen just before it completed', () => {
     expect(local.telemetry('write-refused')).toMatchObject([
       { action: 'complete', currentGeneration: 2, generation: 1 },
     ]);
-    expect(local.telemetry('job-taken-over')).toHaveLength(1);
+    expect(local.telemetry('job-crashed')).toHaveLength(1);
     expect(consumed).toHaveLength(1);
     const result = await getFile(local.jobs, exportJob, 'a');
     expect(result).toMatchObject({ size: 7 });
@@ -72,7 +72,7 @@ describe('a worker that was frozen between two requests', () => {
       expect(before).toMatchObject({ status: 'succeeded', generation: 2 });
       expect(await local.jobs.get(exportJob, 'a')).toEqual(before);
       expect(local.telemetry('write-refused')).toEqual([]);
-      expect(local.telemetry('job-taken-over')).toHaveLength(1);
+      expect(local.telemetry('job-crashed')).toHaveLength(1);
     },
   );
 });

@@ -151,7 +151,7 @@ describe('a job in a container', () => {
     await local.clock.advance(seconds(90));
 
     expect(await local.jobs.get(job, 'a')).toMatchObject({ status: 'succeeded', generation: 4 });
-    expect(local.telemetry('job-taken-over')).toEqual([]);
+    expect(local.telemetry('job-crashed')).toEqual([]);
   });
 
   it.each(['crash', 'freeze'] as const)(

@@ -118,7 +118,7 @@ describe('runUntilIdle', () => {
     frozen.thaw();
 
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
-    expect(local.telemetry('job-taken-over')).toEqual([]);
+    expect(local.telemetry('job-crashed')).toEqual([]);
   });
 
   it('waits for a job that uses a real timer', async () => {
@@ -127,7 +127,7 @@ describe('runUntilIdle', () => {
 
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
-    expect(local.telemetry('job-taken-over')).toEqual([]);
+    expect(local.telemetry('job-crashed')).toEqual([]);
     expect(await local.jobs.get(slowJob, 'a')).toMatchObject({
       status: 'succeeded',
       generation: 1,

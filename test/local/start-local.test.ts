@@ -106,7 +106,7 @@ describe('a local environment', () => {
     const telemetryKinds = new Set(
       telemetry.map((line) => (JSON.parse(line) as TelemetryEvent).kind),
     );
-    for (const kind of ['job-taken-over', 'job-failed', 'job-succeeded', 'job-waiting'])
+    for (const kind of ['job-crashed', 'job-failed', 'job-succeeded', 'job-waiting'])
       expect(telemetryKinds).toContain(kind);
   });
 

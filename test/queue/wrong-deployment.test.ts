@@ -71,7 +71,7 @@ describe('a table that has other keys', () => {
 
     expect(local.events(add)).toMatchObject([{ type: 'add.succeeded' }]);
     expect(local.row('own', rightWrite.key)).toMatchObject({ count: 2 });
-    expect(local.telemetry('job-taken-over')).toEqual([]);
+    expect(local.telemetry('job-crashed')).toEqual([]);
     expect(local.telemetry('attempt-failed').at(-1)).toMatchObject({
       failure: { code: 'key-mismatched' },
     });

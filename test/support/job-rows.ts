@@ -81,7 +81,6 @@ export const claimRequest = (
   worker: undefined,
   now,
   leaseUntil: addDuration(now, minutes(1)),
-  maxCrashes: 5,
   isAlone: true,
   ...overrides,
 });

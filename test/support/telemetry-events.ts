@@ -74,7 +74,7 @@ export const sampleEvents: {
   'job-succeeded': { ...job, kind: 'job-succeeded' },
   'job-cancelled': { ...job, kind: 'job-cancelled' },
   'job-failed': { ...job, kind: 'job-failed', failure },
-  'job-taken-over': { ...job, kind: 'job-taken-over', leaseExpiredFor: seconds(70) },
+  'job-crashed': { ...job, kind: 'job-crashed', leaseExpiredFor: seconds(70) },
   'progress-skipped': { ...job, kind: 'progress-skipped', failure },
   'write-delayed': { ...job, kind: 'write-delayed', failure },
   'lease-expired': { ...job, kind: 'lease-expired' },

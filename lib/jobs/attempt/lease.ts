@@ -161,7 +161,7 @@ export class Lease {
     const { backend, context, job } = this.#attempt;
     this.#expiry = new Failure(
       'lease-expired',
-      `neither DynamoDB nor SQS has confirmed that this worker still has job ${job.id}, so another one may take it over: give up now`,
+      `neither DynamoDB nor SQS has confirmed that this worker still has job ${job.id}, so another one may run it: give up now`,
       { action: 'retry-uncounted' },
     );
     this.abandon();
@@ -173,7 +173,7 @@ export class Lease {
     return this.#getTimeHeld() > 0;
   }
 
-  /** The time ends 7 seconds early, so that a request that is sent within it arrives before any takeover. */
+  /** The time ends 7 seconds early, so that a request that is sent within it arrives before the lease has expired. */
   #getTimeHeld(): Duration {
     const { requestTimeout, clockSkew } = durations;
     const margin = min(add(requestTimeout, clockSkew), multiply(this.#worker.leaseDuration, 1 / 4));

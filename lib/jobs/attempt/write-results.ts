@@ -21,7 +21,7 @@ export type WriteResult =
 /** The attempt no longer owns the job. Nothing was written. */
 export interface Superseded {
   readonly kind: 'superseded';
-  /** `taken-over`: by another worker, or by an operator who retried the job with `force`. */
+  /** `taken-over`: the attempt's lease has expired, or an operator has retried the job with `force`. */
   readonly cause: 'taken-over' | 'cancelled' | 'deleted';
   /** The job's generation now. */
   readonly currentGeneration: number;

@@ -9,7 +9,7 @@ import { commitWithRetry } from '../../store/commit.ts';
 import type { JobRow, JobState } from '../job-row.ts';
 import type { Transition } from '../job-writes.ts';
 import { parseJobRowOrThrow, readJobOrThrow } from '../malformed-rows.ts';
-import { createCommand } from './messages.ts';
+import { createCommand, createWakeUp } from './messages.ts';
 import type { Send } from './send-batches.ts';
 
 /** What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from prepare-engine.ts. */
@@ -31,6 +31,15 @@ export function sendCommand({ send }: Engine, job: JobState): Promise<SendResult
  */
 export async function sendIfQueued(engine: Engine, job: JobState): Promise<void> {
   if (job.status === 'queued') await sendCommand(engine, job);
+}
+
+/** Asks the timer to look at a job at a time before its next run. If the message is lost, that run finds the job. */
+export function sendWakeUp(
+  { send, clock }: Engine,
+  { id }: Pick<JobState, 'id'>,
+  wakeAt: Instant,
+): Promise<SendResult> {
+  return send(targets.wakeUps, createWakeUp({ id, wakeAt }, clock.now()));
 }
 
 /** What to tell the caller of {@link updateJob}, and the transition that this needs, if any. */

@@ -89,7 +89,7 @@ export interface JobDetails {
   readonly waterfall: readonly Span[];
   /** One item for each `job.all` or `job.call`. */
   readonly children: readonly ChildrenView[];
-  /** Its submission, notifications, takeovers, events and what operators did, oldest first. */
+  /** Its submission, notifications, crashes, events and what operators did, oldest first. */
   readonly changes: readonly JobChange[];
   readonly refusedWrites: Section<readonly JobChange[]>;
 }
