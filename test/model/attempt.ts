@@ -32,7 +32,7 @@ export type Attempt = Claiming | Running;
 interface Claiming {
   readonly kind: 'claiming';
   readonly request: ClaimRequest;
-  readonly nextWrite: SentWrite;
+  readonly claim: SentWrite;
 }
 
 /** An attempt whose claim has succeeded. It may have lost the job since, without knowing it. */
@@ -78,31 +78,27 @@ export interface Choice {
 
 export const failure = permanent('test', 'a failure of the handler');
 
-/** Creates a request for the job's newest command, with a lease of five minutes and a crash limit that few attempts can reach. */
+/** Creates a request for the job's newest command, with a lease of five minutes. */
 export function createRequest(
   { incarnation, generation, queuedVersion = 0 }: JobRow,
   attemptId: string,
   now: Instant,
 ): ClaimRequest {
-  const request = claimRequest(now, {
+  return claimRequest(now, {
     incarnation,
     generation,
     version: queuedVersion,
     attemptId,
     leaseUntil: addDuration(now, minutes(5)),
   });
-  return { ...request, maxCrashes: 1 };
 }
 
 export function startAttempt(request: ClaimRequest): Claiming {
-  // Only this write depends on the command's generation, so forgetting it saves states.
-  return createClaiming({ ...request, generation: 0 }, buildClaimWrite(request), 'the first claim');
-}
-
-function createClaiming(request: ClaimRequest, write: Write, name: string): Claiming {
-  const { attemptId, now, incarnation, version, codeVersion } = request;
-  const writer = { kind: 'claimer', attemptId, now, version, codeVersion } as const;
-  return { kind: 'claiming', request, nextWrite: { name, write, writer, incarnation } };
+  const { attemptId, incarnation, version, codeVersion } = request;
+  const writer = { kind: 'claimer', attemptId, version, codeVersion } as const;
+  const claim = { name: 'a claim', write: buildClaimWrite(request), writer, incarnation };
+  // Only the write depends on the command's generation, so forgetting it saves states.
+  return { kind: 'claiming', request: { ...request, generation: 0 }, claim };
 }
 
 /** Lists everything that an attempt can do next. Its clock can show any of `times`. */
@@ -111,7 +107,7 @@ export function listChoices(
   actions: readonly WorkerAction[],
   times: readonly Instant[],
 ): readonly Choice[] {
-  if (attempt.kind === 'claiming') return [{ attempt, sent: attempt.nextWrite }];
+  if (attempt.kind === 'claiming') return [{ attempt, sent: attempt.claim }];
   if (attempt.ending !== undefined) return [end(attempt, attempt.ending)];
   if (attempt.save === undefined)
     return actions.flatMap((action) => perform(attempt, action, times));
@@ -262,22 +258,12 @@ export function handleResponse({ attempt, sent }: Choice, response: StoreRespons
 
 function handleClaimResponse({ request }: Claiming, response: StoreResponse): Reaction {
   const next = decideClaim(request, response);
-  if (next.kind === 'write') {
-    const attempt = createClaiming(request, next.write, nameClaimWrite(next.write));
-    return { result: 'refused', attempt, violations: [] };
-  }
   const ownsJob = response.row?.['attemptId'] === request.attemptId;
   return {
     result: describeResult(next, response),
     attempt: next.kind === 'claimed' ? { kind: 'running', job: trimRow(next.job) } : undefined,
     violations: ownsJob && next.kind === 'running-elsewhere' ? [winnerKnows] : [],
   };
-}
-
-function nameClaimWrite(write: Write): string {
-  const newStatus = write.kind === 'update' && Object(write.set).status;
-  if (newStatus === 'failed') return 'a claim at the crash limit';
-  return newStatus === 'cancelled' ? 'a claim that cancels a crashed job' : 'a takeover';
 }
 
 /** The attempt keeps its own row, as it does in lib/jobs/attempt/lease.ts. */
@@ -307,6 +293,8 @@ function handleWriteResponse(
     attempt: newRow && { ...attempt, job: trimRow(newRow) },
     violations: listViolations({
       [winnerKnows]: result.kind !== 'superseded' || !wasEndedBy(job, response.row),
+      'an attempt never takes its crash for its own ending':
+        result.kind !== 'committed' || result.job.crashes <= job.crashes,
       'a wait acknowledges no command that the job still needs':
         status !== 'waiting' ||
         result.kind !== 'committed' ||
@@ -319,7 +307,6 @@ function handleWriteResponse(
 /** Names a result in enough detail that tests can check that each case has occurred. */
 export function describeResult(result: ClaimResult | WriteResult, commit: CommitResult): string {
   if (result.kind === 'superseded') return `superseded (${result.cause})`;
-  if (result.kind === 'ended-by-claim') return `ended-by-claim (${result.job.status})`;
   const isSuccess = result.kind === 'claimed' || result.kind === 'committed';
   return isSuccess && commit.kind === 'refused' ? `${result.kind} earlier` : result.kind;
 }

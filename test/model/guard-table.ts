@@ -16,14 +16,13 @@ export type GuardEntry = [
 
 // The first words of invariants in row-table.ts, write-rules.ts and the rules of lib/local/simulation.
 const sameIncarnation = 'a write never changes another incarnation';
-const lease = 'no claim changes a job whose lease is valid';
+const lease = 'a crash waits for the end of the lease';
 const appendOnly = 'events are only ever added';
-const noClaimAfterCancel = 'a cancel request prevents';
 const cancelIsObeyed = 'a cancel request';
 const onlyOwner = 'only the current attempt writes';
 const finalStatus = 'an ended job stays';
 const countersRise = 'generation and version never fall';
-const limitsCount = 'failures, crashes and interruptions';
+const crashDecides = 'a crash cancels its job';
 const leaseGrows = 'a lease is never shortened';
 const staysDue = 'a job is due';
 const newestCommand = 'only the newest command';
@@ -39,7 +38,7 @@ export const guardsOutsideModel = [
   'entry-exists',
   'counter-behind',
   'counter-exists',
-  'time-spare',
+  'waits-in-line',
   'batch-count',
   'batch-exists',
   'first-outcome',
@@ -50,29 +49,29 @@ export const guardsOutsideModel = [
 export const guardTable: readonly GuardEntry[] = [
   ['a submission', 'absent', countersRise, 'erasures'],
 
-  ['the first claim', 'incarnation', sameIncarnation, 'resubmits'],
-  ['the first claim', 'queued-version', newestCommand, 'erasures'],
-  ['the first claim', 'status', finalStatus, 'resubmits'],
-  ['the first claim', 'schema'],
-  ['the first claim', 'code-version', 'older code never', 'deployments'],
+  ['a claim', 'incarnation', sameIncarnation, 'resubmits'],
+  ['a claim', 'queued-version', newestCommand, 'erasures'],
+  ['a claim', 'status', finalStatus, 'resubmits'],
+  ['a claim', 'schema'],
+  ['a claim', 'code-version', 'older code never', 'deployments'],
 
-  ['a takeover', 'incarnation', sameIncarnation, 'incarnations'],
-  ['a takeover', 'version', noClaimAfterCancel, 'operators'],
-  ['a takeover', 'crashes', limitsCount, 'suspects'],
-  ['a takeover', 'lease', lease, 'renewals'],
-  ['a takeover', 'schema'],
+  ['a crash', 'incarnation', sameIncarnation, 'incarnations'],
+  ['a crash', 'version', crashDecides, 'operators'],
+  ['a crash', 'lease', lease, 'renewals'],
+  ['a crash', 'crashes'],
+  ['a crash', 'schema'],
 
-  ['a claim at the crash limit', 'incarnation'],
-  ['a claim at the crash limit', 'version', appendOnly, 'crashes'],
-  ['a claim at the crash limit', 'lease'],
-  ['a claim at the crash limit', 'crashes'],
-  ['a claim at the crash limit', 'schema'],
+  ['a crash that leaves its job failed', 'incarnation'],
+  ['a crash that leaves its job failed', 'version', crashDecides, 'lastCrash'],
+  ['a crash that leaves its job failed', 'lease', lease, 'lastCrash'],
+  ['a crash that leaves its job failed', 'crashes', crashDecides, 'lastCrash'],
+  ['a crash that leaves its job failed', 'schema'],
 
-  ['a claim that cancels a crashed job', 'incarnation'],
-  ['a claim that cancels a crashed job', 'version', finalStatus, 'operators'],
-  ['a claim that cancels a crashed job', 'lease', lease, 'renewals'],
-  ['a claim that cancels a crashed job', 'crashes'],
-  ['a claim that cancels a crashed job', 'schema'],
+  ['a crash that leaves its job cancelled', 'incarnation'],
+  ['a crash that leaves its job cancelled', 'version', finalStatus, 'operators'],
+  ['a crash that leaves its job cancelled', 'lease', lease, 'renewals'],
+  ['a crash that leaves its job cancelled', 'crashes'],
+  ['a crash that leaves its job cancelled', 'schema'],
 
   ['a completion', 'incarnation', sameIncarnation, 'resubmits'],
   ['a completion', 'generation', onlyOwner, 'erasures', 'version'],

@@ -51,15 +51,16 @@ const anyStep = fc.oneof<fc.WeightedArbitrary<HistoryStep>[]>(
 );
 
 /** Single steps seldom add up to several crashes in a row. */
-const takeover = worker.map((worker): readonly HistoryStep[] => [
+const crash = worker.map((worker): readonly HistoryStep[] => [
   { kind: 'crash', worker },
   { kind: 'advance', duration: hours(1) },
   { kind: 'claim', worker, delivery: 'arrives' },
+  { kind: 'wake' },
   { kind: 'claim', worker, delivery: 'arrives' },
 ]);
 const anySteps = fc.oneof<fc.WeightedArbitrary<readonly HistoryStep[]>[]>(
   { weight: 20, arbitrary: anyStep.map((step) => [step]) },
-  { weight: 1, arbitrary: takeover },
+  { weight: 1, arbitrary: crash },
 );
 
 const scripts = fc.tuple(
@@ -99,11 +100,13 @@ describe('a random history of a job', () => {
       'claiming: already-ended',
       'claiming: claimed',
       'claiming: claimed earlier',
+      'claiming: crashed',
       'claiming: deleted',
-      'claiming: ended-by-claim (cancelled)',
-      'claiming: ended-by-claim (failed)',
       'claiming: outdated',
       'claiming: running-elsewhere',
+      'finder: cancelled',
+      'finder: failed',
+      'finder: waiting',
       'operator: already',
       'operator: changed',
       'operator: finished',

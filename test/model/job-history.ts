@@ -1,4 +1,5 @@
 import { assertNever } from '../../lib/core/assert-never.ts';
+import { jobLimits } from '../../lib/core/resources.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { type Duration, type Instant, minutes } from '../../lib/index.ts';
 import { buildClaimWrite, decideClaim } from '../../lib/jobs/attempt/claim.ts';
@@ -30,6 +31,7 @@ import {
 import { required } from './interned.ts';
 import {
   buildSubmission,
+  decideAsFinder,
   decideAsRelay,
   decideAsSweeper,
   decideAsTimer,
@@ -65,7 +67,7 @@ export type EndingPlan =
 
 interface Worker {
   readonly clockSkew: number;
-  claim?: { readonly request: ClaimRequest; readonly write: Write } | undefined;
+  claim?: ClaimRequest | undefined;
   attempt?: WorkerAttempt | undefined;
 }
 
@@ -194,7 +196,9 @@ export class JobHistory {
   }
 
   async #submit(): Promise<void> {
-    await this.#commit(buildSubmission(this.#incarnations).write, { kind: 'caller' });
+    // Few histories would reach the limit of crashes from zero.
+    const { write } = buildSubmission(this.#incarnations, { crashes: jobLimits.crashes - 2 });
+    await this.#commit(write, { kind: 'caller' });
   }
 
   /** Deletes a job that has ended, its objects first, and submits its key again. */
@@ -208,28 +212,27 @@ export class JobHistory {
     await this.#submit();
   }
 
-  /** Sends the next write of the worker's claim. */
+  /** Sends the worker's claim, and writes the crash if that finds an expired lease. */
   async #claim(worker: Worker, delivery: Delivery): Promise<void> {
     if (worker.attempt !== undefined) return;
-    worker.claim ??= this.#startClaim(worker);
-    const { request, write } = worker.claim;
+    worker.claim ??= createRequest(this.#job, `A${++this.#attempts}`, this.#now(worker));
+    const request = worker.claim;
     const { attemptId, now, version } = request;
-    const commit = await this.#send(write, { kind: 'claimer', attemptId, now, version }, delivery);
+    const writer = { kind: 'claimer', attemptId, version } as const;
+    const commit = await this.#send(buildClaimWrite(request), writer, delivery);
     if (commit.kind === 'unconfirmed') return;
     const next = decideClaim(request, commit);
-    worker.claim = next.kind === 'write' ? { request, write: next.write } : undefined;
-    if (next.kind === 'write') return;
+    worker.claim = undefined;
     this.results.add(`claiming: ${describeResult(next, commit)}`);
     this.#check(
       winnerKnows,
       next.kind !== 'running-elsewhere' || this.#job.attemptId !== attemptId,
     );
     if (next.kind === 'claimed') worker.attempt = { job: next.job, uploads: [] };
-  }
-
-  #startClaim(worker: Worker) {
-    const request = createRequest(this.#job, `A${++this.#attempts}`, this.#now(worker));
-    return { request, write: buildClaimWrite(request) };
+    if (next.kind !== 'crashed') return;
+    const crash = decideAsFinder(next.job, now);
+    this.results.add(`finder: ${crash.kind}`);
+    await this.#carryOut(crash);
   }
 
   async #update({ attempt }: Worker, delivery: Delivery, buildWrite: (job: RunningJob) => Write) {
@@ -304,10 +307,10 @@ export class JobHistory {
     await this.#carryOut(decision);
   }
 
-  async #carryOut({ write, writer: kind }: OutsideDecision): Promise<void> {
+  async #carryOut({ write, writer }: OutsideDecision): Promise<void> {
     if (write === undefined) return;
-    this.#sentWrites.push({ write, writer: { kind } });
-    await this.#commit(write, { kind });
+    this.#sentWrites.push({ write, writer });
+    await this.#commit(write, writer);
   }
 
   async #send(write: Write, writer: Writer, delivery: Delivery): Promise<CommitResult> {

@@ -1,4 +1,4 @@
-import { hours } from '../../lib/index.ts';
+import { hours, type Instant } from '../../lib/index.ts';
 import {
   isOrphan,
   listNeededKeys,
@@ -19,6 +19,7 @@ import { listViolations, type Model, type Transition } from './explore.ts';
 import { Interned, memoize, required } from './interned.ts';
 import {
   buildSubmission,
+  decideAsFinder,
   decideAsOperator,
   decideAsRelay,
   decideAsSender,
@@ -72,6 +73,7 @@ export class JobModel implements Model<State> {
   /** Every result that a process got. */
   readonly results = new Set<string>();
   readonly #scope: Scope;
+  readonly #times: readonly Instant[];
   readonly #removed: RemovedGuards | undefined;
   readonly #table: RowTable;
   readonly #attempts = new Interned<Attempt>();
@@ -81,6 +83,7 @@ export class JobModel implements Model<State> {
   /** Several models can share a `table`, and with it its cache. */
   constructor(scope: Scope, table: RowTable, removed?: RemovedGuards) {
     this.#scope = scope;
+    this.#times = scope.clockHours.map((hour) => testTime(hours(hour)));
     this.#removed = removed;
     this.#table = table;
     const empty = { row: 0, bucket: 0, attempts: [0, 0], network: 0, started: 0 } as const;
@@ -153,8 +156,7 @@ export class JobModel implements Model<State> {
   readonly #attemptSteps = memoize((id, row): readonly Step[] => {
     const attempt = this.#attempts.get(id);
     if (attempt === undefined) return [];
-    const times = this.#scope.clockHours.map((hour) => testTime(hours(hour)));
-    return listChoices(attempt, this.#scope.workerActions, times).flatMap((choice) =>
+    return listChoices(attempt, this.#scope.workerActions, this.#times).flatMap((choice) =>
       this.#choiceSteps(choice, row),
     );
   });
@@ -196,7 +198,7 @@ export class JobModel implements Model<State> {
       const request = createRequest(job, 'ABCDEF'.charAt(started), testTime(hours(hour)));
       return variants
         .map((variant) => startAttempt({ ...request, ...variant }))
-        .flatMap((attempt) => this.#choiceSteps({ attempt, sent: attempt.nextWrite }, row))
+        .flatMap((attempt) => this.#choiceSteps({ attempt, sent: attempt.claim }, row))
         .map((step) => ({
           ...step,
           description: `${step.description}, at ${hour} h by its clock`,
@@ -211,23 +213,24 @@ export class JobModel implements Model<State> {
     );
   });
 
-  /** The timer, the relay and the senders of notifications can read the row at any time, and any number of times. */
+  /** The timer, the relay, other workers and the senders of notifications can read the row at any time, and any number of times. */
   readonly #wakeUpSteps = memoize((row): readonly Step[] => {
     const job = this.#table.getJob(row);
     const decisions = this.#scope.notifications.map((notification) =>
       decideAsSender(job, notification),
     );
     const marks = this.#scope.hasMarks ? [decideAsRelay(job)] : [];
-    return [decideAsTimer(job), ...marks, ...decisions].flatMap((decision) =>
+    const crashes = this.#times.map((time) => decideAsFinder(job, time));
+    return [decideAsTimer(job), ...crashes, ...marks, ...decisions].flatMap((decision) =>
       this.#decisionSteps(row, decision),
     );
   });
 
   #decisionSteps(row: number, { writer, name, kind, write }: OutsideDecision): readonly Step[] {
-    this.results.add(`${writer}: ${kind}`);
+    this.results.add(`${writer.kind}: ${kind}`);
     if (write === undefined) return [];
     const { incarnation } = this.#table.getJob(row);
-    const id = this.#send({ name, write, writer: { kind: writer }, incarnation });
+    const id = this.#send({ name, write, writer, incarnation });
     return [{ description: `${name} is sent`, write: id }];
   }
 
@@ -251,7 +254,8 @@ export class JobModel implements Model<State> {
 
   #submit(incarnationNumber: number): Step {
     const startAt = testTime(hours(this.#scope.startHour));
-    const { incarnation, write: put } = buildSubmission(incarnationNumber, startAt);
+    const { crashes } = this.#scope;
+    const { incarnation, write: put } = buildSubmission(incarnationNumber, { startAt, crashes });
     const write = this.#send({
       name: 'a submission',
       write: put,

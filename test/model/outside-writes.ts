@@ -1,26 +1,30 @@
 import { durations } from '../../lib/core/resources.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { days, type Instant, isFailure } from '../../lib/index.ts';
+import { buildCrash } from '../../lib/jobs/attempt/crash.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
 import { hasLeftovers } from '../../lib/jobs/due.ts';
 import type { Decision } from '../../lib/jobs/follow-up/engine.ts';
-import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
+import { getLeaseCutoff, hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
 import { buildMark, buildTransition } from '../../lib/jobs/job-writes.ts';
 import { countSweep } from '../../lib/jobs/maintenance/sweeper.ts';
 import { decideNotification, type Notification } from '../../lib/jobs/steps/notifications.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
+import type { Random } from '../../lib/ports/clock.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { draftJob, testTime } from '../support/job-rows.ts';
+import type { Writer } from './write-rules.ts';
 
 const now = testTime(0);
 const retention = days(30);
+const noJitter = { fraction: () => 0 } as Random;
 
-/** What a process other than a worker decides after it has read the job's row. */
+/** What a process other than the job's owner decides after it has read the job's row. */
 export interface OutsideDecision {
-  readonly writer: 'operator' | 'sender' | 'timer' | 'relay' | 'sweeper';
+  readonly writer: Writer;
   /** The name of the write in the table of guards. */
   readonly name: string;
   readonly kind: string;
@@ -29,7 +33,7 @@ export interface OutsideDecision {
 
 export function decideAsOperator(job: JobRow, action: OperatorAction): OutsideDecision {
   const decision = catchFailure(() => decideOperatorAction(action, job, now));
-  return { ...decision, writer: 'operator', name: nameOperatorWrite(action, job) };
+  return { ...decision, writer: { kind: 'operator' }, name: nameOperatorWrite(action, job) };
 }
 
 export function decideAsSender(job: JobRow, notification: Notification): OutsideDecision {
@@ -37,16 +41,31 @@ export function decideAsSender(job: JobRow, notification: Notification): Outside
   const wakes = job.waitsFor?.includes(notification.name);
   return {
     ...decision,
-    writer: 'sender',
+    writer: { kind: 'sender' },
     name: wakes ? 'a notification that wakes its job' : 'a notification',
   };
+}
+
+/** The timer or a worker looks for an expired lease, while its clock shows `time`. */
+export function decideAsFinder(job: JobRow, time: Instant): OutsideDecision {
+  const writer = { kind: 'finder', now: time } as const;
+  if (job.status !== 'running' || job.leaseUntil >= getLeaseCutoff(time))
+    return { kind: 'no crash', writer, name: 'a crash' };
+  const { job: next, writes } = buildCrash(job, time, noJitter);
+  const name = hasEnded(next) ? `a crash that leaves its job ${next.status}` : 'a crash';
+  return { kind: next.status, write: writes[0], writer, name };
 }
 
 /** The timer's clock may be far ahead of the workers', so it finds every waiting job due. */
 export function decideAsTimer(job: JobRow): OutsideDecision {
   const wakeAt = job.status === 'waiting' ? job.wakeAt : undefined;
   const write = wakeAt && buildTransition(job, wake(job, wakeAt), now).writes[0];
-  return { kind: write ? 'due' : 'not due', write, writer: 'timer', name: 'the timer’s wake-up' };
+  return {
+    kind: write ? 'due' : 'not due',
+    write,
+    writer: { kind: 'timer' },
+    name: 'the timer’s wake-up',
+  };
 }
 
 /** The relay has published the job's events. For a queued job without any, the claim takes the place of the mark. */
@@ -54,7 +73,12 @@ export function decideAsRelay(job: JobRow): OutsideDecision {
   const done = { published: job.lastEvent, needsRelay: undefined };
   const needsMark = job.needsRelay && (job.status !== 'queued' || hasLeftovers(job));
   const write = needsMark ? buildMark(job, done, { now, retention }) : undefined;
-  return { kind: write ? 'marks' : 'idle', write, writer: 'relay', name: 'the relay’s mark' };
+  return {
+    kind: write ? 'marks' : 'idle',
+    write,
+    writer: { kind: 'relay' },
+    name: 'the relay’s mark',
+  };
 }
 
 /** The sweeper has deleted the job's orphans. Its second sweep comes just late enough to count. */
@@ -62,13 +86,18 @@ export function decideAsSweeper(job: JobRow): OutsideDecision {
   const time = job.sweptAt === undefined ? now : addDuration(job.sweptAt, durations.resweepDelay);
   const isDue = hasEnded(job) && job.mayHaveOrphans && job.dueKey?.startsWith('clean#');
   const write = isDue ? buildMark(job, countSweep(job, time), { now: time, retention }) : undefined;
-  return { kind: write ? 'sweeps' : 'idle', write, writer: 'sweeper', name: 'the sweeper’s mark' };
+  return {
+    kind: write ? 'sweeps' : 'idle',
+    write,
+    writer: { kind: 'sweeper' },
+    name: 'the sweeper’s mark',
+  };
 }
 
 /** Builds the write that creates the job for the first, second or a later time. */
-export function buildSubmission(number: number, startAt?: Instant) {
+export function buildSubmission(number: number, fields: Pick<JobRow, 'crashes' | 'startAt'>) {
   const incarnation = `01JZ${String(number).padStart(22, '0')}`;
-  const draft = draftJob({ incarnation, startAt });
+  const draft = draftJob({ incarnation, ...fields });
   const { writes } = buildTransition(draft, create(draft, now, undefined), now);
   return { incarnation, write: writes[0] };
 }

@@ -1,5 +1,4 @@
 import { canonicalJson } from '../../lib/core/canonical-json.ts';
-import { durations } from '../../lib/core/resources.ts';
 import { days } from '../../lib/index.ts';
 import { isOrphan, listNeededKeys } from '../../lib/jobs/attempt/result-objects.ts';
 import { hasEnded, type JobRow, parseJobRow } from '../../lib/jobs/job-row.ts';
@@ -20,7 +19,7 @@ import {
 import { checkProjections } from './consumers.ts';
 import { listViolations } from './explore.ts';
 import { Interned, memoize, required } from './interned.ts';
-import { decideAsTimer } from './outside-writes.ts';
+import { decideAsFinder, decideAsTimer } from './outside-writes.ts';
 import { findViolatedRules } from './write-rules.ts';
 
 /** Gives ids to the job's rows and to writes, and applies each write to each row only once. */
@@ -110,8 +109,6 @@ function checkChange(
     return checkErasure(before, after);
   const violations = listViolations({
     'an orphan never becomes the result or the file of a step': !promotesOrphan(before, after),
-    'no claim changes a job whose lease is valid':
-      writer.kind !== 'claimer' || !isLeased(before, writer.now),
   });
   return [...findViolatedRules({ before, after, writer }), ...violations];
 }
@@ -128,16 +125,16 @@ function promotesOrphan(before: JobRow, after: JobRow): boolean {
   return listNeededKeys(after).some((key) => isOrphan(key, before));
 }
 
-function isLeased(job: JobRow, now: number): boolean {
-  return job.status === 'running' && job.leaseUntil + durations.clockSkew >= now;
-}
-
 /** Whether the job ends if all workers crash, and much later the timer and a new worker run without faults. */
 function canBeEnded(job: JobRow): boolean {
-  const wakeUp = decideAsTimer(job).write;
-  let row = wakeUp ? commit(wakeUp, toRow(job)).row : toRow(job);
+  const now = testTime(days(9));
+  let row: Row | undefined = toRow(job);
+  for (const decide of [decideAsFinder, decideAsTimer]) {
+    const { write } = decide(required(parseJob(row)), now);
+    if (write) row = commit(write, row).row;
+  }
   const request = {
-    ...createRequest(required(parseJob(row)), 'Z', testTime(days(9))),
+    ...createRequest(required(parseJob(row)), 'Z', now),
     codeVersion: job.codeVersion ?? 1,
   };
   let attempt: Attempt | undefined = startAttempt(request);

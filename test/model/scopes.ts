@@ -1,3 +1,4 @@
+import { jobLimits } from '../../lib/core/resources.ts';
 import type { OperatorAction } from '../../lib/jobs/client/operator-actions.ts';
 import type { Notification } from '../../lib/jobs/steps/notifications.ts';
 import type { WorkerAction } from './attempt.ts';
@@ -17,6 +18,8 @@ export interface Scope {
   readonly codeVersions: readonly number[];
   /** The job is submitted at hour 0, and waits if it starts later. */
   readonly startHour: number;
+  /** The job begins with this many crashes, so that few attempts can reach the limit. */
+  readonly crashes: number;
   /** Whether the relay publishes the job's events and marks its row, and the sweeper cleans up after it. */
   readonly hasMarks: boolean;
   /** How often the job is created. Its row is deleted in between. */
@@ -42,6 +45,7 @@ const base: Scope = {
   notifications: [],
   codeVersions: [1],
   startHour: 0,
+  crashes: 0,
   hasMarks: false,
   incarnations: 1,
 };
@@ -53,12 +57,18 @@ export const scopes = {
   operators: { ...base, attempts: 2, operatorActions: [cancel, force, forceRetry] },
   crashes: {
     ...base,
+    crashes: jobLimits.crashes - 2,
     clockHours: [0, 2, 4],
     workerActions: ['succeed'],
     operatorActions: [cancel],
   },
-  // Only a job that ran alone counts a second crash, and within an hour of the first that doesn't fail it.
-  suspects: { ...base, clockHours: [0, 2, 2.5], workerActions: ['step', 'succeed'] },
+  lastCrash: {
+    ...base,
+    attempts: 2,
+    crashes: jobLimits.crashes - 1,
+    workerActions: ['renew', 'step', 'fail'],
+    operatorActions: [cancel],
+  },
   erasures: {
     ...base,
     attempts: 2,

@@ -5,11 +5,9 @@ import type { RowTransition } from '../simulation/checkers/checker.ts';
 
 /** The role of the sender of a write. */
 export type Writer =
-  /** `now` comes from the claimer's own clock, which may be skewed. */
   | {
       readonly kind: 'claimer';
       readonly attemptId: string;
-      readonly now: number;
       /** Of its command. */
       readonly version: number;
       readonly codeVersion?: number;
@@ -21,6 +19,8 @@ export type Writer =
       /** The counter that must rise if the owner makes the job wait for a retry. */
       readonly counter?: 'failures' | 'interruptions' | 'nothing';
     }
+  /** The timer or a worker that has found an expired lease. `now` comes from its own clock, which may be skewed. */
+  | { readonly kind: 'finder'; readonly now: number }
   | { readonly kind: 'caller' | 'operator' | 'sweeper' | 'sender' | 'timer' | 'relay' };
 
 interface CommittedWrite extends RowTransition {
@@ -39,11 +39,9 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
       before.generation === writer.generation &&
       before.attemptId === writer.attemptId),
 
-  'a takeover waits for the end of the lease plus the clock skew': ({ before, after, writer }) =>
-    writer.kind !== 'claimer' ||
-    before.status !== 'running' ||
-    after.status !== 'running' ||
-    before.leaseUntil + durations.clockSkew < writer.now,
+  'a crash waits for the end of the lease plus the clock skew': ({ before, writer }) =>
+    writer.kind !== 'finder' ||
+    (before.status === 'running' && before.leaseUntil + durations.clockSkew < writer.now),
 
   'only the newest command runs a job': ({ before, writer }) =>
     writer.kind !== 'claimer' || writer.version === before.queuedVersion,
@@ -91,13 +89,10 @@ function hasZeroCounts({ failures, crashes, interruptions }: JobRow): boolean {
 }
 
 function hasExactCounts({ before, after, writer }: CommittedWrite): boolean {
-  const keepsRunning = before.status === 'running' && after.status === 'running';
-  const countsCrash = before.crashes === 0 || before.isolatedGeneration === before.generation;
   const counter = writer.kind === 'owner' && after.reason === 'retry' ? writer.counter : undefined;
   return (
     after.failures === before.failures + (counter === 'failures' ? 1 : 0) &&
     after.interruptions === before.interruptions + (counter === 'interruptions' ? 1 : 0) &&
-    after.crashes ===
-      before.crashes + (keepsRunning && countsCrash ? after.generation - before.generation : 0)
+    after.crashes === before.crashes + (writer.kind === 'finder' ? 1 : 0)
   );
 }

@@ -2,20 +2,17 @@ import { elapsed, type Instant } from '../../../lib/core/time.ts';
 import type { JobRow } from '../../../lib/jobs/job-row.ts';
 import type { LocalParts } from '../../../lib/local/assemble.ts';
 import { runsInContainer } from '../../../lib/local/queue-definitions.ts';
-import { type Checker, hadFault, isClaim, isJobWorker, type JobChange } from './checker.ts';
+import { type Checker, hadFault, isClaim, isCrash, type JobChange } from './checker.ts';
 
 const toAttemptKey = (job: JobRow) => `${job.id}:${job.incarnation} ${job.generation}`;
 
 /** Checks that only a job's owner renews its lease, and that a container neither runs a job too long nor too briefly. */
 export function createLeaseChecker(parts: LocalParts): Checker {
   const claims = new Map<string, { readonly actor: string; readonly time: Instant }>();
-  const takenOver = new Set<string>();
+  const crashed = new Set<string>();
 
-  function recordClaim({ actor, before, after }: JobChange): undefined {
+  function recordClaim({ actor, after }: JobChange): undefined {
     claims.set(toAttemptKey(after), { actor, time: after.changedAt });
-    // A scenario can claim a job from outside, even while SQS hides its command.
-    if (before.status === 'running' && isJobWorker(actor) && findContainerJob(parts, after))
-      takenOver.add(toAttemptKey(before));
   }
 
   function checkRenewal({ actor, before, after }: JobChange): string | undefined {
@@ -34,13 +31,16 @@ export function createLeaseChecker(parts: LocalParts): Checker {
   }
 
   return {
-    checkJobChange: (change) =>
-      isClaim(change) ? recordClaim(change) : (checkRenewal(change) ?? checkTimeout(change)),
+    checkJobChange(change) {
+      if (isCrash(change) && findContainerJob(parts, change.before))
+        crashed.add(toAttemptKey(change.before));
+      return isClaim(change) ? recordClaim(change) : (checkRenewal(change) ?? checkTimeout(change));
+    },
     checkEffect(effect) {
       if (effect.kind !== 'step-started') return undefined;
       const { id, idempotencyKey, generation } = effect.attempt;
-      if (!takenOver.has(`${idempotencyKey} ${generation}`)) return undefined;
-      return `${effect.actor} started step "${effect.name}" of job ${id} after a takeover`;
+      if (!crashed.has(`${idempotencyKey} ${generation}`)) return undefined;
+      return `${effect.actor} started step "${effect.name}" of job ${id} after its attempt counted as crashed`;
     },
   };
 }
@@ -62,14 +62,14 @@ export function createOutageChecker(parts: LocalParts): Checker {
     checkTelemetry(event) {
       if (event.kind === 'job-claimed') started.add(event.attemptId);
       if (event.kind !== 'lease-expired' || hadOtherCause()) return undefined;
-      return `job ${event.job} was told to stop, although no worker could take it over`;
+      return `job ${event.job} was told to stop, although no other worker could get its command`;
     },
     checkJobChange(change) {
       const { actor, before } = change;
-      if (!isClaim(change) || before.status !== 'running' || !isJobWorker(actor)) return undefined;
+      if (!isCrash(change)) return undefined;
       if (!findContainerJob(parts, before) || !started.has(before.attemptId)) return undefined;
       if (hadExit || hadOtherCause() || hadFault(parts, 'shutdown')) return undefined;
-      return `${actor} took over job ${before.id} from a container that could have kept it`;
+      return `${actor} took job ${before.id} from a container that could have kept it`;
     },
   };
 }

@@ -37,17 +37,14 @@ export function createPublicationChecker(): Checker {
   };
 }
 
-/** Checks that a job starts only after the event of the previous one in its group is published, unless a send failed. */
-export function createGroupEventChecker(parts: LocalParts): Checker {
+/** Checks that a job starts only after the event of the previous one in its group is published, whatever has failed. */
+export function createGroupEventChecker(): Checker {
   const publishedIds = new Set<string>();
   const lastEventByGroup = new Map<string, { readonly job: string; readonly id: string }>();
-  const couldSendFail = () =>
-    hadFault(parts, 'outage', 'rejectMessage', 'failPartially', 'arriveLate', 'slow');
 
   function checkStart(job: string, group: string): string | undefined {
     const event = lastEventByGroup.get(group);
-    if (!event || event.job === job || publishedIds.has(event.id) || couldSendFail())
-      return undefined;
+    if (!event || event.job === job || publishedIds.has(event.id)) return undefined;
     return `job ${job} started before event ${event.id} of its group was published`;
   }
 
@@ -58,7 +55,8 @@ export function createGroupEventChecker(parts: LocalParts): Checker {
     checkJobChange(change) {
       const { before, after } = change;
       if (after.group === undefined) return undefined;
-      if (before.status === 'running' && after.lastEvent > before.lastEvent) {
+      // A job that is cancelled while it waits for its turn is outside the order.
+      if (before.turn !== undefined && after.lastEvent > before.lastEvent) {
         const id = createEventId(after, after.lastEvent);
         lastEventByGroup.set(after.group, { job: after.id, id });
       }

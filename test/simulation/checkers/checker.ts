@@ -39,6 +39,11 @@ export function isClaim({ before, after }: JobChange): boolean {
   return after.status === 'running' && after.generation !== before.generation;
 }
 
+/** Whether the write ends an attempt because its lease has expired. */
+export function isCrash({ before, after }: RowTransition): boolean {
+  return after.crashes > before.crashes;
+}
+
 export const isJobWorker = (actor: string): boolean => actor.startsWith('commands-');
 
 /** Whether any of these faults has triggered so far. */

@@ -35,7 +35,7 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     lines.createRateChecker(parts),
     createChildrenChecker(),
     outbox.createPublicationChecker(),
-    outbox.createGroupEventChecker(parts),
+    outbox.createGroupEventChecker(),
     outbox.createCommandChecker(),
     outbox.createEventDelayChecker(parts),
     outbox.createAlarmChecker(parts),

@@ -90,7 +90,6 @@ async function claimAndAbandon(local: SimulatedEnvironment, id: JobId): Promise<
     attemptId: backend.random.ulid(),
     now,
     leaseUntil: addDuration(now, minutes(1)),
-    maxCrashes: 5,
     version: job.queuedVersion ?? 0,
     generation: 0,
     worker: undefined,
