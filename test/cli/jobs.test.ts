@@ -121,7 +121,7 @@ describe('lanekeeper jobs show', () => {
       '<time>  Submitted',
       '<time>  Taken over     from attempt 1, whose worker stopped',
       '<time>  Event          count.succeeded, not published yet',
-      '<time>  Write refused  "complete" of attempt 1: taken-over in generation 2',
+      '<time>  Write refused  "complete" of attempt 1: attempt-ended in generation 2',
       '',
       'CANDIDATE  BYTES  STATE',
       `results/${id}/<1>/0000000001/<3>/n.txt  5      not promoted`,

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { hours } from '../../lib/index.ts';
+import { minutes } from '../../lib/index.ts';
 import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/attempt/claim.ts';
-import type { JobRow } from '../../lib/jobs/job-row.ts';
+import type { JobRow, RunningJob } from '../../lib/jobs/job-row.ts';
 import type { Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled } from '../support/count-job.ts';
 import {
+  buildCrashWrite,
   claimRequest,
-  nextClaimWrite,
   queuedJob,
   runningJob,
   testTime,
@@ -17,15 +17,13 @@ import {
 const start = testTime(0);
 /** The first moment at which the lease of `runningJob()` has expired by more than the clock skew. */
 const expired = testTime(62_001);
-const anHourLater = testTime(hours(1) + 1);
 
 const cancelRequested = { cancelRequestedAt: testTime(1) };
-const ranAlone = { isolatedGeneration: runningJob().generation };
-const crashedOften = runningJob({ ...ranAlone, crashes: 4, firstCrashAt: start });
+const crashedOften = runningJob({ crashes: 4 });
 
 const getGuards = ({ when }: Write) => when.map(({ guard }) => guard);
 
-describe('the first write of a claim', () => {
+describe('the write of a claim', () => {
   it('claims only a job that is queued for its command, and schedules no sweep', () => {
     const write = buildClaimWrite(claimRequest());
 
@@ -54,7 +52,7 @@ describe('the first write of a claim', () => {
   it('is tried again later if DynamoDB accepts it but returns a queued job', () => {
     const response = { kind: 'committed', row: toRow(queuedJob()) } as const;
 
-    expect(decideClaim(claimRequest(), response)).toEqual({ kind: 'contended' });
+    expect(decideClaim(claimRequest(), response)).toEqual({ kind: 'unconfirmed' });
   });
 });
 
@@ -71,12 +69,6 @@ describe('a claim whose write was refused', () => {
     ['already-ended', 'a job that succeeded', queuedJob({ status: 'succeeded' })],
     ['already-ended', 'a failed job', queuedJob({ status: 'failed' })],
     ['already-ended', 'a cancelled job', queuedJob({ status: 'cancelled' })],
-    [
-      'ended-by-claim',
-      'that it cancelled the job',
-      queuedJob({ status: 'cancelled', attemptId: 'B' }),
-    ],
-    ['ended-by-claim', 'that it failed the job', queuedJob({ status: 'failed', attemptId: 'B' })],
   ])('has the result %s if it finds %s', (kind, _, job) => {
     const result = decideClaim(claimRequest(), {
       kind: 'refused',
@@ -95,82 +87,44 @@ describe('a claim whose write was refused', () => {
     expect(result).toEqual({ kind: 'running-elsewhere', retryAt: testTime(62_000) });
   });
 
-  it.each([
-    {
-      title: 'takes over from a crashed worker',
-      job: runningJob(),
-      now: expired,
-      status: 'running',
-    },
-    {
-      title: 'cancels a crashed job on request',
-      job: runningJob(cancelRequested),
-      now: expired,
-      status: 'cancelled',
-    },
-    {
-      title: 'fails a job after an hour of crashes',
-      job: crashedOften,
-      now: anHourLater,
-      status: 'failed',
-    },
-    {
-      title: 'takes over within an hour of crashes',
-      job: crashedOften,
-      now: testTime(hours(1)),
-      status: 'running',
-    },
-  ])('$title', ({ job, now, status }) => {
-    const write = nextClaimWrite(claimRequest(now), job);
-
-    expect(write).toHaveProperty('set.status', status);
-    expect(getGuards(write)).toEqual(['incarnation', 'version', 'lease', 'crashes', 'schema']);
-  });
-
-  it.each<[string, JobRow]>([
-    ['takes over', runningJob()],
-    ['fails a job', crashedOften],
-    ['cancels a job', runningJob(cancelRequested)],
-  ])('cleans up after the crashed attempt when it %s', (_, job) => {
-    const write = nextClaimWrite(claimRequest(anHourLater), job);
-
-    expect(write).toMatchObject({ set: { mayHaveOrphans: true }, add: { generation: 1 } });
-    expect(write).toHaveProperty('remove', expect.arrayContaining(['progress', 'sweptAt']));
-  });
-
-  it.each([
-    [2, 'running'],
-    [3, 'failed'],
-  ])('leaves a job with maxCrashes 3 after crash number %i as %s', (crash, status) => {
-    const job = runningJob({ ...ranAlone, crashes: crash - 1, firstCrashAt: start });
-
-    expect(nextClaimWrite(claimRequest(anHourLater, { maxCrashes: 3 }), job)).toHaveProperty(
-      'set.status',
-      status,
-    );
-  });
-
-  it('counts each crash and keeps the time of the first', () => {
-    const request = claimRequest(expired);
-
-    const first = nextClaimWrite(request, runningJob());
-    const second = nextClaimWrite(
-      request,
-      runningJob({ ...ranAlone, crashes: 1, firstCrashAt: testTime(7) }),
-    );
-
-    expect(first).toMatchObject({ set: { crashes: 1, firstCrashAt: expired } });
-    expect(second).toMatchObject({ set: { crashes: 2, firstCrashAt: testTime(7) } });
-  });
-
-  it('counts no further crash of a job that shared its process, and takes it over only alone', () => {
-    const row = runningJob({ crashes: 4, firstCrashAt: start });
-
-    expect(nextClaimWrite(claimRequest(anHourLater), row)).toMatchObject({
-      set: { status: 'running', crashes: 4, isolatedGeneration: row.generation + 1 },
+  it('finds that a worker has crashed once its lease has expired by more', () => {
+    const result = decideClaim(claimRequest(expired), {
+      kind: 'refused',
+      row: toRow(runningJob()),
     });
-    const shared = claimRequest(anHourLater, { isAlone: false });
-    expect(decideClaim(shared, { kind: 'refused', row: toRow(row) })).toEqual({ kind: 'suspect' });
+
+    expect(result).toMatchObject({ kind: 'crashed', job: { attemptId: 'A' } });
+  });
+});
+
+describe('the write that ends a crashed attempt', () => {
+  it.each<[string, RunningJob, string]>([
+    ['makes the job wait for a retry', runningJob(), 'waiting'],
+    ['does so at the fourth crash too', runningJob({ crashes: 3 }), 'waiting'],
+    ['fails the job at the fifth crash', crashedOften, 'failed'],
+    ['cancels the job on request', runningJob(cancelRequested), 'cancelled'],
+  ])('%s, counts the crash and cleans up after the attempt', (_, job, status) => {
+    const write = buildCrashWrite(job, expired);
+
+    expect(getGuards(write)).toEqual(['incarnation', 'version', 'lease', 'crashes', 'schema']);
+    expect(write).toMatchObject({ set: { status, mayHaveOrphans: true }, add: { crashes: 1 } });
+    expect(write).toHaveProperty(
+      'remove',
+      expect.arrayContaining(['attemptId', 'progress', 'sweptAt']),
+    );
+  });
+
+  it.each([
+    [1, 0],
+    [2, 5],
+    [3, 20],
+    [4, 45],
+  ])('delays the job after crash %i by %i minutes, and up to half more', (crash, delay) => {
+    const build = (fraction: number) =>
+      buildCrashWrite(runningJob({ crashes: crash - 1 }), expired, fraction);
+
+    expect(build(0)).toHaveProperty('set.wakeAt', expired + minutes(delay));
+    expect(build(1)).toHaveProperty('set.wakeAt', expired + minutes(delay * 1.5));
   });
 
   it('lists the crashed attempt among the last 10', () => {
@@ -183,44 +137,26 @@ describe('a claim whose write was refused', () => {
     }));
     const job = runningJob({ generation: 11, startedAt: start, worker: 'last', attempts });
 
-    expect(nextClaimWrite(claimRequest(expired), job)).toHaveProperty('set.attempts', [
+    expect(buildCrashWrite(job, expired)).toHaveProperty('set.attempts', [
       ...attempts.slice(1),
       { generation: 11, startedAt: start, endedAt: expired, worker: 'last', code: 'crashed' },
     ]);
   });
 
   it('fails a job that crashed too often and adds its event in the same write', () => {
-    expect(nextClaimWrite(claimRequest(anHourLater), crashedOften)).toMatchObject({
+    expect(buildCrashWrite(crashedOften, expired)).toMatchObject({
       set: {
         status: 'failed',
         needsRelay: true,
         failure: {
           code: 'crashed-too-often',
-          message: '5 workers crashed or timed out while running this job (limit: 5)',
+          message: expect.stringMatching(/^5 workers crashed or timed out .* raise memorySize/),
           facts: { crashes: 5, limit: 5 },
         },
       },
       append: { events: [{ name: 'failed', seq: 1 }] },
-      add: { generation: 1, version: 1 },
+      add: { version: 1 },
     });
-  });
-
-  it('gives up after eight tries if the row changes before each of them', async () => {
-    const backend = createTestBackend();
-    let tries = 0;
-    backend.store.commit = async () => {
-      tries += 1;
-      return {
-        kind: 'refused',
-        index: 0,
-        row: toRow(runningJob({ generation: tries, version: tries + 1 })),
-      };
-    };
-
-    const result = await claimJob(backend, claimRequest(expired), { isOpen: () => true });
-
-    expect(result).toEqual({ kind: 'contended' });
-    expect(tries).toBe(8);
   });
 });
 

@@ -13,7 +13,7 @@ import {
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
 import type { Decision } from '../../lib/jobs/follow-up/engine.ts';
-import { type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/job-writes.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
 import { buildCommitWrite } from '../../lib/jobs/steps/commit-step.ts';
@@ -25,9 +25,9 @@ import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import {
+  buildCrashWrite,
   claimRequest,
   draftJob,
-  nextClaimWrite,
   queuedJob,
   runningJob,
   testTime,
@@ -38,7 +38,7 @@ const now = testTime(hours(2));
 const lastLease = testTime(hours(2) - durations.clockSkew);
 const request = claimRequest(now);
 const failure = permanent('x', 'x');
-const crashedOften = { crashes: 4, firstCrashAt: testTime(0), isolatedGeneration: 1 };
+const crashedOften = { crashes: 4 };
 
 /** For each guard, a change of the row that only this guard notices. */
 const changes = {
@@ -58,7 +58,7 @@ const changes = {
   'notification-room': { receivedBytes: 32 * 1024 - 10 },
 } as const satisfies Record<string, Row>;
 
-const claim = (row: JobRow) => (): Write => nextClaimWrite(request, row);
+const crash = (row: RunningJob) => (): Write => buildCrashWrite(row, now);
 const end = (ending: Ending) => (): Write =>
   buildEnding(runningJob(), ending, { now, mayLeaveOrphans: false, chooseDelay: () => seconds(1) })
     .writes[0];
@@ -96,17 +96,12 @@ const writes: readonly [string, JobRow, () => Write, readonly (keyof typeof chan
     () => buildClaimWrite(request),
     ['incarnation', 'queued-version', 'status', 'schema', 'code-version'],
   ],
-  ['a takeover', runningJob(), claim(runningJob()), afterCrash],
+  ['a crash', runningJob(), crash(runningJob()), afterCrash],
+  ['the last crash', runningJob(crashedOften), crash(runningJob(crashedOften)), afterCrash],
   [
-    'a claim at the crash limit',
-    runningJob(crashedOften),
-    claim(runningJob(crashedOften)),
-    afterCrash,
-  ],
-  [
-    'a claim that cancels a crashed job',
+    'a crash after a request to cancel',
     runningJob({ cancelRequestedAt: testTime(1) }),
-    claim(runningJob({ cancelRequestedAt: testTime(1) })),
+    crash(runningJob({ cancelRequestedAt: testTime(1) })),
     afterCrash,
   ],
   ['a completion', runningJob(), end({ kind: 'succeeded', data: {}, writes: [] }), fenced],
@@ -256,7 +251,6 @@ describe('the relay', () => {
 
     expect(writes.map(([name]) => name).filter((name) => !invoking.includes(name))).toEqual([
       'a claim',
-      'a takeover',
       'a commit',
       'a renewal',
       'a progress note',

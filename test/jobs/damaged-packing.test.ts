@@ -92,6 +92,8 @@ describe('a job whose packed fields were edited', () => {
 
     await edit({ events: [] });
     advanceClock(backend, days(1));
+    // The first delivery had claimed the job, so this one finds a crash, and the next one is the retry.
+    await deliverLastCommand(backend, report);
     await deliverLastCommand(backend, report);
     expect(await getFile(jobs, report, 'a')).toBeDefined();
   });

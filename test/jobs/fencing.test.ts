@@ -12,16 +12,18 @@ import {
 } from '../../lib/jobs/client/operator-actions.ts';
 import { createJobId, jobRowKey, parseJobRow, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { buildTransition } from '../../lib/jobs/job-writes.ts';
+import { createWaitingEnding } from '../../lib/jobs/steps/waits.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
 import type { CommitResult, Row, Write } from '../../lib/ports/store.ts';
 import {
+  buildCrashWrite,
   claimRequest,
   draftJob,
   incarnation,
-  nextClaimWrite,
+  runningJob,
   testTime,
 } from '../support/job-rows.ts';
 
@@ -83,6 +85,14 @@ async function createJobFixture() {
   }
   const endWait = (now = testTime(2)) =>
     store.commit(buildTransition(read(), wake(read(), now), now).writes);
+  /** Ends the attempt of a worker whose lease has expired. */
+  const crash = (now = afterLease) => store.commit([buildCrashWrite(read() as RunningJob, now)]);
+  /** The same, and then the next worker claims the job. */
+  async function nextOwner(attemptId: string, now = afterLease): Promise<RunningJob> {
+    await crash(now);
+    await endWait(now);
+    return owner(attemptId, now);
+  }
   async function operate(action: OperatorAction, now = testTime(1)) {
     const step = decideOperatorAction(action, read(), now);
     if (step.transition) await store.commit(step.transition.writes);
@@ -100,6 +110,8 @@ async function createJobFixture() {
     read,
     claim,
     owner,
+    crash,
+    nextOwner,
     end,
     endWait,
     operate,
@@ -114,15 +126,32 @@ const forcedRetry: OperatorAction = { kind: 'retry', force: true, reason: undefi
 const failure = transient('busy', 'busy');
 const afterLease = testTime(2 * minute);
 
+const wait = { name: 'nap', record: { time: testTime(1), until: testTime(minute) } };
+const endings: [string, Ending][] = [
+  ['completes', complete],
+  ['fails', { kind: 'failed', failure }],
+  ['retries', { kind: 'retry', cause: 'failure', failure }],
+  ['begins to wait', createWaitingEnding(runningJob(), [wait])],
+];
+
 describe('a stale worker', () => {
-  it.each<[string, Ending]>([
-    ['completes', complete],
-    ['fails', { kind: 'failed', failure }],
-    ['retries', { kind: 'retry', cause: 'failure', failure }],
-  ])('changes nothing if it %s the job after a takeover', async (_, ending) => {
+  it.each(endings)(
+    'changes nothing, and is told so, if it %s just after its crash was written',
+    async (_, ending) => {
+      const job = await createJobFixture();
+      const a = await job.owner('A');
+      await job.crash();
+      const before = job.row();
+
+      expect(await job.end(a, ending)).toMatchObject({ kind: 'superseded' });
+      expect(job.row()).toEqual(before);
+    },
+  );
+
+  it.each(endings)('changes nothing if it %s while the next attempt runs', async (_, ending) => {
     const job = await createJobFixture();
     const a = await job.owner('A');
-    const b = await job.owner('B', afterLease);
+    const b = await job.nextOwner('B');
     const before = job.row();
 
     const result = await job.end(a, ending);
@@ -135,7 +164,7 @@ describe('a stale worker', () => {
   it('is refused even if the job is running again', async () => {
     const job = await createJobFixture();
     const a = await job.owner('A');
-    const b = await job.owner('B', afterLease);
+    const b = await job.nextOwner('B');
     await job.end(b, { kind: 'retry', cause: 'interruption', failure });
     await job.endWait();
     await job.owner('C', afterLease);
@@ -168,7 +197,7 @@ describe('a stale worker', () => {
 });
 
 describe('the owner of a job', () => {
-  it('can complete it after the lease has expired, if no other worker took over', async () => {
+  it('can complete it after the lease has expired, if nobody has noticed that', async () => {
     const job = await createJobFixture();
     const a = await job.owner('A');
 
@@ -238,87 +267,84 @@ describe('a claim', () => {
     expect(await job.claim('A')).toMatchObject({ kind: 'already-ended' });
   });
 
-  it('cancels the job if its worker crashed after a cancel request', async () => {
+  it('recognizes that it has succeeded, even if its response was lost', async () => {
+    const job = await createJobFixture();
+    job.loseResponse();
+
+    expect(await job.claim('A')).toMatchObject({ kind: 'claimed', job: { generation: 1 } });
+  });
+
+  it('leaves a running job as it is, even after its lease has expired', async () => {
+    const job = await createJobFixture();
+    await job.owner('A');
+    const before = job.row();
+
+    expect(await job.claim('B', afterLease)).toMatchObject({ kind: 'crashed' });
+    expect(job.row()).toEqual(before);
+  });
+});
+
+describe('a crash', () => {
+  it('cancels the job after a cancel request', async () => {
     const job = await createJobFixture();
     await job.owner('A');
     await job.operate({ kind: 'cancel', force: false, reason: 'not needed' });
 
-    expect(await job.claim('B', afterLease)).toMatchObject({
-      kind: 'ended-by-claim',
-      job: { status: 'cancelled' },
-    });
+    await job.crash();
+
     expect(job.row()).toMatchObject({
       status: 'cancelled',
-      generation: 2,
       events: [{ name: 'cancelled', json: '{"reason":"not needed"}' }],
     });
   });
 
-  it.each<[string, Row, object]>([
-    [
-      'failed a job at its crash limit',
-      { crashes: 5, firstCrashAt: testTime(0), isolatedGeneration: 1 },
-      { kind: 'ended-by-claim', job: { status: 'failed' } },
-    ],
-    [
-      'cancelled a job',
-      { cancelRequestedAt: testTime(1) },
-      { kind: 'ended-by-claim', job: { status: 'cancelled' } },
-    ],
-    ['took over', {}, { kind: 'claimed', job: { attemptId: 'B', generation: 2 } }],
-  ])('recognizes that it %s, even if its response was lost', async (_, set, result) => {
+  it('counts once if two find it at the same time', async () => {
     const job = await createJobFixture();
-    await job.owner('A');
-    await job.store.commit([{ kind: 'update', table: 'jobs', key: jobRowKey(id), when: [], set }]);
-    job.loseResponse();
+    const write = buildCrashWrite(await job.owner('A'), afterLease);
+    await job.crash();
 
-    expect(await job.claim('B', testTime(hours(2)))).toMatchObject(result);
+    expect(await job.store.commit([write])).toMatchObject({ kind: 'refused' });
+    expect(job.row()).toMatchObject({ status: 'waiting', crashes: 1 });
   });
 
-  it('fails a job after too many crashes, and the last worker can’t change that', async () => {
+  it('fails the job the fifth time, and the last worker can’t change that', async () => {
     const job = await createJobFixture();
     let owner = await job.owner('A');
-    for (let i = 1; i <= 4; i++) owner = await job.owner(`A${i}`, testTime(i * 20 * minute));
+    for (let i = 1; i <= 4; i++) owner = await job.nextOwner(`A${i}`, testTime(i * 20 * minute));
 
-    const claim = await job.claim('B', testTime(6 * 20 * minute));
+    await job.crash(testTime(6 * 20 * minute));
 
-    expect(claim).toMatchObject({ kind: 'ended-by-claim', job: { status: 'failed' } });
-    expect(job.row()).toMatchObject({ status: 'failed', crashes: 4, generation: 6 });
-    expect(await job.end(owner, complete)).toMatchObject({
-      kind: 'superseded',
-      currentGeneration: 6,
-    });
+    expect(job.row()).toMatchObject({ status: 'failed', crashes: 5, generation: 5 });
+    expect(await job.end(owner, complete)).toMatchObject({ kind: 'superseded' });
+    expect(await job.end(owner, { kind: 'failed', failure })).toMatchObject({ kind: 'superseded' });
   });
 });
 
-describe('a cancel request that arrives between two writes of a claim', () => {
+describe('a cancel request that arrives just before the fifth crash is written', () => {
   it('wins over the crash limit, and its event has the row’s version', async () => {
     const job = await createJobFixture();
     await job.owner('A');
-    for (let i = 1; i <= 4; i++) await job.owner(`A${i}`, testTime(i * 20 * minute));
+    for (let i = 1; i <= 4; i++) await job.nextOwner(`A${i}`, testTime(i * 20 * minute));
     const late = testTime(6 * 20 * minute);
-    const write = nextClaimWrite(claimRequest(late), job.row());
+    const write = buildCrashWrite(job.read() as RunningJob, late);
     await job.operate({ kind: 'cancel', force: false, reason: undefined });
 
     const commit = await job.store.commit([write]);
 
     expect(write).toHaveProperty('set.status', 'failed');
     expect(commit).toMatchObject({ kind: 'refused' });
-    expect(await job.claim('B', late)).toMatchObject({
-      kind: 'ended-by-claim',
-      job: { status: 'cancelled' },
-    });
+    await job.crash(late);
     const { version } = job.row();
     expect(job.row()).toMatchObject({ status: 'cancelled', events: [{ ver: version }] });
   });
 });
 
-describe('a frozen worker whose job a claim has cancelled', () => {
+describe('a frozen worker whose job was cancelled as crashed', () => {
   it('does not mistake that ending for its own', async () => {
     const job = await createJobFixture();
     const a = await job.owner('A');
     await job.operate({ kind: 'cancel', force: false, reason: undefined });
-    await job.claim('B', afterLease);
+    await job.crash();
 
     const ending: Ending = { kind: 'retry', cause: 'interruption', failure };
     const requested = { ...a, version: a.version + 1, cancelRequestedAt: testTime(1) };
@@ -326,10 +352,6 @@ describe('a frozen worker whose job a claim has cancelled', () => {
     expect(await job.end(requested, ending)).toMatchObject({
       kind: 'superseded',
       cause: 'cancelled',
-    });
-    expect(await job.claim('B', afterLease)).toMatchObject({
-      kind: 'ended-by-claim',
-      job: { status: 'cancelled' },
     });
   });
 });
@@ -355,7 +377,7 @@ describe('an operator', () => {
     const job = await createJobFixture();
     await job.owner('A');
     const step = decideOperatorAction(forcedRetry, job.read(), testTime(1));
-    await job.owner('B', afterLease);
+    await job.nextOwner('B');
 
     const commit = step.transition && (await job.store.commit(step.transition.writes));
 

@@ -121,25 +121,32 @@ describe('a batch of commands', () => {
 
 describe('a lease', () => {
   it.each([
-    ['the invocation’s own end', minutes(1), minutes(15), 60_000],
-    ['the end of the attempt and its grace period', minutes(1), seconds(10), 11_000],
-  ])('lasts until %s, plus request timeout and clock skew', async (_, timeLeft, timeout, runs) => {
-    const backend = createTestBackend();
-    const since = backend.clock.now();
-    let lease: unknown;
-    const job = countJob(
-      async (attempt) => {
-        lease = backend.job('count', attempt.key)['leaseUntil'];
-        return completeWithInput(attempt);
-      },
-      { timeout },
-    );
-    const records = await submitCommands(backend, job, 'A1');
+    ['longer', minutes(15)],
+    ['shorter', seconds(10)],
+  ])(
+    'outlasts the invocation by request timeout and clock skew, if the job’s timeout is %s',
+    async (_, timeout) => {
+      const timeLeft = minutes(1);
+      const backend = createTestBackend();
+      const since = backend.clock.now();
+      let lease: unknown;
+      const job = countJob(
+        async (attempt) => {
+          lease = backend.job('count', attempt.key)['leaseUntil'];
+          return completeWithInput(attempt);
+        },
+        { timeout },
+      );
+      const records = await submitCommands(backend, job, 'A1');
 
-    await createHandler(job, backend)(createSqsEvent(...records), createContext(backend, timeLeft));
+      await createHandler(job, backend)(
+        createSqsEvent(...records),
+        createContext(backend, timeLeft),
+      );
 
-    expect(lease).toBe(since + runs + seconds(5) + seconds(2));
-  });
+      expect(lease).toBe(since + timeLeft + seconds(5) + seconds(2));
+    },
+  );
 
   it('leaves no timer that could fire in a later invocation', async () => {
     const backend = createTestBackend();
@@ -210,7 +217,7 @@ describe('the end of an attempt', () => {
     expect(await runRelay(backend)).toHaveLength(1);
   });
 
-  it('leaves the job to a takeover if its request never arrives', async () => {
+  it('counts as a crash if its request never arrives', async () => {
     const backend = createTestBackend();
     const store = createUnreliableStore(backend.store, (writes) =>
       isEnd(writes) ? 'request-lost' : 'arrives',
@@ -224,8 +231,10 @@ describe('the end of an attempt', () => {
     );
     advanceClock(backend, minutes(2));
     const second = await deliver(backend, job, ...records);
+    await runRelay(backend);
+    const retry = await deliver(backend, job, findCommand(backend, 'A1'));
 
-    expect([first, second]).toEqual([['A1'], []]);
+    expect([first, second, retry]).toEqual([['A1'], [], []]);
     expect(backend.job('count', 'A1')).toMatchObject({
       status: 'succeeded',
       generation: 2,

@@ -34,7 +34,7 @@ async function runToEnd(
     runs,
     row: local.row('jobs', jobRowKey(createJobId('limited', 'a'))),
     events: local.events(job),
-    takeovers: local.telemetry('job-crashed').length,
+    crashes: local.telemetry('job-crashed').map(({ at }) => at),
   };
 }
 
@@ -48,23 +48,19 @@ const crashWorkers = (times: number) => (local: LocalEnvironment) =>
   local.faults.crash({ at: 'handle', when: 'before', times });
 
 describe('a job that reaches a limit', () => {
-  it('fails as crashed-too-often after five crashes, an hour after the first crash', async () => {
-    const { row, runs, events, takeovers } = await runToEnd(
-      {},
-      throwTransient,
-      crashWorkers(1_000),
-    );
+  it('fails as crashed-too-often after five crashes, which span over an hour', async () => {
+    const { row, runs, events, crashes } = await runToEnd({}, throwTransient, crashWorkers(1_000));
 
     expect(runs).toBe(0);
-    expect(takeovers).toBeGreaterThanOrEqual(4);
+    expect(crashes).toHaveLength(5);
     expect(row).toMatchObject({
       status: 'failed',
-      failure: { code: 'crashed-too-often', facts: { limit: 5, crashes: takeovers + 1 } },
-      crashes: takeovers,
+      failure: { code: 'crashed-too-often', facts: { limit: 5, crashes: 5 } },
+      crashes: 5,
       failures: 0,
       interruptions: 0,
     });
-    expect(Number(row?.['changedAt']) - Number(row?.['firstCrashAt'])).toBeGreaterThan(hours(1));
+    expect(Number(crashes[4]) - Number(crashes[0])).toBeGreaterThan(hours(1));
     expect(events).toMatchObject([{ type: 'limited.failed', data: { code: 'crashed-too-often' } }]);
   });
 
@@ -114,16 +110,5 @@ describe('the limits of a job', () => {
     );
 
     expect(events).toMatchObject([{ data: minutes(15) - seconds(2) }]);
-  });
-
-  it('allow any number of crashes within one hour', async () => {
-    const { row, takeovers } = await runToEnd(
-      { retry: { maxAttempts: 1 } },
-      async () => {},
-      crashWorkers(6),
-    );
-
-    expect(takeovers).toBe(6);
-    expect(row).toMatchObject({ status: 'succeeded', failures: 0, interruptions: 0 });
   });
 });

@@ -29,7 +29,7 @@ describe('the check of a job’s row', () => {
     ['reason', { status: 'waiting' }],
     ['wakeAt', { status: 'waiting', reason: 'retry' }],
     ['entry', { status: 'waiting', reason: 'turn' }],
-    ['limit', { status: 'waiting', reason: 'rate' }],
+    ['wakeAt', { status: 'waiting', reason: 'rate' }],
     ['waitsForChildren', { status: 'waiting', reason: 'children' }],
     ['toRelease.0.number', { toRelease: [{ line: 'group#a#1' }] }],
     ['input', { input: undefined }],

@@ -20,7 +20,6 @@ const failed: JobRow = {
     failures: 3,
     crashes: 5,
     interruptions: 9,
-    firstCrashAt: testTime(0),
   }),
   status: 'failed',
   failure: { code: 'x', message: 'x', facts: {} },
@@ -145,7 +144,7 @@ describe('an operator’s action', () => {
 
     expect(set).toMatchObject({ status: 'queued', failures: 0, crashes: 0, interruptions: 0 });
     expect(remove).toEqual(
-      expect.arrayContaining(['firstCrashAt', 'failure', 'cancelRequestedAt', 'cancelReason']),
+      expect.arrayContaining(['failure', 'cancelRequestedAt', 'cancelReason']),
     );
   });
 

@@ -25,7 +25,11 @@ import { type CountJob, getFailedIds } from './helpers.ts';
 describe('the record of a refused write', () => {
   it('names the attempt, its action and the generation that won', () => {
     const job = runningJob({ attemptId: '01JZ0000000000000000000001' });
-    const superseded = { kind: 'superseded', cause: 'taken-over', currentGeneration: 3 } as const;
+    const superseded = {
+      kind: 'superseded',
+      cause: 'attempt-ended',
+      currentGeneration: 3,
+    } as const;
 
     const write = buildRefusalWrite(job, superseded, { action: 'complete', time: testTime(1) });
 
@@ -37,7 +41,7 @@ describe('the record of a refused write', () => {
       fields: {
         time: testTime(1),
         action: 'complete',
-        reason: 'taken-over',
+        reason: 'attempt-ended',
         incarnation,
         generation: 1,
         attemptId: '01JZ0000000000000000000001',
@@ -86,7 +90,7 @@ describe('a stale worker’s refused write', () => {
         pk: expect.stringMatching(/^history#walk-[0-9a-f]{32}$/),
         sk: expect.stringMatching(/^refused#[0-9A-Z]{26}$/),
         action: 'complete',
-        reason: 'taken-over',
+        reason: 'attempt-ended',
         generation: 1,
         currentGeneration: 2,
       },

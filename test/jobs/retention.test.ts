@@ -272,7 +272,11 @@ describe('an expired job', () => {
 
   it('leaves no refused writes in the history of the key’s next job', async () => {
     const { backend, jobs, readRow, sweep } = await createExpiredJob('works');
-    const superseded = { kind: 'superseded', cause: 'taken-over', currentGeneration: 2 } as const;
+    const superseded = {
+      kind: 'superseded',
+      cause: 'attempt-ended',
+      currentGeneration: 2,
+    } as const;
     const details = { action: 'complete', time: backend.clock.now() } as const;
     await backend.store.commit([buildRefusalWrite(readRow() as RunningJob, superseded, details)]);
     const readRefused = () => readRefusedWrites(backend.store, readRow() as RunningJob);

@@ -74,13 +74,13 @@ describe('a refused completion', () => {
       'deleted',
       3,
     ],
-    ['runs in another attempt', otherAttempt, 'taken-over', 2],
-    ['was retried by force', { status: 'waiting', generation: 2 }, 'taken-over', 2],
-    ['succeeded in another attempt', { ...otherAttempt, status: 'succeeded' }, 'taken-over', 2],
-    ['failed in another attempt', { ...otherAttempt, status: 'failed' }, 'taken-over', 2],
+    ['runs in another attempt', otherAttempt, 'attempt-ended', 2],
+    ['was retried by force', { status: 'waiting', generation: 2 }, 'attempt-ended', 2],
+    ['succeeded in another attempt', { ...otherAttempt, status: 'succeeded' }, 'attempt-ended', 2],
+    ['failed in another attempt', { ...otherAttempt, status: 'failed' }, 'attempt-ended', 2],
     ['was cancelled with force', { status: 'cancelled', generation: 2 }, 'cancelled', 2],
     ['was cancelled in the same generation', { status: 'cancelled' }, 'cancelled', 1],
-    ['was made to wait by the same attempt', { status: 'waiting' }, 'taken-over', 1],
+    ['was made to wait by the same attempt', { status: 'waiting' }, 'attempt-ended', 1],
   ])('is superseded if the job %s', (_, changes, cause, currentGeneration) => {
     expect(interpretRefusal('succeeded', changes)).toEqual({
       kind: 'superseded',
@@ -118,12 +118,12 @@ describe('a write of an attempt', () => {
   );
 
   it.each<[Status, string, Row, string]>([
-    ['waiting', 'another attempt runs', otherAttempt, 'taken-over'],
+    ['waiting', 'another attempt runs', otherAttempt, 'attempt-ended'],
     [
       'waiting',
       'an operator retried the job by force',
       { status: 'waiting', generation: 2 },
-      'taken-over',
+      'attempt-ended',
     ],
     [
       'cancelled',
@@ -131,8 +131,8 @@ describe('a write of an attempt', () => {
       { status: 'cancelled', attemptId: 'B' },
       'cancelled',
     ],
-    ['running', 'another attempt runs', otherAttempt, 'taken-over'],
-    ['failed', 'the job has succeeded', { status: 'succeeded' }, 'taken-over'],
+    ['running', 'another attempt runs', otherAttempt, 'attempt-ended'],
+    ['failed', 'the job has succeeded', { status: 'succeeded' }, 'attempt-ended'],
   ])('with the status %s is superseded if %s', (status, _, changes, cause) => {
     expect(interpretRefusal(status, changes)).toMatchObject({ kind: 'superseded', cause });
   });

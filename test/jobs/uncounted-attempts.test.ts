@@ -115,19 +115,4 @@ describe('the command of a job', () => {
       expect(backend.job('count', 'A2')).toMatchObject({ status: 'succeeded' });
     },
   );
-
-  it('returns after 2 seconds if its claim loses every race', async () => {
-    const backend = createTestBackend();
-    const job = countJob(completeWithInput);
-    await submitCommands(backend, job, 'A1');
-    backend.store.commit = async () => ({
-      kind: 'refused',
-      index: 0,
-      row: backend.storedJob('count', 'A1'),
-    });
-
-    await deliverLastCommand(backend, job);
-
-    expect(backend.hidden).toMatchObject([{ timeout: seconds(2) }]);
-  });
 });

@@ -64,7 +64,7 @@ describe('every state of the job model', () => {
       'running: row-changed',
       'running: superseded (cancelled)',
       'running: superseded (deleted)',
-      'running: superseded (taken-over)',
+      'running: superseded (attempt-ended)',
       'sender: accepted',
       'sender: duplicate',
       'sender: ended',

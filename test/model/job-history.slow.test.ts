@@ -117,7 +117,7 @@ describe('a random history of a job', () => {
       'running: row-changed',
       'running: superseded (cancelled)',
       'running: superseded (deleted)',
-      'running: superseded (taken-over)',
+      'running: superseded (attempt-ended)',
       'running: unconfirmed',
     ]);
   });

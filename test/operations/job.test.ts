@@ -235,7 +235,7 @@ describe('the waterfall of a job', () => {
     ]);
     expect(details.changes.map(({ title }) => title)).toEqual(['Submitted', 'Taken over', 'Event']);
     expect(requireValue(details.refusedWrites).map(({ detail }) => detail)).toEqual([
-      '"step" of attempt 3: taken-over in generation 4',
+      '"step" of attempt 3: attempt-ended in generation 4',
     ]);
     expect(spans).toMatchObject({
       'step#list': { value: [1, 2] },

@@ -1,10 +1,11 @@
 import type { GroupId } from '../../lib/core/ids.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
-import { decideClaim } from '../../lib/jobs/attempt/claim.ts';
 import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
+import { buildCrash } from '../../lib/jobs/attempt/crash.ts';
 import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/job-row.ts';
 import { packEvent, packFields, unpackJob } from '../../lib/jobs/row-format.ts';
+import type { Random } from '../../lib/ports/clock.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
 
 /** Returns the time that is `ms` milliseconds after the start of the tests' clocks. */
@@ -67,7 +68,7 @@ export function draftJob(overrides: Partial<JobRow> = {}): JobRow {
   return draft;
 }
 
-/** The request of attempt `B` for that job, with a lease of one minute and the default limits. */
+/** The request of attempt `B` for that job, with a lease of one minute. */
 export const claimRequest = (
   now = testTime(0),
   overrides: Partial<ClaimRequest> = {},
@@ -81,13 +82,10 @@ export const claimRequest = (
   worker: undefined,
   now,
   leaseUntil: addDuration(now, minutes(1)),
-  isAlone: true,
   ...overrides,
 });
 
-/** Returns the write that a claim sends after this row has refused its first one. */
-export function nextClaimWrite(request: ClaimRequest, row: JobRow | Row): Write {
-  const step = decideClaim(request, { kind: 'refused', row: row as Row });
-  if (step.kind !== 'write') throw new Error(`expected a write, got ${step.kind}`);
-  return step.write;
+/** Returns the write of whoever finds this job's lease expired. `fraction` stands for the random part of its delay. */
+export function buildCrashWrite(job: RunningJob, now: Instant, fraction = 0): Write {
+  return buildCrash(job, now, { fraction: () => fraction } as Random).writes[0];
 }

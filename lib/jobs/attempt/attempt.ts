@@ -277,7 +277,7 @@ export function supersededFailure({ id }: RunningJob, { cause }: Superseded): Fa
 }
 
 const causeTexts: Readonly<Record<Superseded['cause'], string>> = {
-  'taken-over': 'taken from this attempt, because its lease expired or an operator retried it',
+  'attempt-ended': 'taken from this attempt, because its lease expired or an operator retried it',
   cancelled: 'cancelled',
   deleted: 'deleted',
 };

@@ -21,8 +21,8 @@ export type WriteResult =
 /** The attempt no longer owns the job. Nothing was written. */
 export interface Superseded {
   readonly kind: 'superseded';
-  /** `taken-over`: the attempt's lease has expired, or an operator has retried the job with `force`. */
-  readonly cause: 'taken-over' | 'cancelled' | 'deleted';
+  /** `attempt-ended`: the attempt's lease has expired, or an operator has retried the job with `force`. */
+  readonly cause: 'attempt-ended' | 'cancelled' | 'deleted';
   /** The job's generation now. */
   readonly currentGeneration: number;
 }
@@ -72,6 +72,6 @@ function compareOwners(
     if ([current.status, 'waiting', 'running'].includes(newStatus))
       return { kind: 'committed', job: current };
   }
-  const cause = current.status === 'cancelled' ? 'cancelled' : 'taken-over';
+  const cause = current.status === 'cancelled' ? 'cancelled' : 'attempt-ended';
   return { kind: 'superseded', cause, currentGeneration: current.generation };
 }

@@ -153,7 +153,7 @@ function listAttempts(job: JobRow, step: string | undefined): readonly Span[] {
 
 function describeStop(code: string): string | undefined {
   if (code === 'crashed') return 'worker stopped';
-  return code === 'taken-over' ? 'stopped by an operator' : undefined;
+  return code === 'stopped-by-operator' ? 'stopped by an operator' : undefined;
 }
 
 /** The row doesn't say when an attempt ended that led to a wait, so only one that runs or has succeeded is listed. */
