@@ -90,7 +90,8 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
  */
 function allowListing(jobs: Jobs): Statement {
   const partitions = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);
-  return allowIndexes(tables.jobs, jobIndexes, ['check#?', ...partitions, ...listGroupRows(jobs)]);
+  const groups = listLineRows('group', jobs);
+  return allowIndexes(tables.jobs, jobIndexes, ['check#?', ...partitions, ...groups]);
 }
 
 /** What the worker of jobs may reach. */
@@ -155,8 +156,8 @@ export function listJobRows(jobs: readonly { readonly name: string }[]): readonl
   return jobs.map(({ name }) => `job#${getJobIdPattern(name)}`);
 }
 
-export function listGroupRows(jobs: Jobs): readonly string[] {
-  return [...new Set(jobs.flatMap(({ group }) => (group ? `group#${group}#*` : [])))];
+export function listLineRows(line: 'group' | 'limit', jobs: Jobs): readonly string[] {
+  return [...new Set(jobs.flatMap((job) => (job[line] ? `${line}#${job[line]}#*` : [])))];
 }
 
 export function listObjects(folder: 'inputs' | 'results', jobs: Jobs): readonly string[] {
