@@ -3,17 +3,59 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { tables } from '../../lib/core/resources.ts';
-import { defineJob, hours, minutes } from '../../lib/index.ts';
+import { defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { Fields, Row } from '../../lib/ports/store.ts';
+import type { Fields, Key, Row } from '../../lib/ports/store.ts';
+import { findLineRows } from '../support/tasks.ts';
 import { listKeys } from './helpers.ts';
 
 async function put({ backend }: LocalEnvironment, { pk, sk, ...fields }: Row) {
   const key = { pk: String(pk), sk: String(sk) };
   await backend.store.commit([{ table: tables.jobs, key, when: [], kind: 'put', fields }]);
 }
+
+describe.each([
+  ['group', { group: () => 'ada' }],
+  ['limit', { limit: { concurrency: 1 } }],
+] as const)('a forged entry in a %s', (_, line) => {
+  it.each(['cancelled', 'succeeded'])(
+    'starts no job that is %s, and is removed',
+    async (status) => {
+      const paid: string[] = [];
+      const payout = defineJob({
+        name: 'payout',
+        input: v.null(),
+        ...line,
+        async run(job) {
+          await local.clock.sleep(seconds(10));
+          paid.push(job.key);
+        },
+      });
+      await using local: LocalEnvironment = await startLocal({ jobs: [payout] });
+      const submit = (key: string) => local.jobs.submit(payout, { key, input: null });
+      await submit('first');
+      const key = jobRowKey((await submit('victim')).id);
+      const entry = local.row(tables.jobs, local.row(tables.jobs, key)?.['entry'] as Key) as Row;
+      if (status === 'cancelled') await local.jobs.cancel(payout, 'victim');
+      await local.clock.advance(minutes(10));
+      const { version } = local.row(tables.jobs, key) as Row;
+      paid.length = 0;
+
+      await put(local, { ...entry, job: { ...Object(entry['job']), version } });
+      await submit('next');
+      await local.clock.advance(hours(3));
+
+      expect(paid).toEqual(['next']);
+      expect(local.row(tables.jobs, key)).toMatchObject({ status, version });
+      expect(local.telemetry('line-repaired')).toMatchObject([
+        { reason: expect.stringContaining(`is ${status}, but an entry named it`) },
+      ]);
+      expect(await findLineRows(local)).toEqual([]);
+    },
+  );
+});
 
 describe("a forged row deletes none of another job's files", () => {
   const invoice = defineJob({
