@@ -104,13 +104,13 @@ export interface WorkerReach {
 }
 
 /**
- * A worker passes the turn of its group to the next job, which may have another name. That job then joins the line of
- * its own limit, where a free slot may go to a third job. There it ends, since a job with a slot needs no other line.
+ * A worker passes a turn or a slot to the next job, which may have another name. If that job then has to wait for its
+ * own limit, the worker leaves the rest to the relay.
  */
 export function findWorkerReach(ownJobs: Jobs, usedJobs: Jobs, allJobs: Jobs): WorkerReach {
   const called = unite(ownJobs, usedJobs);
-  const inGroups = unite(ownJobs, findSharers('group', ownJobs, allJobs));
-  const inLimits = findSharers('limit', inGroups, allJobs);
+  const inGroups = findSharers('group', ownJobs, allJobs);
+  const inLimits = findSharers('limit', ownJobs, allJobs);
   const written = unite(called, inGroups, inLimits);
   return { ownJobs, called, written };
 }

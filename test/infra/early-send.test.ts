@@ -69,7 +69,7 @@ describe('a worker', () => {
     ['quick', 'to its own queue', ['quick'], false],
     ['start', 'to the queues of the jobs that it uses', ['start', 'refund'], false],
     ['balance', 'to the jobs that share its limit', ['balance', 'payout'], false],
-    ['refund', 'events, and to all that its turn can start', ['refund', 'payout', 'balance'], true],
+    ['refund', 'events, and to the jobs that share its group', ['refund', 'payout'], true],
   ] as const)('of %s can send %s', (name, _, kinds, publishes) => {
     const lanekeeper = getLanekeeper();
     const worker = lanekeeper.function(name);
