@@ -141,7 +141,11 @@ export const report = defineJob({
   name: 'report',
   input: v.string(),
   limit: { concurrency: 1 },
-  schedules: { often: { cron: '* * * * *', input: 'x'.repeat(20_000), overlap: 'queue' } },
+  schedules: {
+    often: { cron: '* * * * *', input: 'x'.repeat(20_000), overlap: 'queue' },
+    // These ticks have no group, so they go straight to the limit.
+    alone: { cron: '* * * * *', input: 'x', overlap: 'skip' },
+  },
   run: async () => {},
 });
 
