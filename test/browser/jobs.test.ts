@@ -163,7 +163,7 @@ describe('the list of jobs', () => {
   it('shows the error of a schema, and submits the corrected input', async () => {
     const { payouts, page } = await start();
     await page.goto(`${payouts.url}jobs`);
-    await page.getByRole('button', { name: 'Submit a job' }).click();
+    await page.getByRole('main').getByRole('button', { name: 'Submit a job' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByRole('textbox', { name: 'Key' }).fill('typed');
 
