@@ -11,7 +11,7 @@ const examples = {
     where: [{ column: 'Horsepower', is: 'greater', value: 200 }],
   },
   movies: { dataset: 'movies.json', format: 'ndjson', compress: true },
-  unicorns: { dataset: 'unicorns.csv' },
+  'fails-on-purpose': { dataset: 'unicorns.csv' },
 };
 
 const { env, stderr } = process;

@@ -15,7 +15,7 @@ describe('npm start', () => {
       () => {
         for (const key of ['cars', 'strong-cars', 'movies'])
           expect(output.stdout, output.stderr).toContain(`job export "${key}" succeeded`);
-        expect(output.stdout).toContain('job export "unicorns" failed');
+        expect(output.stdout).toContain('job export "fails-on-purpose" failed');
       },
       { timeout: 110_000 },
     );
