@@ -15,7 +15,7 @@ const job = {
 const cancelled = { ...identity, id: 'export-2', status: 'cancelled' } as unknown;
 const views = [job, cancelled] as readonly ExportView[];
 
-const withoutFile = { pk: 'export#export-1', sk: 'outcome', key: 'a', groupId: 'g', rows: 5 };
+const withoutFile = { pk: 'export#export-1', sk: 'outcome', exportKey: 'a', groupId: 'g', rows: 5 };
 const outcome = { ...withoutFile, file: 'results/1' };
 const total = { pk: 'group#g', sk: 'total', exports: 1, rows: 5 };
 
