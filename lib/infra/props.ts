@@ -191,8 +191,6 @@ export type HandlerTable = Pick<
 
 /** Settings of the event source mapping between the jobs table's stream and the relay. */
 export interface RelayProps {
-  /** The maximum number of records per invocation, from 1 to 1,000. Lambda doesn't wait to fill a batch. @default 100 */
-  readonly batchSize?: number;
   /** Concurrent invocations per shard, from 1 to 10. No order depends on the stream. @default 1 */
   readonly parallelizationFactor?: number;
 }

@@ -30,7 +30,7 @@ describe('an unknown setting', () => {
       'batchSize',
     ],
     ['functions.audit.table', { functions: { audit: { table: {} } } }, 'maxReceiveCount'],
-    ['relay.retries', { relay: { retries: 5 } }, 'batchSize'],
+    ['relay.retries', { relay: { retries: 5 } }, 'parallelizationFactor'],
     ['canary.within', { canary: { within: Duration.minutes(1) } }, 'timeout'],
     ['functions.relay.batchSize', { functions: { relay: { batchSize: 1 } } }, 'memorySize'],
   ])('is refused at %s, with the settings that exist there', (path, props, known) => {

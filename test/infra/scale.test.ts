@@ -5,7 +5,7 @@ import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
 
 /** Has the settings of docs/reference/scale.md. */
 const getTemplate = memoize(() => {
-  const relay = { batchSize: 1_000, parallelizationFactor: 4 };
+  const relay = { parallelizationFactor: 4 };
   const lanekeeper = createLanekeeper({ monitoring: false, relay });
   const mapping = lanekeeper.mapping('copy').node.defaultChild as lambda.CfnEventSourceMapping;
   mapping.addPropertyDeletionOverride('ScalingConfig');
@@ -20,10 +20,10 @@ describe('a stack for heavy traffic', () => {
     });
   });
 
-  it('reads each shard in larger, concurrent batches', () => {
+  it('reads each shard in concurrent batches', () => {
     getTemplate().hasResourceProperties('AWS::Lambda::EventSourceMapping', {
       StartingPosition: 'TRIM_HORIZON',
-      BatchSize: 1_000,
+      BatchSize: 100,
       ParallelizationFactor: 4,
     });
   });
@@ -36,9 +36,8 @@ describe('a stack for heavy traffic', () => {
   });
 
   it.each<[object, string]>([
-    [{ batchSize: 1_001 }, 'batchSize must be an integer from 1 to 1000, got 1001'],
     [{ parallelizationFactor: 0 }, 'parallelizationFactor must be an integer from 1 to 10, got 0'],
-    [{ shards: 8 }, 'unknown setting "relay.shards". Use one of batchSize, parallelizationFactor'],
+    [{ shards: 8 }, 'unknown setting "relay.shards". Use one of parallelizationFactor'],
   ])('refuses a relay with %o', (relay, message) => {
     expect(() => createLanekeeper({ relay })).toThrow(message);
   });

@@ -80,7 +80,7 @@ const namesByKind = {
   canary: {},
   postgres: { ...functionOptionNames, memorySize: true },
 } as const;
-const relayNames: SettingNames<RelayProps> = { batchSize: true, parallelizationFactor: true };
+const relayNames: SettingNames<RelayProps> = { parallelizationFactor: true };
 const canaryNames: SettingNames<CanaryProps> = { timeout: true };
 
 /**

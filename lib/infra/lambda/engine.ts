@@ -5,7 +5,7 @@ import { durations, relayStreamFilter } from '../../core/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
 import { acknowledgeRule } from '../access/grants.ts';
-import type { LanekeeperProps, RelayProps } from '../props.ts';
+import type { LanekeeperProps } from '../props.ts';
 import { rangeRule } from '../queues/queue-limits.ts';
 import { createBuiltInFunction } from './node-function.ts';
 
@@ -22,6 +22,8 @@ export function createRelay(
   streamArn: string,
   props: LanekeeperProps,
 ): Reader {
+  const { parallelizationFactor = relayMapping.parallelizationFactor } = props.relay ?? {};
+  assertRules([rangeRule('parallelizationFactor', parallelizationFactor, 1, 10)], 'the relay');
   const scope = new Construct(parent, 'Relay');
   const handler = createBuiltInFunction(scope, planned, props);
   const mapping = new lambda.EventSourceMapping(scope, 'Mapping', {
@@ -29,23 +31,11 @@ export function createRelay(
     eventSourceArn: streamArn,
     filters: [lambda.FilterCriteria.filter(relayStreamFilter)],
     startingPosition: lambda.StartingPosition[relayMapping.startingPosition],
-    ...resolveBatching(props.relay),
+    batchSize: relayMapping.batchSize,
+    parallelizationFactor,
     retryAttempts: relayMapping.maximumRetryAttempts,
   });
   return { function: handler, mapping };
-}
-
-function resolveBatching({
-  batchSize = relayMapping.batchSize,
-  parallelizationFactor = relayMapping.parallelizationFactor,
-}: RelayProps = {}): Required<RelayProps> {
-  const rules = [
-    // Lambda allows 10,000, but the work of that many jobs could outlast the function's timeout.
-    rangeRule('batchSize', batchSize, 1, 1_000),
-    rangeRule('parallelizationFactor', parallelizationFactor, 1, 10),
-  ];
-  assertRules(rules, 'the relay');
-  return { batchSize, parallelizationFactor };
 }
 
 /**
