@@ -1,4 +1,4 @@
-// Stands for your own build. It bundles each file in functions/ into dist/NAME/index.mjs, where Terraform and SAM find it.
+// Stands for your own build. It bundles each file in functions/ into dist/NAME/index.mjs, where Terraform finds it.
 import { build } from 'esbuild';
 
 await build({

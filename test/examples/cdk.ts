@@ -1,7 +1,7 @@
 import { aws_sns as sns } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { mapValues } from '../../lib/core/json.ts';
-import { Lanekeeper, QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
+import { Lanekeeper } from '../../lib/infra/index.ts';
 import { createFunction } from '../../lib/infra/lambda/node-function.ts';
 import { readProject } from '../../lib/plan/read-project.ts';
 import { createStack, entry, toTemplate } from '../infra/stacks.ts';
@@ -29,23 +29,18 @@ export function synthesizeFacts(config: string): Fact[] {
   return listCdkFacts(toTemplate(stack).toJSON());
 }
 
-/** The stack that the SAM example must equal. */
-export function synthesizeWorkerFacts(props: Partial<QueueFunctionProps> = {}): Fact[] {
-  const stack = createStack('shop');
-  const alarmTopic = sns.Topic.fromTopicArn(stack, 'OnCall', alarmTopicArn);
-  new QueueFunction(stack, 'Orders', { entry, alarmTopic, ...props });
-  return listCdkFacts(toTemplate(stack).toJSON());
-}
-
 function listCdkFacts(template: object): Fact[] {
   return listFacts(
     JSON.parse(
-      JSON.stringify(template).replace(/(?<=")(\w+)[0-9A-F]{8}(?=")/g, (_, path) => toSamId(path)),
+      JSON.stringify(template).replace(/(?<=")(\w+)[0-9A-F]{8}(?=")/g, (_, path) =>
+        shortenId(path),
+      ),
     ),
   );
 }
 
-function toSamId(path: string): string {
+/** Returns the id that terraform-plan.ts gives the same resource. */
+function shortenId(path: string): string {
   return path
     .replace(/^Lanekeeper|Worker|Messages(?=Queue|DeadLetters)|Function(?=Logs|Role)/g, '')
     .replace(/^(?:Job|Consumer|Queue)(?:lanekeeper)?(\w)/, (_, letter) => letter.toUpperCase())
@@ -54,7 +49,6 @@ function toSamId(path: string): string {
       (_, letter, rest) => `${letter.toUpperCase()}${rest}Table`,
     )
     .replace(/^(Table|Alarm)s(\w+)/, '$2$1')
-    .replace(/^OrdersAlarms(\w+)/, '$1Alarm')
     .replace(/^Relaypostgres/, 'Postgres')
     .replace(/^PostgresSchedule$/, 'PostgresRule')
     .replace(/^Events$/, 'EventsTopic')

@@ -12,16 +12,14 @@ export type Untyped = any;
 export interface Resource {
   readonly Type: string;
   readonly Properties: Untyped;
-  readonly DeletionPolicy?: string;
 }
 
 export interface Template {
   readonly Resources: Readonly<Record<string, Resource>>;
-  readonly Outputs?: Readonly<Record<string, { readonly Value: unknown }>>;
 }
 
 export interface Fact {
-  /** A logical id of the SAM example, such as `GreetQueue`. */
+  /** A short logical id, such as `GreetQueue`. */
   readonly subject: string;
   /** The path of a property, or whom and what a policy covers. */
   readonly name: string;
@@ -44,13 +42,10 @@ const defaults: Readonly<Record<string, unknown>> = {
 };
 
 export function listFacts(template: Template): Fact[] {
-  const { Resources, Outputs = {} }: Template = normalize(resolveReferences(template));
-  const facts = [
-    ...Object.entries(Resources).flatMap(([id, resource]) =>
-      describeResource(id, resource, Resources),
-    ),
-    ...Object.values(Outputs).flatMap(({ Value }) => describeProperties('Outputs', Value)),
-  ];
+  const { Resources }: Template = normalize(resolveReferences(template));
+  const facts = Object.entries(Resources).flatMap(([id, resource]) =>
+    describeResource(id, resource, Resources),
+  );
   const lines = new Map(facts.map((fact) => [formatFact(fact), fact]));
   // A conditional statement adds nothing to the same one without a condition.
   const isImplied = (fact: Fact) =>
@@ -88,7 +83,6 @@ function resolveReferences(value: Untyped): Untyped {
   if (Array.isArray(value)) return value.map(resolveReferences);
   if (value.Ref) return `<${value.Ref}>`;
   if (value['Fn::GetAtt']) return `<${toList(value['Fn::GetAtt']).join('.')}>`;
-  if (value['Fn::Sub']) return value['Fn::Sub'].replace(/\$\{(.+?)\}/g, '<$1>');
   const [separator, parts] = value['Fn::Join'] ?? [];
   return parts ? resolveReferences(parts).join(separator) : mapValues(value, resolveReferences);
 }
@@ -121,7 +115,7 @@ function normalizeText(text: string): unknown {
 }
 
 function describeResource(id: string, resource: Resource, all: Template['Resources']): Fact[] {
-  const { Type, Properties: properties, DeletionPolicy } = resource;
+  const { Type, Properties: properties } = resource;
   if (properties.PolicyDocument) return describeAttachedPolicy(properties);
   switch (Type) {
     case 'AWS::IAM::Role': {
@@ -148,11 +142,7 @@ function describeResource(id: string, resource: Resource, all: Template['Resourc
     case 'AWS::CloudWatch::Alarm':
       return describeAlarm(id, properties);
     default:
-      return describeProperties(id, {
-        Type,
-        ...properties,
-        ...(DeletionPolicy === 'Retain' && { DeletionPolicy }),
-      });
+      return describeProperties(id, { Type, ...properties });
   }
 }
 

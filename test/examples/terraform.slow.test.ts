@@ -104,10 +104,7 @@ async function compare(): Promise<string[]> {
   const planned = listResources(
     JSON.parse(await tofu('show', '-json', 'plan')).planned_values.root_module,
   );
-  // Only CloudFormation has these two.
-  const expected = synthesizeFacts(join(project, 'lanekeeper.config.ts')).filter(
-    ({ subject, name }) => subject !== 'Outputs' && name !== 'DeletionPolicy',
-  );
+  const expected = synthesizeFacts(join(project, 'lanekeeper.config.ts'));
   const facts = listFacts(convertPlan(planned));
   return listEdits(expected, facts, (subject) => locateSubject(planned, subject));
 }

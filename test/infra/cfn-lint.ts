@@ -12,21 +12,18 @@ interface Finding {
 }
 
 /**
- * Returns the errors and warnings of cfn-lint, one line each. The templates are objects or YAML, by any name.
+ * Returns the errors and warnings of cfn-lint, one line each. The templates are JSON, by any name.
  * Starting takes seconds, so pass many at once.
  */
 export async function lintTemplates(
-  templates: Readonly<Record<string, object | string>>,
+  templates: Readonly<Record<string, string>>,
   ignoredRules: readonly string[] = [],
 ): Promise<string[]> {
-  const python = await installCfnLint();
+  const python = await ensureVenv({ name: 'cfn-lint', requirements: 'test/infra/cfn-lint.txt' });
   const folder = mkdtempSync(join(tmpdir(), 'cfn-lint-'));
   try {
     for (const [name, template] of Object.entries(templates))
-      writeFileSync(
-        join(folder, name),
-        typeof template === 'string' ? template : JSON.stringify(template),
-      );
+      writeFileSync(join(folder, name), template);
     const options = ['--format=json', ...ignoredRules.map((rule) => `--ignore-checks=${rule}`)];
     const { stdout, stderr } = spawnSync(
       python,
@@ -47,9 +44,4 @@ export async function lintTemplates(
   } finally {
     rmSync(folder, { recursive: true });
   }
-}
-
-/** Returns the path of a Python that has cfn-lint and SAM's transform. */
-export function installCfnLint(): Promise<string> {
-  return ensureVenv({ name: 'cfn-lint', requirements: 'test/infra/cfn-lint.txt' });
 }

@@ -138,19 +138,6 @@ export class Account {
     await this.#createStack({ StackName: stack.stackName, TemplateURL });
   }
 
-  /** Creates a stack from a template in which each function's `Code.S3Key` is a path in `folder`. */
-  async deployTemplate(StackName: string, template: object, folder: string): Promise<void> {
-    const copy = Object(structuredClone(template));
-    for (const resource of Object.values(copy.Resources)) {
-      const { Code } = Object(resource).Properties;
-      if (Code === undefined) continue;
-      await upload(Code.S3Key, zipFolder(join(folder, Code.S3Key)));
-      Code.S3Bucket = assetBucket;
-    }
-    const TemplateURL = await upload(`${StackName}.json`, removeMetricMath(JSON.stringify(copy)));
-    await this.#createStack({ StackName, TemplateURL });
-  }
-
   /** Reads a deployed function and its role into `functions`. */
   async addFunction(id: string, functionName: string): Promise<void> {
     this.functions.set(id, await readFunction(functionName));
