@@ -73,7 +73,7 @@ describe('the alarms of a Lanekeeper', () => {
     const actions = ['arn:aws:sns:eu-west-1:123456789012:on-call'];
 
     expect(listAlarms(customStack().template)).toMatchObject(
-      Array(14).fill({ AlarmActions: actions, OKActions: actions }),
+      Array(13).fill({ AlarmActions: actions, OKActions: actions }),
     );
   });
 
@@ -190,7 +190,7 @@ describe('monitoring', () => {
       alarms: [],
       deployment: { canary: undefined },
     });
-    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(14);
+    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(13);
   });
 
   it.each([

@@ -2,7 +2,9 @@ import type { MessageAnswer, OrNothing } from '../../../lib/batch/answers.ts';
 import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
 import {
   addDuration,
+  type Duration,
   elapsed,
+  hours,
   type Instant,
   milliseconds,
   minutes,
@@ -28,7 +30,7 @@ export type QueueName = 'blocking.fifo' | 'dead-lettering.fifo';
 export interface Body {
   /** The position of the message in its group. */
   readonly number: number;
-  /** How the message fails for as long as the bug is not fixed. */
+  /** How the message fails for as long as the bug is not fixed. In the queue that blocks, it does so for 2 hours at most. */
   readonly poison?: 'throws' | 'refused-write' | 'crashes';
   /** How many attempts fail before one can succeed. */
   readonly failures: number;
@@ -104,13 +106,18 @@ async function handleMessage(
     time: clock.now(),
     previous,
   });
-  if (bug?.['status'] === 'fixed') return done({ writes: [logWrite] });
+  if (bug?.['status'] === 'fixed' || hasBlockedLong(queue, elapsed(sentAt, clock.now())))
+    return done({ writes: [logWrite] });
   if (attempt <= body.failures) throw new Error('the first attempts fail');
   if (body.poison === 'throws') throw permanent('bug', 'this message fails until the bug is fixed');
   if (body.poison === 'crashes') return crashWorker(backend);
   if (body.poison === 'refused-write') return done({ writes: [logWrite, bugIsFixedCheck] });
   return done({ writes: [logWrite] });
 }
+
+/** A blocked group keeps its queue busy, so a run would never get to the operator's fix at its end. */
+const hasBlockedLong = (queue: QueueName, age: Duration): boolean =>
+  queue === 'blocking.fifo' && age > hours(2);
 
 function buildLogWrite(queue: QueueName, group: string, entry: LogEntry) {
   const key = logKey(queue, group);
