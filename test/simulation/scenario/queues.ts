@@ -20,6 +20,7 @@ import {
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { Row } from '../../../lib/ports/store.ts';
 import type { PoisonPolicy } from '../../../lib/queue/options.ts';
 import type { MessageCode } from '../../../lib/queue/queue-context.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
@@ -106,8 +107,7 @@ async function handleMessage(
     time: clock.now(),
     previous,
   });
-  if (bug?.['status'] === 'fixed' || hasBlockedLong(queue, elapsed(sentAt, clock.now())))
-    return done({ writes: [logWrite] });
+  if (isFixed(bug, queue, elapsed(sentAt, clock.now()))) return done({ writes: [logWrite] });
   if (attempt <= body.failures) throw new Error('the first attempts fail');
   if (body.poison === 'throws') throw permanent('bug', 'this message fails until the bug is fixed');
   if (body.poison === 'crashes') return crashWorker(backend);
@@ -115,9 +115,11 @@ async function handleMessage(
   return done({ writes: [logWrite] });
 }
 
-/** A blocked group keeps its queue busy, so a run would never get to the operator's fix at its end. */
-const hasBlockedLong = (queue: QueueName, age: Duration): boolean =>
-  queue === 'blocking.fifo' && age > hours(2);
+function isFixed(bug: Row | undefined, queue: QueueName, messageAge: Duration): boolean {
+  // A blocked group keeps its queue busy, so a run would never get to the operator's fix at its end.
+  if (queue === 'blocking.fifo' && messageAge > hours(2)) return true;
+  return bug?.['status'] === 'fixed';
+}
 
 function buildLogWrite(queue: QueueName, group: string, entry: LogEntry) {
   const key = logKey(queue, group);
