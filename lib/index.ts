@@ -14,6 +14,8 @@ export type {
   DoneWithWritesAnswer,
   RetryLaterAnswer,
 } from './batch/answers.ts';
+export type { Backoff } from './batch/backoff.ts';
+export { fifoHandler } from './batch/fifo-handler.ts';
 export type { SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
 export { type Config, defineConfig } from './config/config.ts';
@@ -54,8 +56,7 @@ export type { WaitReason } from './jobs/job-row.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
 export type { ReceivedNotification, StepContext } from './jobs/steps/api.ts';
 export type { Backend, Observer } from './ports/backend.ts';
-export { defineQueue } from './queue/define-queue.ts';
-export { fifoHandler, type QueueSettings } from './queue/fifo-handler.ts';
+export { defineQueue, type QueueSettings } from './queue/define-queue.ts';
 export type { RetrySettings } from './queue/options.ts';
 export type { QueueContext } from './queue/queue-context.ts';
 export type { KafkaBatchResponse, StreamMessage } from './streams/records.ts';

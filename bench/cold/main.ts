@@ -1,6 +1,8 @@
-// `npm run bench -- cold [rounds]`: measures the size of functions and the duration of a cold start.
+// `npm run bench -- cold [rounds] [fifo]`: measures the size of functions and the duration of a cold start.
+// With `fifo`, it measures only `fifoHandler`, which takes a few seconds.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { showProgress } from '../measure.ts';
+import { measureFifoHandlers } from './fifo-handler.ts';
 import { measureColdStarts } from './first-invocation.ts';
 import { measureSizes } from './sizes.ts';
 import { measureSourceMap } from './source-map.ts';
@@ -10,8 +12,24 @@ const rounds = Number(process.argv[2] ?? 15);
 // Inside node_modules, a bundle without the AWS SDK can still import it, as it can in Lambda's runtime.
 const folder = mkdtempSync('node_modules/.cold-');
 try {
+  await printFifoHandlers();
+  if (process.argv[3] !== 'fifo') await printJobs();
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+async function printFifoHandlers(): Promise<void> {
+  const table = await showProgress('measuring fifoHandler', () =>
+    measureFifoHandlers(folder, rounds),
+  );
+  console.log(`A queue handler's first invocation, medians of ${rounds} interleaved runs`);
+  console.log('fifoHandler should need at most 1.15 times the CPU time of Powertools');
+  console.table(table);
+}
+
+async function printJobs(): Promise<void> {
   const sizes = await showProgress('bundling', () => measureSizes(folder));
-  console.log('Functions, minified, in kB (1,000 bytes)');
+  console.log('\nFunctions, minified, in kB (1,000 bytes)');
   console.table(sizes);
 
   const coldStarts = await showProgress('measuring cold starts', () =>
@@ -33,6 +51,4 @@ try {
   );
   console.log('\nThe small worker with and without its source map');
   console.table(variants);
-} finally {
-  rmSync(folder, { recursive: true });
 }

@@ -13,9 +13,9 @@ import { onAws } from './on-aws.ts';
  * The entries that `Lanekeeper` and `lanekeeper build` generate call it. So do yours, for example to add middy.
  *
  * @param backend - by default `onAws()`
- * @throws Failure `definition-invalid`, `setting-missing` if the backend lacks a resource that the definition needs,
- * or `settings-conflict` if its settings don't fit those of the function and its queue. In a function that was deployed
- * for another definition, each invocation fails with `entry-wrong`
+ * @throws Failure `definition-invalid`, `setting-missing` or `table-unknown` if the backend lacks a resource that the
+ * definition needs, or `settings-conflict` if its settings don't fit those of the function and its queue. In a
+ * function that was deployed for another definition, each invocation fails with `entry-wrong`
  * @example
  * export const handler = createHandler(exportJob);
  */

@@ -144,7 +144,10 @@ class AwsBackend implements Backend {
   }
 
   #getSqs(): Promise<Sqs> {
-    this.#sqs ??= loadSqs(createClientConfig(this.#settings));
+    this.#sqs ??= loadSqs(({ SQSClient }) => {
+      const config = createClientConfig(this.#settings);
+      return withPool(new SQSClient(config), config);
+    });
     return this.#sqs;
   }
 }

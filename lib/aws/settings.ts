@@ -76,7 +76,7 @@ export interface ConstructResources {
   /** The path of the construct within its stack. */
   readonly construct: string;
   readonly tables: NameMap;
-  /** Empty for a `QueueFunction` without message state. */
+  /** Empty for a `QueueFunction`. */
   readonly bucket: string;
   readonly targets: NameMap;
   readonly mappings: NameMap;

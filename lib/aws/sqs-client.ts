@@ -3,7 +3,6 @@
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
 import type { Visibility } from '../ports/visibility.ts';
-import { type ClientConfig, withPool } from './clients.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;
@@ -12,9 +11,11 @@ export interface Sqs {
   resolveUrl(urlOrArn: string): Promise<string>;
 }
 
-export async function loadSqs(config: ClientConfig): Promise<Sqs> {
+export async function loadSqs(
+  createClient: (sdk: typeof SqsSdk) => SqsSdk.SQSClient,
+): Promise<Sqs> {
   const sdk = await import('@aws-sdk/client-sqs');
-  const client = withPool(new sdk.SQSClient(config), config);
+  const client = createClient(sdk);
   const urls = new Map<string, Promise<string>>();
   return {
     sdk,
@@ -44,7 +45,7 @@ export async function readQueueUrl(
   return (await sqs.send(command)).QueueUrl ?? '';
 }
 
-/** Creates the {@link Visibility} for SQS. It reports errors per message and never throws. */
+/** Creates the {@link Visibility} for SQS. It throws the SDK's error if a whole request fails. */
 export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
   return {
     async changeVisibility(queueArn, changes) {
@@ -53,19 +54,15 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
         ReceiptHandle: receiptHandle,
         VisibilityTimeout: Math.ceil(timeout / 1_000),
       }));
-      try {
-        const { sdk, client, resolveUrl } = await getSqs();
-        const QueueUrl = await resolveUrl(queueArn);
-        const command = new sdk.ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries });
-        const { Successful = [], Failed = [] } = await client.send(command);
-        return Entries.map(({ Id }) => {
-          if (Successful.some((entry) => entry.Id === Id)) return 'hidden';
-          // SQS reports a receipt handle that is no longer valid as the sender's fault.
-          return Failed.some((entry) => entry.Id === Id && entry.SenderFault) ? 'lost' : 'outage';
-        });
-      } catch {
-        return changes.map(() => 'outage');
-      }
+      const { sdk, client, resolveUrl } = await getSqs();
+      const QueueUrl = await resolveUrl(queueArn);
+      const command = new sdk.ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries });
+      const { Successful = [], Failed = [] } = await client.send(command);
+      return Entries.map(({ Id }) => {
+        if (Successful.some((entry) => entry.Id === Id)) return 'hidden';
+        // SQS reports a receipt handle that is no longer valid as the sender's fault.
+        return Failed.some((entry) => entry.Id === Id && entry.SenderFault) ? 'lost' : 'outage';
+      });
     },
   };
 }

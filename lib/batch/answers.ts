@@ -123,8 +123,7 @@ function createAnswer<A extends Answer<string>>(fields: object): A {
 export const plainDone: Answer<'done'> = createAnswer({ kind: 'done' });
 
 /**
- * Turns the answer of a handler without a backend into an outcome. It has no delay, because setting one needs a
- * backend.
+ * Turns the answer of a `fifoHandler` or a `streamHandler` into an outcome.
  *
  * @throws Failure `no-answer` if the answer is not of an allowed kind
  */
@@ -132,9 +131,9 @@ export function decidePlainOutcome(
   allowedKinds: readonly ('done' | 'retry-later')[],
   answer: unknown = plainDone,
 ): Outcome {
-  if (!isAnswer<CheckedAnswer>(answer, allowedKinds))
-    throw invalidAnswerFailure('a handler without a backend must return nothing', answer);
-  return answer.kind === 'done' ? { kind: 'done' } : { kind: 'deferred' };
+  if (!isAnswer<Answer<'done'> | RetryLaterAnswer>(answer, allowedKinds))
+    throw invalidAnswerFailure('handle must return nothing', answer);
+  return answer.kind === 'done' ? { kind: 'done' } : { kind: 'deferred', delay: answer.after };
 }
 
 /** Checks what the user's code returned. @throws Failure `no-answer` if it is not an answer */

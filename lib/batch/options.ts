@@ -21,7 +21,7 @@ export interface BatchSettings {
   /**
    * Receives the telemetry events.
    *
-   * @default the backend's observer. Without a backend, each failure is logged as a line of JSON
+   * @default each failure is logged as a line of JSON. A definition uses the observer of its backend
    */
   readonly observe?: Observer;
 }
@@ -34,7 +34,7 @@ export const batchSettingNames: SettingNames<BatchSettings> = {
 
 /** The parts of a backend that every batch needs. */
 export interface BatchEnvironment {
-  /** A handler without a backend has none, and finds its clock in each invocation. */
+  /** A `fifoHandler` or a `streamHandler` has none, and finds its clock in each invocation. */
   readonly clock?: Clock;
   readonly observe: Observer;
   readonly functionLimits?: FunctionLimits | undefined;

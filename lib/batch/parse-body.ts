@@ -5,6 +5,7 @@ import { redactMessage } from '../core/failure-text.ts';
 import { tryParseJson } from '../core/json.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
 import type { SettingNames } from '../core/setting-names.ts';
+import type { Message } from './sqs-messages.ts';
 
 /**
  * How the text of a message becomes its body: with either `schema` or `parse`. An invalid body fails its message
@@ -33,6 +34,14 @@ export const bodyParserNames: SettingNames<BodyParser<unknown>> = {
   unwrap: true,
   parse: true,
 };
+
+/** Creates the function that parses the body of an SQS message. It returns `undefined` for a message to ignore. */
+export function createParser<Body>(parser: BodyParser<Body>, classify?: ClassifyError) {
+  return async (message: Message<string>) =>
+    isS3TestEvent(message.body)
+      ? undefined
+      : { ...message, body: await parseBody(parser, message.body, classify) };
+}
 
 /**
  * Parses the text of a message. Errors never quote the text, because it may hold personal data.
@@ -86,7 +95,7 @@ export function unwrapBody(value: unknown, wrapper: 'sns' | 'event-bridge' | und
 }
 
 /** S3 sends this message, directly or through SNS, whenever the notifications of a bucket are set. It is about no object. */
-export function isS3TestEvent(text: string): boolean {
+function isS3TestEvent(text: string): boolean {
   if (!text.includes('s3:TestEvent')) return false;
   const { Service, Event, Message } = Object(tryParseJson(text));
   if (typeof Message === 'string') return isS3TestEvent(Message);

@@ -312,7 +312,7 @@ async function waitUntilDeadline<M>(run: BatchRun<M>, work: Promise<void>): Prom
       cancelTimer = clock.alarm(timeOutAt, () => {
         worker?.holdSlot(work);
         for (const context of run.running.values()) context.timeOut();
-        // Only a handler with a backend has requests left to send: it counts the failures and delays the groups.
+        // Only a handler that delays its groups has requests left to send.
         if (run.batch.onGroupStopped) cancelTimer = clock.alarm(respondAt, respond);
         else respond();
       });

@@ -1,9 +1,9 @@
-import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
+import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { type Failure, permanent } from '../core/failure.ts';
 import { type Handler, traceInvocation } from '../invocation/handler.ts';
 import type { MessageContext } from '../invocation/handler-context.ts';
+import { findClock } from '../invocation/system-clock.ts';
 import { findWorkerLink } from '../invocation/worker-link.ts';
-import type { Backend } from '../ports/backend.ts';
 import type { Visibility } from '../ports/visibility.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
@@ -14,12 +14,6 @@ import { createGroupDelayer, createWorkerDelayer } from './visibility.ts';
 /** A Lambda handler for an SQS queue. Its event source mapping needs `ReportBatchItemFailures`. */
 export type SqsHandler = Handler<SQSEvent, SQSBatchResponse>;
 
-/**
- * Creates a handler for a backend. Written as `(backend) => fifoHandler(…, backend)`, the same code runs on AWS and
- * locally.
- */
-export type HandlerFactory = (backend: Backend) => SqsHandler;
-
 /** Processes one message. If it throws, only this message fails. */
 export interface ProcessMessage {
   (message: Message<string>, context: MessageContext): Promise<Outcome>;
@@ -27,10 +21,12 @@ export interface ProcessMessage {
   readonly hasStarted?: (message: Message<string>) => boolean;
 }
 
-/** The parts of a backend that an SQS handler uses. */
+/** What an SQS handler needs from outside. Without a way to change their visibility, messages get no delays. */
 interface SqsEnvironment extends BatchEnvironment {
-  /** Without it, messages are redelivered after the queue's own visibility timeout. */
+  /** That of a backend. */
   readonly visibility?: Visibility;
+  /** That of a `backoff`. */
+  readonly findVisibility?: ((lambdaContext: Context) => Visibility) | undefined;
 }
 
 /**
@@ -46,12 +42,13 @@ export function createSqsHandler(
   createProcessor: (batch: readonly Message<string>[]) => ProcessMessage,
 ): SqsHandler {
   const policy = resolveBatchPolicy(settings, environment);
-  const { visibility } = environment;
   return traceInvocation(policy.observe, async (event, lambdaContext) => {
     const messages = parseSqsEvent(event);
     const processMessage = createProcessor(messages);
     const worker = findWorkerLink(lambdaContext);
     const maxReceiveCount = findMaxReceiveCount(worker, environment.functionLimits);
+    const visibility = environment.visibility ?? environment.findVisibility?.(lambdaContext);
+    const reporter = { observe: policy.observe, clock: policy.clock ?? findClock(lambdaContext) };
     const unacknowledged = await runBatch(policy, lambdaContext, {
       messages,
       orderKey,
@@ -66,7 +63,9 @@ export function createSqsHandler(
       maxReceiveCount,
       onGroupStopped:
         visibility &&
-        (worker ? createWorkerDelayer(worker) : createGroupDelayer(visibility, maxReceiveCount)),
+        (worker
+          ? createWorkerDelayer(worker)
+          : createGroupDelayer(visibility, maxReceiveCount, reporter)),
     });
     return createBatchResponse(messages, unacknowledged);
   });

@@ -19,7 +19,7 @@ export interface Message<Body> {
   readonly sequenceNumber: string | undefined;
   /**
    * The number of this attempt: one more than the failures recorded in the DynamoDB table `messages`.
-   * Without that table it is SQS's receive count, which also rises with outages and throttling.
+   * In a `fifoHandler` it is SQS's receive count, which also rises with outages and throttling.
    */
   readonly attempt: number;
 }

@@ -1,7 +1,10 @@
+import type { Context } from 'aws-lambda';
+import { type Failure, transient } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import { durations } from '../core/resources.ts';
 import { add, type Duration, min, zero } from '../core/time.ts';
 import type { WorkerLink } from '../invocation/worker-link.ts';
+import type { Backend } from '../ports/backend.ts';
 import type { Visibility, VisibilityChange } from '../ports/visibility.ts';
 import { spaceOutFollowers } from './receives.ts';
 import type { StoppedGroup } from './run-batch.ts';
@@ -21,15 +24,17 @@ const maxParallelRequests = 10;
  *
  * The groups share their requests: changes collect while one request is under way, and more run beside it only if there
  * are enough changes to fill them. If a request fails or there is no time for it, nothing is lost, because the queue's
- * own visibility timeout applies.
+ * own visibility timeout applies. Only the first failure is reported, since the others usually have the same cause.
  */
 export function createGroupDelayer(
   visibility: Visibility,
   maxReceiveCount: number,
+  { observe, clock }: Pick<Backend, 'observe' | 'clock'>,
 ): (group: StoppedGroup<Message<string>>, scope: InvocationScope) => Promise<void> {
   const plan = createPlanner(maxReceiveCount);
   const pending: VisibilityChange[] = [];
   let senders = 0;
+  let hasReported = false;
   return async (group, scope) => {
     pending.push(...plan(group));
     if (senders === maxParallelRequests || pending.length <= senders * maxChangesPerRequest) return;
@@ -38,15 +43,46 @@ export function createGroupDelayer(
     await Promise.resolve();
     while (pending.length > 0 && scope.isOpen()) {
       const changes = pending.splice(0, maxChangesPerRequest);
-      try {
-        // All records of an event come from the same queue.
-        await visibility.changeVisibility(group.head.record.eventSourceARN, changes);
-      } catch {
-        // The next request may still succeed.
-      }
+      // All records of an event come from the same queue.
+      const queue = group.head.record.eventSourceARN;
+      const failure = await tryToChange(visibility, queue, changes);
+      if (failure === undefined || hasReported) continue;
+      hasReported = true;
+      const request = 'change-visibility';
+      observe({ kind: 'queue-request-failed', at: clock.now(), queue, request, failure });
     }
     senders -= 1;
   };
+}
+
+/** Returns the reason if one of the changes has failed. */
+async function tryToChange(
+  visibility: Visibility,
+  queue: string,
+  changes: readonly VisibilityChange[],
+): Promise<Failure | undefined> {
+  try {
+    const results = await visibility.changeVisibility(queue, changes);
+    if (results.includes('outage')) return delayFailure('SQS is unavailable');
+    return results.includes('lost') ? delayFailure('SQS refused a receipt handle') : undefined;
+  } catch (error) {
+    const { name, code } = Object(error);
+    const advice =
+      'Check that the function may call sqs:ChangeMessageVisibility and sqs:GetQueueUrl';
+    // The errors of Node's sockets are all named `Error`.
+    return delayFailure(
+      `the request failed with ${name === 'Error' ? (code ?? name) : name}. ${advice}`,
+      error,
+    );
+  }
+}
+
+function delayFailure(reason: string, cause?: unknown): Failure {
+  return transient(
+    'delay-not-set',
+    `a message returns after its queue's visibility timeout instead of its delay, because ${reason}`,
+    { cause },
+  );
 }
 
 /** The groups for which an invocation had no time wait behind each other, so they are spaced out like followers. */
@@ -94,4 +130,15 @@ export function planVisibility(
 
 function buildChange({ record }: Message<string>, delay: Duration): VisibilityChange {
   return { receiptHandle: record.receiptHandle, timeout: min(delay, longestDelay) };
+}
+
+const visibilityField = Symbol.for('lanekeeper.visibility');
+
+/** Adds the local environment's SQS to a Lambda context, where the `backoff` of a `fifoHandler` finds it. */
+export function withVisibility(lambdaContext: Context, visibility: Visibility): Context {
+  return Object.assign({ [visibilityField]: visibility }, lambdaContext);
+}
+
+export function findVisibility(lambdaContext: Context): Visibility | undefined {
+  return Object(lambdaContext)[visibilityField];
 }

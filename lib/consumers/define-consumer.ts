@@ -1,3 +1,4 @@
+import type { MessageCode } from '../batch/message-handler.ts';
 import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
 import { checkHandleFunction } from '../batch/shared-call.ts';
 import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
@@ -23,7 +24,7 @@ import {
   retryNames,
 } from '../queue/options.ts';
 import { createMessageProcessor } from '../queue/process-message.ts';
-import type { MessageCode, QueueContext, UsesSetting } from '../queue/queue-context.ts';
+import type { QueueContext, UsesSetting } from '../queue/queue-context.ts';
 import type { Usable } from '../tables/uses.ts';
 import { createEventSource, type EventFrom, type EventSelection } from './event-source.ts';
 import {

@@ -1,8 +1,9 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
-import { targets } from '../core/resources.ts';
+import { busConsumerName, targets } from '../core/resources.ts';
+import { createHandler } from '../definitions/create-handler.ts';
 import type { Backend } from '../ports/backend.ts';
-import { fifoHandler } from '../queue/fifo-handler.ts';
+import { defineQueue } from '../queue/define-queue.ts';
 import { outageError } from '../store/commit.ts';
 
 /**
@@ -11,17 +12,16 @@ import { outageError } from '../store/commit.ts';
  * An outage of the bus counts as no failure. An event that the bus rejects goes to the dead-letter queue.
  */
 export function eventBusHandler(backend: Backend): SqsHandler {
-  return fifoHandler(
-    {
-      parse: (body) => body,
-      async handle({ id, groupId, body }) {
-        const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
-        if (result?.kind === 'sent') return undefined;
-        if (result?.kind === 'refused')
-          throw permanent('event-refused', `the event bus rejected the event: ${result.reason}`);
-        throw outageError(`the event bus is unavailable: ${result?.reason}`);
-      },
+  const forwarder = defineQueue({
+    name: busConsumerName,
+    parse: (body) => body,
+    async handle({ id, groupId, body }) {
+      const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
+      if (result?.kind === 'sent') return undefined;
+      if (result?.kind === 'refused')
+        throw permanent('event-refused', `the event bus rejected the event: ${result.reason}`);
+      throw outageError(`the event bus is unavailable: ${result?.reason}`);
     },
-    backend,
-  );
+  });
+  return createHandler(forwarder, backend);
 }

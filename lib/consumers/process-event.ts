@@ -1,14 +1,14 @@
 import { type CheckedAnswer, plainDone } from '../batch/answers.ts';
+import type { BatchHandler } from '../batch/handle-batch.ts';
+import type { MessageCode, MessageHandler, NotProcessed } from '../batch/message-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
 import type { Envelope } from '../core/cloud-event.ts';
 import { isFailure } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { BatchHandler } from '../queue/handle-batch.ts';
 import type { DeliveryPolicy } from '../queue/options.ts';
-import type { MessageHandler, NotProcessed } from '../queue/process-message.ts';
-import { bindCode, type MessageCode } from '../queue/queue-context.ts';
+import { bindCode, type QueueContext } from '../queue/queue-context.ts';
 import type { Permissions } from '../tables/uses.ts';
 import { applyDelta } from './delta-projection.ts';
 import { type EventSource, parseEventBody } from './event-source.ts';
@@ -26,7 +26,7 @@ export interface ConsumerPolicy {
 /** Passes events to the user's code. The steps in lib/queue check and write the inbox. */
 export function createCustomHandler(
   consumer: ConsumerPolicy,
-  code: MessageCode<never>,
+  code: MessageCode<never, QueueContext>,
   permissions: Permissions,
 ): MessageHandler | BatchHandler {
   return {

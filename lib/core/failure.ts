@@ -92,8 +92,8 @@ export function transient<Facts extends object>(
  * group and is tried again, but not before `retryAfter`. No failure is counted until `retry.maxUnavailable` is over,
  * 24 hours by default. From then on, the error counts like a {@link transient} one.
  *
- * A handler without a backend blocks the group too, but only for as long as the queue's redrive policy or the stream's
- * event source mapping keeps retrying.
+ * A `fifoHandler` or a `streamHandler` blocks the group too, but only for as long as the queue's redrive policy or the
+ * stream's event source mapping keeps retrying.
  */
 export function unavailable<Facts extends object>(
   code: string,

@@ -73,7 +73,7 @@ export function checkNoMoreArguments(call: string, rest: readonly unknown[]): vo
 }
 
 /** Compares the constructor's name, because another realm, such as Jest's, has its own `Object`. */
-function isClassInstance(value: object): boolean {
+export function isClassInstance(value: object): boolean {
   const { name = 'Object' } = Object.getPrototypeOf(value)?.constructor ?? {};
   return name !== 'Object' && name !== 'Array';
 }

@@ -34,7 +34,7 @@ export interface TelemetryEvents {
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
   'batch-split': MessageFields & { size: number; failure: Failure };
 
-  /** A worker's request to SQS failed. It is sent again, unless SQS has refused a receipt handle. */
+  /** A request to SQS failed. A worker sends it again, unless SQS has refused a receipt handle. On Lambda, a delay was not set. */
   'queue-request-failed': {
     queue: string;
     request: 'receive' | 'delete' | 'change-visibility';

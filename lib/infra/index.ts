@@ -7,5 +7,5 @@ export { type MetricName, metricNames } from '../core/telemetry-event.ts';
 export type { ILanekeeper } from './access/callers.ts';
 export type { FunctionOptions } from './lambda/function-options.ts';
 export { Lanekeeper } from './lanekeeper.ts';
-export type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
-export { QueueFunction, type QueueFunctionProps } from './queue-function.ts';
+export type { LanekeeperAttributes, LanekeeperProps, QueueFunctionProps } from './props.ts';
+export { QueueFunction } from './queue-function.ts';

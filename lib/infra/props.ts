@@ -82,17 +82,15 @@ export interface LanekeeperAttributes {
   readonly queues: Readonly<Record<string, sqs.IQueue>>;
 }
 
-/** The props of a `QueueFunction`, except `messageState`, which can be a construct. */
-export interface QueueFunctionSettings
+/** Props of the `QueueFunction` construct. */
+export interface QueueFunctionProps
   extends FunctionOptions,
     FunctionSize,
-    QueueOptions,
+    Omit<QueueOptions, 'margin'>,
     SharedProps,
     MonitoringProps {
   /** The file that exports `handler`. */
   readonly entry: string;
-  /** Tables that the handler may read and write, by the `name` in `defineTable`. @default none */
-  readonly tables?: Readonly<Record<string, HandlerTable>>;
   /**
    * `false` stands for standard queues, which keep no order. S3 and standard SNS topics can send only to those.
    * Changing it replaces the queue, which deletes its messages.
@@ -172,7 +170,7 @@ export interface QueueOptions extends ExistingQueueProps {
   readonly margin?: Duration;
   /**
    * SQS dead-letters a message after this many receives. The queue of a job doesn't take it.
-   * @default 1,000, since the handler counts failures itself. 10 for a `QueueFunction` without `messageState`
+   * @default 1,000, since the handler counts failures itself. 10 for a `QueueFunction`
    */
   readonly maxReceiveCount?: number;
   /**

@@ -19,7 +19,6 @@ import {
   overrideBackend,
 } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
-import type { TableReference } from '../ports/table.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';
 import { timerHandler } from '../timer/timer-handler.ts';
@@ -193,7 +192,7 @@ function createClock({ clock, now }: SharedParts['settings']): Clock {
 function createServices(shared: SharedParts, queues: readonly QueueDefinition[]): Services {
   const { settings, hooks, clock, random, faults } = shared;
   const stream = new ChangeStream(tables.jobs, clock, 2 * (hooks.parallelizationFactor ?? 1));
-  const store = createMemoryStore(stream, listUserTables(settings));
+  const store = createMemoryStore(stream, listTables(listDefinitions(settings)));
   const bucket = new MemoryBucket('results', clock);
   const subscribers = queues.filter(({ role }) => role === 'consumer').map(({ queue }) => queue);
   const topic = new MemoryTopic(clock, subscribers);
@@ -225,11 +224,6 @@ function createServices(shared: SharedParts, queues: readonly QueueDefinition[])
     wakeUpQueue,
     backend,
   };
-}
-
-/** Returns the tables of the definitions and those of the `handlers`. */
-export function listUserTables(settings: SharedParts['settings']): readonly TableReference[] {
-  return [...(settings.tables ?? []), ...listTables(listDefinitions(settings))];
 }
 
 /** Returns the queue or topic for each name that a handler can send to, including the ARNs of all queues. */

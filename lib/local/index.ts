@@ -4,7 +4,6 @@
  * @module lanekeeper/local
  */
 
-export type { HandlerFactory } from '../batch/sqs-handler.ts';
 export { crashWorker } from './compute/sandbox.ts';
 export type { Faults, FaultTarget } from './faults/faults.ts';
 export type { LocalQueue } from './local-queue.ts';

@@ -1,7 +1,12 @@
 import type { SQSEvent } from 'aws-lambda';
-import type { HandlerFactory, SqsHandler } from '../batch/sqs-handler.ts';
+import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { permanent } from '../core/failure.ts';
-import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
+import {
+  type FunctionLimits,
+  fifoHandlerReceiveCount,
+  sqsMaximum,
+  visibilityTimeoutFactor,
+} from '../core/queue-limits.ts';
 import { canaryJobName, durations, postgresRelayLimits, targets } from '../core/resources.ts';
 import { type Duration, max, minutes, multiply } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
@@ -32,6 +37,8 @@ export interface QueueDefinition {
   readonly invocationTimeout?: Duration;
   readonly createHandler: CreateHandler<SQSEvent>;
 }
+
+type HandlerFactory = (backend: Backend) => SqsHandler;
 
 export const defaultTimeout: Duration = minutes(1);
 
@@ -67,10 +74,8 @@ export function defineQueues(shared: SharedParts): readonly QueueDefinition[] {
     const queue = defineHandlerQueue(shared, { ...own, role, runOn }, factory);
     definitions.push({ ...queue, invocationTimeout: own.timeout });
   }
-  for (const [name, factory] of Object.entries(handlers)) {
-    const runOn = settings.runOn ?? 'lambda';
-    definitions.push(defineHandlerQueue(shared, { name, timeout, role: 'user', runOn }, factory));
-  }
+  for (const [name, handler] of Object.entries(handlers))
+    definitions.push(definePlainQueue(shared, name, handler));
   if (settings.canary) {
     const name = commandQueueName(canaryJobName);
     const canary = { name, timeout, role: 'canary', runOn: 'lambda' } as const;
@@ -123,19 +128,21 @@ function defineHandlerQueue(
   return {
     ...own,
     ...createQueuePair(shared, name, own.timeout, maxReceiveCount),
-    createHandler: (backend) => callFactory(name, factory, { ...backend, functionLimits }),
+    createHandler: (backend) => factory({ ...backend, functionLimits }),
   };
 }
 
-function callFactory(name: string, factory: HandlerFactory, backend: Backend): SqsHandler {
-  const handler = typeof factory === 'function' ? factory(backend) : undefined;
-  if (typeof handler === 'function') return handler;
-  // A handler that was passed instead of its factory takes the backend for an event, and rejects.
-  Promise.resolve(handler).catch(() => {});
-  throw permanent(
-    'setting-invalid',
-    `queue "${name}" needs a function that returns its handler, and is not async. Pass (backend) => fifoHandler(settings, backend), or () => handler`,
-  );
+/** Creates the queue of one of the `handlers`, as a `QueueFunction` does. */
+function definePlainQueue(shared: SharedParts, name: string, handler: SqsHandler): QueueDefinition {
+  const { runOn = 'lambda', timeout = defaultTimeout } = shared.settings;
+  const { maxReceiveCount = fifoHandlerReceiveCount } = shared.settings;
+  if (typeof handler !== 'function')
+    throw permanent(
+      'setting-invalid',
+      `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. List a definition in queues`,
+    );
+  const pair = createQueuePair(shared, name, timeout, maxReceiveCount);
+  return { ...pair, role: 'user', runOn, timeout, createHandler: () => handler };
 }
 
 function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {

@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { HandlerFactory } from '../batch/sqs-handler.ts';
+import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { type Config, configNames } from '../config/config.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
 import type { Json } from '../core/json.ts';
@@ -16,7 +16,7 @@ import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Row } from '../ports/store.ts';
-import type { PrimaryKey, TableReference } from '../ports/table.ts';
+import type { PrimaryKey } from '../ports/table.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './compute/rules.ts';
@@ -33,13 +33,11 @@ import { VirtualClock } from './time/virtual-clock.ts';
 export interface LocalSettings<Queues extends string, ClockKind> extends Config {
   /**
    * Handlers that have no definition, such as those of `fifoHandler`, by the name of their queue. A name that ends in
-   * `.fifo` creates a FIFO queue. Each worker calls the function once, to get its handler.
+   * `.fifo` creates a FIFO queue.
    *
    * @default none
    */
-  readonly handlers?: Readonly<Record<Queues, HandlerFactory>>;
-  /** The tables of `handlers`. Those that a job, a queue or a consumer uses exist without this. @default none */
-  readonly tables?: readonly TableReference[];
+  readonly handlers?: Readonly<Record<Queues, SqsHandler>>;
   /**
    * With `'container'`, your handlers run as they do under `startWorker`. Definitions whose own `runOn` says so
    * always do. @default 'lambda'
@@ -66,7 +64,7 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
   readonly timeout?: Duration;
   /**
    * How often SQS delivers a message of your `queues` and `handlers` before it moves it to the dead-letter queue, from 1 to 1,000.
-   * Use the number in your queue's redrive policy. @default 1000
+   * Use the number in your queue's redrive policy. @default 1000 for `queues`, and 10 for `handlers`
    */
   readonly maxReceiveCount?: number;
   /** Receives each telemetry event immediately. `local.telemetry` records the events either way. @default none */
@@ -78,7 +76,6 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
 const settingNames: SettingNames<LocalSettings<string, unknown>> = {
   ...configNames,
   handlers: true,
-  tables: true,
   runOn: true,
   workers: true,
   clockSkews: true,

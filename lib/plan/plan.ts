@@ -15,7 +15,7 @@ import { planPostgresRelay, wakeUpTargets } from './postgres.ts';
 import type { JobDescription, Project, TableDescription, WorkerDescription } from './project.ts';
 import {
   allowHandling,
-  allowMessageState,
+  allowMessageRows,
   buildFunctionLimits,
   containerLimits,
 } from './queue-access.ts';
@@ -201,7 +201,7 @@ function findHandlerAccess(worker: WorkerDescription, jobs: Project['jobs']): Ac
     tables: [tables.messages, ...(usedJobs.length > 0 || fillsGaps ? [tables.jobs] : [])],
     targets: listCommandTargets(usedJobs),
     statements: [
-      ...allowMessageState(kind === 'consumer' ? [name] : []),
+      ...allowMessageRows(kind === 'consumer' ? [name] : []),
       ...allowCalls(usedJobs, formatWorker(worker)),
       ...(fillsGaps ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
     ],

@@ -11,14 +11,16 @@ export const pollActions: readonly string[] = [
   'sqs:GetQueueAttributes',
 ];
 
-/** Lets a handler process, delay and dead-letter the messages of its queue. */
-export function allowHandling(id: string): Statement[] {
+/** Lets a handler process and delay the messages of its queue. */
+export function allowReceiving(id: string): Statement[] {
   // To delay a message, the handler needs the queue's URL, and Lambda's event has only the ARN.
   const delayActions = ['sqs:ChangeMessageVisibility', 'sqs:GetQueueUrl'];
-  return [
-    ...allowNamed([...pollActions, ...delayActions], 'queue', [id]),
-    ...allowNamed(['sqs:SendMessage'], 'dead-letters', [id]),
-  ];
+  return allowNamed([...pollActions, ...delayActions], 'queue', [id]);
+}
+
+/** Lets a handler also send to its dead-letter queue. */
+export function allowHandling(id: string): Statement[] {
+  return [...allowReceiving(id), ...allowNamed(['sqs:SendMessage'], 'dead-letters', [id])];
 }
 
 /**
@@ -26,7 +28,7 @@ export function allowHandling(id: string): Statement[] {
  *
  * @param inboxNames - inboxes besides the one that is named after the queue. A consumer's has the consumer's name
  */
-export function allowMessageState(inboxNames: readonly string[] = []): Statement[] {
+export function allowMessageRows(inboxNames: readonly string[] = []): Statement[] {
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
   const ownRows = [`failures#${ownQueueName}#*`, ...inboxes];
   return [allowTable(tables.messages, ['read', 'put', 'update'], ownRows)];

@@ -6,6 +6,7 @@ export interface Visibility {
    * Sets the visibility timeouts of received messages, and returns their results in the same order.
    *
    * `hidden` means success. `lost` means that SQS refused the change, usually because the receipt handle has expired.
+   * It may throw if the whole request fails, for example because a permission is missing.
    */
   changeVisibility(
     queueArn: string,

@@ -215,7 +215,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
 /** The JSON that a target's schema accepts. */
 type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;
 
-/** What a handler may return besides nothing. Without a backend it has no `retryLater`. */
+/** What a handler may return besides nothing. A `fifoHandler` has no `retryLater`. */
 type AnswerIn<Context> = 'retryLater' extends keyof Context ? RetryLaterAnswer : never;
 
 function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, backend: Backend) {

@@ -37,7 +37,7 @@ export async function runCountingCrashes(
   { run, giveUp }: CrashSteps,
 ): Promise<Outcome> {
   const { backend, context, isolation, message, poison } = delivery;
-  if (counts === undefined || !isStartRecorded(delivery)) return run();
+  if (counts === undefined || readReceiveCount(message.record) < firstRecordedReceive) return run();
 
   const { failures, crashes } = counts;
   const attempt = failures + crashes;
@@ -77,9 +77,6 @@ function buildOutageFields(outcome: Outcome | undefined, { unavailableSince }: F
     ? { unavailableSince }
     : {};
 }
-
-const isStartRecorded = ({ hasMessagesTable, message }: Delivery): boolean =>
-  hasMessagesTable && readReceiveCount(message.record) >= firstRecordedReceive;
 
 const saveCrashes = (delivery: Delivery, crashes: number): Promise<void> =>
   updateFailureRow(delivery, { crashes });

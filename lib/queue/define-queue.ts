@@ -1,3 +1,14 @@
+import type { MessageCode } from '../batch/message-handler.ts';
+import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
+import {
+  type BodyParser,
+  bodyParserNames,
+  checkBodyParser,
+  createParser,
+} from '../batch/parse-body.ts';
+import { checkHandleFunction } from '../batch/shared-call.ts';
+import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
+import type { Message } from '../batch/sqs-messages.ts';
 import { settingFailure } from '../core/failure.ts';
 import type { Schema } from '../core/schema.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
@@ -7,18 +18,32 @@ import {
   type Queue,
   resolveDefinition,
 } from '../definitions/definition.ts';
-import type { Usable } from '../tables/uses.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { Permissions, Usable } from '../tables/uses.ts';
 import {
-  checkQueueSettings,
-  createQueueHandler,
-  type QueueSettings,
-  queueSettingNames,
-} from './fifo-handler.ts';
+  checkDeliverySettings,
+  type DeliverySettings,
+  resolveDeliveryPolicy,
+  retryNames,
+} from './options.ts';
+import { createMessageProcessor } from './process-message.ts';
+import { bindCode, type QueueContext, type UsesSetting } from './queue-context.ts';
+
+/** Options of {@link defineQueue}, without those of its queue and its function. */
+export type QueueSettings<Body, Used = never> = BatchSettings &
+  BodyParser<Body> &
+  DeliverySettings<Body> &
+  UsesSetting<Used> &
+  MessageCode<Message<Body>, QueueContext<NoInfer<Used>>>;
 
 /**
  * Defines a queue and the code that processes its messages. List the result in the `queues` of your config.
  *
- * It takes the settings of `fifoHandler` with a backend, and those of the queue and its function.
+ * Unlike a `fifoHandler`, it counts failures in the table `messages`, so lanekeeper decides when to give up: after
+ * `retry.maxAttempts`, or after a day of outage. The `poison` setting says what happens then.
+ *
+ * @privateRemarks
+ * To follow a message through the source, read `batch/sqs-handler.ts`, `batch/run-batch.ts` and `process-message.ts`.
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
@@ -40,14 +65,15 @@ export function defineQueue<Body, In = unknown, const Used extends Usable = neve
       readonly schema?: Schema<In, unknown>;
     },
 ): Queue<In> {
-  const names = { ...queueSettingNames, ...definitionSettingNames, fifo: true };
-  checkSettingNames<object>('defineQueue', settings, names);
+  checkSettingNames<object>('defineQueue', settings, settingNames);
   const definition = resolveDefinition('queue', settings);
   const { name, fifo = true } = settings;
   const owner = `queue "${name}"`;
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo of ${owner} must be true or false, got ${JSON.stringify(fifo)}`);
-  checkQueueSettings(settings);
+  checkHandleFunction(settings);
+  checkBodyParser(settings);
+  checkDeliverySettings(settings);
   return Object.freeze<Queue<In>>({
     kind: 'queue',
     ...definition,
@@ -55,4 +81,32 @@ export function defineQueue<Body, In = unknown, const Used extends Usable = neve
     '~createHandler': (backend) =>
       createQueueHandler(settings, backend, { owner, uses: definition.uses }),
   });
+}
+
+const settingNames = {
+  ...definitionSettingNames,
+  ...batchSettingNames,
+  ...bodyParserNames,
+  fifo: true,
+  handle: true,
+  handleBatch: true,
+  retry: retryNames,
+  poison: true,
+  inbox: true,
+  uses: true,
+} as const;
+
+function createQueueHandler<Body, Used>(
+  settings: QueueSettings<Body, Used>,
+  backend: Backend,
+  permissions: Permissions,
+): SqsHandler {
+  const policy = resolveDeliveryPolicy(settings, backend, permissions);
+  const handler = {
+    parse: createParser(settings, policy.retry.classify),
+    ...bindCode(settings, (message) => message as Message<Body>, policy.backend, permissions),
+  };
+  return createSqsHandler(settings, policy.backend, (batch) =>
+    createMessageProcessor(policy, handler, batch),
+  );
 }

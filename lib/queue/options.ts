@@ -1,6 +1,6 @@
 import type { Message } from '../batch/sqs-messages.ts';
 import type { ClassifyError } from '../core/classify/classify-error.ts';
-import { isFailure, permanent, settingFailure } from '../core/failure.ts';
+import { permanent, settingFailure } from '../core/failure.ts';
 import {
   assertRules,
   type FunctionLimits,
@@ -59,10 +59,8 @@ export interface RetrySettings {
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
    * It counts from the first such error, but not from before the third receive, and starts anew after `retryLater`.
-   * Without the table `messages`, it counts from the first receive.
    *
-   * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` should be higher. If the handler
-   * knows of a lower one, from lanekeeper/infra or `startWorker`, the delays grow so that the receives last.
+   * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
    *
    * @default hours(24)
    */
@@ -117,8 +115,6 @@ export interface DeliveryPolicy {
   readonly retry: RetryPolicy;
   readonly poison: PoisonPolicy;
   readonly inbox: InboxPolicy | undefined;
-  /** Without this table, SQS's receive count stands in for the failure count. */
-  readonly hasMessagesTable: boolean;
 }
 
 /** The resolved {@link RetrySettings}. */
@@ -139,6 +135,7 @@ export function resolveDeliveryPolicy(
   const poison = resolvePoison(settings.poison);
   const inbox = resolveInbox(settings.inbox);
   const observe = chooseObserver(backend, settings.observe);
+  requireTable(tables.messages, permissions.owner, backend);
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
   if (inbox !== undefined) requireTable(tables.messages, 'inbox', backend);
   return {
@@ -147,7 +144,6 @@ export function resolveDeliveryPolicy(
     retry: resolveRetryPolicy(settings.retry, backend.functionLimits),
     poison,
     inbox,
-    hasMessagesTable: hasMessagesTable(backend),
   };
 }
 
@@ -197,7 +193,7 @@ export function resolveRetryPolicy(
       `retry.maxUnavailable must be a duration such as hours(24), got ${maxUnavailable}`,
     );
   if (limits !== undefined) assertRules(retryRules({ maxAttempts, maxDelay }, limits));
-  // Even a few receives can be spread over a day. But no delay can be longer than 12 hours.
+  // Synthesis and `startWorker` demand receives for a day of every definition.
   if (limits !== undefined && maxUnavailable > hours(24))
     assertRules([unavailableRule(maxUnavailable, limits)]);
   return { maxAttempts, baseDelay, maxDelay, maxUnavailable, classify };
@@ -234,14 +230,4 @@ export function checkConsumerName(name: unknown, setting: string): void {
   throw settingFailure(
     `${setting} must have 1 to 128 letters, digits, dots, dashes or underscores, got ${JSON.stringify(name)}`,
   );
-}
-
-/** If no table is configured at all, the backend throws as soon as its store is used. */
-function hasMessagesTable(backend: Backend): boolean {
-  try {
-    return backend.store.knows(tables.messages);
-  } catch (error) {
-    if (isFailure(error) && error.code === 'setting-missing') return false;
-    throw error;
-  }
 }

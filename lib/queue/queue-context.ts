@@ -1,14 +1,13 @@
 import {
-  type BatchPromise,
   type DoneWithWritesAnswer,
   done,
-  type HandlerPromise,
-  type MessageAnswer,
   type RetryLaterAnswer,
   type RetryLaterSettings,
   requireAnswer,
   retryLater,
 } from '../batch/answers.ts';
+import type { BatchHandler } from '../batch/handle-batch.ts';
+import type { MessageCode, MessageHandler } from '../batch/message-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { copyArgument } from '../core/copy-argument.ts';
 import { AnswerTracker } from '../invocation/answer-tracker.ts';
@@ -20,8 +19,6 @@ import type { Backend } from '../ports/backend.ts';
 import { createTables, type Tables } from '../tables/reader.ts';
 import { carryPermissions, type Permissions, requireUse } from '../tables/uses.ts';
 import type { Writes } from '../tables/writes.ts';
-import type { BatchHandler } from './handle-batch.ts';
-import type { MessageHandler } from './process-message.ts';
 
 // Not imported from answers.ts: a project that emits declarations can inline only a type that no module exports.
 /** An answer. With `void`, the compiler accepts a handler whose other branches return nothing. */
@@ -29,7 +26,7 @@ import type { MessageHandler } from './process-message.ts';
 type OrVoid<A> = A | void;
 
 /**
- * The second argument of a handler that has a backend.
+ * The second argument of the handler of a queue or a consumer.
  *
  * The results of `done` and `retryLater` include `void`, so that `noImplicitReturns` accepts a handler whose other
  * branches return nothing.
@@ -63,7 +60,7 @@ export interface QueueContext<in Used = never> extends HandlerContext {
   readonly retryLater: (settings: RetryLaterSettings) => OrVoid<RetryLaterAnswer>;
 }
 
-/** The setting `uses` of a queue, a consumer or a handler with a backend. */
+/** The setting `uses` of a queue or a consumer. */
 export interface UsesSetting<Used> {
   /**
    * The tables that the code may read and write, the jobs that it may reach, and your `postgres`. The compiler, the local runtime and
@@ -73,25 +70,6 @@ export interface UsesSetting<Used> {
    */
   readonly uses?: readonly Used[];
 }
-
-/** Your code: a function for one message or event, or one for several. */
-export type MessageCode<Item, Context = QueueContext, Answer = MessageAnswer> =
-  | {
-      /** Processes one message. If it throws, the message has failed. */
-      handle(message: Item, context: Context): HandlerPromise<Answer>;
-      readonly handleBatch?: never;
-    }
-  | {
-      /**
-       * Processes 1 to 10 messages of one group, which are in order, or the whole batch of a standard queue. See
-       * {@link BatchPromise} for its results.
-       *
-       * If it throws for several messages, no failure is counted, and it is called again for each of them alone.
-       * Redelivered messages always come alone.
-       */
-      handleBatch(messages: readonly Item[], context: Context): BatchPromise<Answer>;
-      readonly handle?: never;
-    };
 
 /** Wraps the user's `handle` or `handleBatch`, so that it gets its items and a {@link QueueContext}. */
 export function bindCode<Item, Used>(

@@ -3,6 +3,7 @@ import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { findEcsAgent, setTaskProtection } from '../aws/task-protection.ts';
 import { settingFailure } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
+import { assertRules, outageRule } from '../core/queue-limits.ts';
 import { durations } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
@@ -46,7 +47,8 @@ export interface WorkerSettings {
  * fires, and it returns to its queue without a failure being counted. Then the promise resolves. If code has ignored
  * that signal, the process exits a second later, because another worker is about to repeat its work.
  *
- * @throws Failure `setting-invalid`, `queue-unknown`, `queue-unreachable` or `access-denied` at the start, and
+ * @throws Failure `setting-invalid`, `queue-unknown`, `queue-unreachable` or `access-denied` at the start,
+ * `settings-conflict` if the `maxReceiveCount` of a definition's queue doesn't last for a day of outage, and
  * `handlers-stuck` if code that ignored its signal has held all slots of a queue for a minute
  * @example
  * import { startWorker } from 'lanekeeper/worker';
@@ -75,6 +77,7 @@ export async function runWorkerProcess(
   const backend = onAws(observe && { observe: ignoreObserverErrors(observe) });
   const handlers = Object.entries(queues).map(([url, code]) => ({
     url,
+    isDefinition: typeof code !== 'function',
     ...toHandler(code, backend),
   }));
   const worker = new Worker(backend, { ...settings, leaseDuration });
@@ -84,10 +87,11 @@ export async function runWorkerProcess(
   const end = new AbortController();
   const protection = protectOnEcs(backend, worker, end.signal);
   try {
-    const opening = handlers.map(async ({ url, ...queue }) => ({
-      ...queue,
-      receiver: await openReceiver(sqs, url),
-    }));
+    const opening = handlers.map(async ({ url, isDefinition, ...queue }) => {
+      const receiver = await openReceiver(sqs, url);
+      if (isDefinition) assertRules([outageRule(receiver.maxReceiveCount)], `the queue at ${url}`);
+      return { ...queue, receiver };
+    });
     await worker.run(await Promise.all(opening));
     if (signal === undefined && worker.hasAbandonedWork())
       // biome-ignore lint/style/noRestrictedGlobals: an alarm of the clock would keep the process alive.

@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 import { onAws } from '../../lib/aws/index.ts';
-import { createJobs, defineJob, fifoHandler } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 const limits = {
   timeout: 60_000,
@@ -18,9 +19,10 @@ afterEach(() => void vi.unstubAllEnvs());
 const prepareStart = (value: unknown, maxAttempts = 4) => {
   vi.stubEnv('LANEKEEPER_FUNCTION', typeof value === 'string' ? value : JSON.stringify(value));
   vi.stubEnv('AWS_REGION', 'eu-west-1');
+  vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
   const retry = { maxAttempts };
   return () =>
-    fifoHandler({ parse: String, handle: async () => {}, retry, poison: 'block' }, onAws());
+    createQueueHandler({ parse: String, handle: async () => {}, retry, poison: 'block' }, onAws());
 };
 
 describe('the limits of a function on AWS', () => {

@@ -78,7 +78,26 @@ describe('startWorker', () => {
     expect(tries).toEqual(bodies.flatMap((body) => [`${body} 1`, `${body} 2`]));
   });
 
+  it('refuses a definition on a queue whose receives do not last for a day of outage', async () => {
+    vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
+    const QueueUrl = await createQueueWith();
+    const { arn: deadLetterTargetArn } = await openReceiver(sqs, await createFifoQueue());
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 10 });
+    await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes: { RedrivePolicy } }));
+    const orders = defineQueue({
+      name: 'orders',
+      parse: String,
+      poison: 'block',
+      async handle() {},
+    });
+
+    await expect(startWorker({ queues: { [QueueUrl]: orders } })).rejects.toThrow(
+      `the queue at ${QueueUrl}: maxReceiveCount (10) is too low`,
+    );
+  });
+
   it('runs a defined queue, with its timeout', async () => {
+    vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
     const url = await createQueueWith('A1');
     const stop = new AbortController();
     const timesLeft: number[] = [];

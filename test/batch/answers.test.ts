@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { retryLater } from '../../lib/batch/answers.ts';
 import { fifoHandler, minutes } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -17,7 +18,7 @@ describe('a handler', () => {
     'that throws %s fails only its own message',
     async (error) => {
       const backend = new QueueBackend();
-      const handler = fifoHandler(
+      const handler = createQueueHandler(
         {
           parse,
           async handle({ id }) {
@@ -70,7 +71,7 @@ describe('a handler', () => {
       const backend = new QueueBackend();
       const handle = async (): Promise<never> => value as never;
 
-      const response = await fifoHandler({ parse, handle, poison: 'block' }, backend)(
+      const response = await createQueueHandler({ parse, handle, poison: 'block' }, backend)(
         sqsEvent('A1'),
         contextWithoutDeadline,
       );
@@ -86,7 +87,7 @@ describe('a handler', () => {
     const backend = new QueueBackend();
     const settings = { parse, observe: backend.observe, async handle() {} };
 
-    for (const handler of [fifoHandler(settings), fifoHandler(settings, backend)])
+    for (const handler of [fifoHandler(settings), createQueueHandler(settings, backend)])
       expect(failedIds(await handler(sqsEvent('A1'), contextWithoutDeadline))).toEqual([]);
 
     expect(backend.log).toEqual(['message-done A1', 'message-done A1']);

@@ -18,6 +18,7 @@ import {
   createTestBackend,
 } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 const tenant = new AsyncLocalStorage<string>();
 
@@ -38,7 +39,8 @@ it.each<[string, (note: Note) => SqsHandler]>([
   ['handle', (note) => fifoHandler({ parse: String, handle: createHandle(note) })],
   [
     'handle with a backend',
-    (note) => fifoHandler({ parse: String, handle: createHandle(note) }, createTestBackend()),
+    (note) =>
+      createQueueHandler({ parse: String, handle: createHandle(note) }, createTestBackend()),
   ],
   [
     'handle under middy',

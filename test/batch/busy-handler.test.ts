@@ -6,6 +6,7 @@ import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
 import { withMargin } from '../support/margin.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import { contextWithTimeLeft, failedIds, QueueBackend, sqsEvent } from '../support/sqs-events.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
@@ -33,7 +34,10 @@ describe('a handler that blocks the event loop for 5 seconds per message', () =>
     const backend = new QueueBackend();
     const event = sqsEvent('A1', 'B1', 'C1', 'D1');
 
-    const response = await fifoHandler(settings, backend)(event, contextWithTimeLeft(15_000));
+    const response = await createQueueHandler(settings, backend)(
+      event,
+      contextWithTimeLeft(15_000),
+    );
 
     expect(failedIds(response)).toEqual(['C1', 'D1']);
     expect(backend.visibility.timeouts).toEqual({ C1: 0, D1: 0 });

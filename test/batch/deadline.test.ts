@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { planDeadline } from '../../lib/batch/run-batch.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import type { HandlerContext } from '../../lib/index.ts';
-import { fifoHandler, seconds } from '../../lib/index.ts';
+import { seconds } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
   contextWithoutDeadline,
@@ -62,7 +63,7 @@ function createSlowHandler(
 ) {
   const started: string[] = [];
   const contexts: HandlerContext[] = [];
-  const handler = fifoHandler(
+  const handler = createQueueHandler(
     {
       parse,
       concurrency,
@@ -187,7 +188,7 @@ describe('a batch near its deadline', () => {
   it('does not start a handler if parsing the body used up the time', async () => {
     const clock = createTestClock();
     let started = false;
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         async parse(text) {
           await clock.sleep(ms(9_500));

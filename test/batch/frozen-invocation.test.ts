@@ -7,7 +7,6 @@ import {
   type Backend,
   createJobs,
   defineJob,
-  fifoHandler,
   type Instant,
   isFailure,
   minutes,
@@ -29,6 +28,7 @@ import {
   runRelay,
   submitCommands,
 } from '../support/count-job.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 /** Creates a backend whose process can be frozen: time passes, but no timer fires. */
 function createFreezableBackend(
@@ -99,7 +99,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       },
     };
 
-    const response = await fifoHandler(settings, backend)(
+    const response = await createQueueHandler(settings, backend)(
       createSqsEvent(createRecord('A1')),
       createContext(base),
     );

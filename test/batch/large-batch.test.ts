@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { fifoHandler, seconds } from '../../lib/index.ts';
+import { seconds } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
   contextWithoutDeadline,
@@ -24,7 +25,7 @@ async function runStandardBatch(length: number, timeLeft: number, latency: numbe
     return 'hidden';
   });
   const settings = { parse: String, handle: () => clock.sleep(seconds(0.5)) };
-  const handler = fifoHandler(settings, new QueueBackend(clock, { visibility }));
+  const handler = createQueueHandler(settings, new QueueBackend(clock, { visibility }));
   const Records = Array.from({ length }, (_, i) => sqsRecord(`P${i}`, { queue: standardQueue }));
   const result = handler({ Records }, contextWithTimeLeft(timeLeft)).then((response) => ({
     failed: failedIds(response),
@@ -67,7 +68,7 @@ describe('groups of a FIFO batch that fail together', () => {
     async (names) => {
       const backend = new QueueBackend();
       const handle = () => Promise.reject(new Error('no'));
-      const handler = fifoHandler({ parse: String, handle }, backend);
+      const handler = createQueueHandler({ parse: String, handle }, backend);
 
       await handler(sqsEvent(...names.split(' ')), contextWithoutDeadline);
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fifoHandler } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
   contextWithTimeLeft,
@@ -30,7 +30,7 @@ describe('a handler that ends after the response', () => {
     const clock = createTestClock();
     const backend = new QueueBackend(clock);
     const finishers: Record<string, () => void> = {};
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         parse,
         handle: ({ id }) =>
@@ -61,7 +61,7 @@ describe('a handler that ends after the response', () => {
     const clock = createTestClock();
     const backend = new QueueBackend(clock);
     const attempts: number[] = [];
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         parse,
         handle: ({ attempt }) => {
@@ -91,7 +91,7 @@ describe('a write that is confirmed after the response', () => {
     backend.store.commit = withDelay(clock, backend.store.commit.bind(backend.store));
     const handle = () => Promise.reject(new Error('no'));
 
-    const response = fifoHandler({ parse, handle }, backend)(
+    const response = createQueueHandler({ parse, handle }, backend)(
       sqsEvent('A1', 'A2'),
       contextWithTimeLeft(10_000),
     );
@@ -113,7 +113,7 @@ describe('a message whose time is up before its handler starts', () => {
     };
 
     const redelivery = { Records: [sqsRecord('A1', { receives: 2 })] };
-    const response = fifoHandler({ parse, handle }, backend)(
+    const response = createQueueHandler({ parse, handle }, backend)(
       redelivery,
       contextWithTimeLeft(10_000),
     );

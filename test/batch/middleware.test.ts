@@ -18,6 +18,7 @@ import { startLocal } from '../../lib/local/index.ts';
 import { dynamodbEvent, kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { subscribeHandler } from '../support/consumers.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -44,7 +45,7 @@ describe('behind middleware that parses bodies', () => {
     const handle = async (message: { body: unknown }) => void bodies.push(message.body);
     const settings = { ...parser, handle };
 
-    for (const handler of [fifoHandler(settings), fifoHandler(settings, new QueueBackend())])
+    for (const handler of [fifoHandler(settings), createQueueHandler(settings, new QueueBackend())])
       await withNormalizer(handler)(eventWithBody(body), contextWithoutDeadline);
 
     expect(bodies).toEqual([{ cents: 85 }, { cents: 85 }]);
@@ -52,7 +53,7 @@ describe('behind middleware that parses bodies', () => {
 
   it('a poison message becomes a dead letter with its text', async () => {
     const backend = new QueueBackend();
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       { schema, handle: () => Promise.reject(permanent('no', 'no')) },
       backend,
     );
@@ -96,7 +97,7 @@ describe('behind middleware that parses bodies', () => {
     async (body) => {
       const backend = new QueueBackend();
       const Records = [{ ...sqsRecord('A1'), body: body as never }, sqsRecord('B1')];
-      const handler = fifoHandler({ parse: String, async handle() {} }, backend);
+      const handler = createQueueHandler({ parse: String, async handle() {} }, backend);
 
       expect(failedIds(await handler({ Records }, contextWithoutDeadline))).toEqual(['A1']);
       expect(backend.telemetry[0]).toMatchObject({ failure: { code: 'body-not-text' } });

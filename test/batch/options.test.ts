@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { BatchSettings } from '../../lib/batch/options.ts';
 import { zero } from '../../lib/core/time.ts';
 import { fifoHandler, hours, permanent, type RetrySettings, seconds } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithTimeLeft,
   failedIds,
@@ -41,7 +42,9 @@ describe('settings', () => {
   ])(
     'for retries are refused at start if they are invalid: $expectedText',
     ({ retry, expectedText }) => {
-      expect(() => fifoHandler({ ...validSettings, retry }, new QueueBackend())).toThrowError(
+      expect(() =>
+        createQueueHandler({ ...validSettings, retry }, new QueueBackend()),
+      ).toThrowError(
         expect.objectContaining({
           code: 'setting-invalid',
           message: expect.stringContaining(expectedText),
@@ -62,15 +65,28 @@ describe('settings', () => {
   });
 });
 
-describe('a handler without a backend', () => {
-  it.each([{ retry: { maxUnavailable: 1_000 } }, { poison: 'block' }, { inbox: {} }])(
-    'refuses %j instead of ignoring it',
-    (setting) => {
-      expect(() => fifoHandler({ ...validSettings, ...setting })).toThrow(
-        `${Object.keys(setting)} needs a backend`,
-      );
-    },
-  );
+describe('what only defineQueue has', () => {
+  it.each([
+    { retry: { maxUnavailable: 1_000 } },
+    { poison: 'block' },
+    { inbox: {} },
+    { uses: [] },
+    { name: 'orders' },
+    { fifo: false },
+    { timeout: 60_000 },
+    { memorySize: 256 },
+    { runOn: 'container' },
+  ])('is refused by fifoHandler, with the way out: %j', (setting) => {
+    expect(() => fifoHandler({ ...validSettings, ...setting })).toThrow(
+      new RegExp(`unknown setting "${Object.keys(setting)}"\\. .* use defineQueue`),
+    );
+  });
+
+  it('is refused by fifoHandler, with the way out: a backend', () => {
+    expect(() => Reflect.apply(fifoHandler, undefined, [validSettings, {}])).toThrow(
+      /^fifoHandler takes only one argument\. .* use defineQueue/,
+    );
+  });
 });
 
 describe("the remaining time in Lambda's context", () => {

@@ -1,6 +1,7 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import { fifoHandler } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   failedIds,
@@ -137,7 +138,7 @@ describe('a batch', () => {
 
   it('fails a FIFO record without a group id, and no other record', async () => {
     const backend = new QueueBackend();
-    const handler = fifoHandler({ parse, handle: async () => {} }, backend);
+    const handler = createQueueHandler({ parse, handle: async () => {} }, backend);
     const withoutGroup = ['X1', 'X2'].map((name) => sqsRecord(name, { group: null }));
     const Records = [...withoutGroup, sqsRecord('A1', { group: 'X1' })];
 

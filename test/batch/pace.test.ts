@@ -4,13 +4,13 @@ import {
   type Backend,
   type Duration,
   defineJob,
-  fifoHandler,
   minutes,
   permanent,
   seconds,
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 
@@ -18,7 +18,7 @@ const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 async function startReports(settings: { concurrency?: number } = {}) {
   const starts: { group: string; invocation: string }[] = [];
   const createHandler = (backend: Backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         ...settings,
         schema: z.number(),
@@ -29,7 +29,7 @@ async function startReports(settings: { concurrency?: number } = {}) {
       },
       backend,
     );
-  const local = await startLocal({ handlers: { 'reports.fifo': createHandler } });
+  const local = await startLocal({ ...defineQueues({ 'reports.fifo': createHandler }) });
   return { ...local, reports: local.queue('reports.fifo'), starts };
 }
 

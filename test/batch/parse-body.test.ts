@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
 import { fifoHandler, permanent, seconds, transient, unavailable } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -17,7 +18,7 @@ import {
 async function deliver<Body>(parser: BodyParser<Body>, text: string) {
   const backend = new QueueBackend();
   const bodies: Body[] = [];
-  const handler = fifoHandler<Body>(
+  const handler = createQueueHandler<Body>(
     {
       ...parser,
       poison: 'block',
@@ -206,7 +207,7 @@ describe('an error in parse', () => {
 
   async function observeEffects(code: { parse(text: string): unknown; handle(): Promise<void> }) {
     const backend = new QueueBackend(createTestClock());
-    const handler = fifoHandler({ ...code, retry: { classify } }, backend);
+    const handler = createQueueHandler({ ...code, retry: { classify } }, backend);
     await handler({ Records: [sqsRecord('A1')] }, contextWithoutDeadline);
     return { telemetry: backend.telemetry, timeouts: backend.visibility.timeouts };
   }

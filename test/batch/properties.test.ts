@@ -8,6 +8,7 @@ import {
   type PlannedMessage,
   plans,
 } from '../support/planned-batches.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
   contextWithoutDeadline,
@@ -32,7 +33,7 @@ describe('any batch that reaches its deadline', () => {
       fc.asyncProperty(timedPlans, async ([plan, durations]) => {
         const clock = createTestClock();
         const backend = new QueueBackend(clock);
-        const handler = fifoHandler(
+        const handler = createQueueHandler(
           {
             parse: String,
             poison: 'block',

@@ -5,7 +5,6 @@ import {
   createJobs,
   days,
   defineJob,
-  fifoHandler,
   hours,
   minutes,
   permanent,
@@ -13,6 +12,7 @@ import {
   transient,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const createError = (fields: object, message = 'it failed') =>
   Object.assign(new Error(message), fields);
@@ -101,10 +101,10 @@ describe("an error of the user's code", () => {
       handled.push(body);
     }
     await using local = await startLocal({
-      handlers: {
+      ...defineQueues({
         'q.fifo': (backend) =>
-          fifoHandler({ schema: v.string(), poison: 'block', handle }, backend),
-      },
+          createQueueHandler({ schema: v.string(), poison: 'block', handle }, backend),
+      }),
     });
     await local.queue('q.fifo').send('broken', { group: 'g' });
     await local.queue('q.fifo').send('next', { group: 'g' });
@@ -126,7 +126,9 @@ describe("an error of the user's code", () => {
     let isDown = true;
     const handle = async () => (isDown ? Promise.reject(error) : undefined);
     await using local = await startLocal({
-      handlers: { 'q.fifo': (backend) => fifoHandler({ schema: v.string(), handle }, backend) },
+      ...defineQueues({
+        'q.fifo': (backend) => createQueueHandler({ schema: v.string(), handle }, backend),
+      }),
     });
     await local.queue('q.fifo').send('healthy', { group: 'g' });
 
@@ -178,15 +180,15 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     let lostResponses = 40;
     await using local = await startLocal({
       jobs: [job],
-      handlers: {
+      ...defineQueues({
         'q.fifo': (backend) => {
           const commit: typeof backend.store.commit = async (writes) =>
             lostResponses-- > 0 ? { kind: 'unconfirmed' } : backend.store.commit(writes);
           const jobs = createJobs({ ...backend, store: { ...backend.store, commit } });
           const handle = async () => void (await jobs.submit(job, { key: 'a', input: '' }));
-          return fifoHandler({ schema: v.string(), handle }, backend);
+          return createQueueHandler({ schema: v.string(), handle }, backend);
         },
-      },
+      }),
     });
     await local.queue('q.fifo').send('submit', { group: 'g' });
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import type { Envelope } from '../../lib/core/cloud-event.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, defineConsumer, hours, snapshotProjection } from '../../lib/index.ts';
@@ -14,6 +13,8 @@ import {
   storeJobs,
   sumsProjection,
 } from '../support/copy-job.ts';
+import { defineQueues, type HandlerFactory } from '../support/queues.ts';
+import { own } from '../support/tables.ts';
 
 const job = createCopyJobRow('a');
 const [first] = getEnvelopes(job) as [Envelope];
@@ -22,7 +23,7 @@ const handle = async () => {};
 const key = { pk: 'a', sk: 'row' };
 
 async function startWithEvent(createHandler: HandlerFactory) {
-  const local = await startLocal({ handlers: { 'c.fifo': createHandler }, tables: ['own'] });
+  const local = await startLocal({ ...defineQueues({ 'c.fifo': createHandler }, [own]) });
   await local.queue('c.fifo').send(first as never, { group: 'A' });
   return local;
 }
@@ -123,10 +124,12 @@ it('needs no table for an inbox with projections', async () => {
 it('blocks the group of an event whose gap a malformed row cannot fill, until the row is repaired', async () => {
   const projections = [sumsProjection('fill')];
   await using local = await startLocal({
-    handlers: {
-      'c.fifo': (backend) => createHandler(defineConsumer({ ...defaults, projections }), backend),
-    },
-    tables: ['own'],
+    ...defineQueues(
+      {
+        'c.fifo': (backend) => createHandler(defineConsumer({ ...defaults, projections }), backend),
+      },
+      [own],
+    ),
   });
   await storeJobs(local.backend, { ...job, events: [null as never] });
   await local.queue('c.fifo').send(getEnvelopes(job)[1] as never, { group: 'A' });

@@ -6,7 +6,6 @@ import {
   defineConsumer,
   defineTable,
   deltaProjection,
-  fifoHandler,
   snapshotProjection,
   type Table,
 } from '../../lib/index.ts';
@@ -25,6 +24,7 @@ import {
   getEnvelopes,
   storeJobs,
 } from '../support/copy-job.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 interface KeyCase {
   readonly table: Table;
@@ -175,7 +175,7 @@ export function keysContract(
 
       it("saves a message's writes once", async () => {
         const backend = createBackend();
-        const handler = fifoHandler(
+        const handler = createQueueHandler(
           {
             parse: String,
             uses: [table],

@@ -16,6 +16,7 @@ import { simulate, startLocal } from '../../lib/local/index.ts';
 import { tracingObserver } from '../../lib/opentelemetry/index.ts';
 import { logObserver, metricsObserver } from '../../lib/telemetry/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 const basics = { name: 'export', input: v.null(), run: async () => {} };
 const backend = onAws();
@@ -86,7 +87,7 @@ describe('an unknown setting', () => {
 
   it.each(['retry', 'inbox'])('is refused inside the %s of a handler', (name) => {
     expect(() =>
-      fifoHandler({ parse: String, handle() {}, [name]: settings } as never, backend),
+      createQueueHandler({ parse: String, handle() {}, [name]: settings } as never, backend),
     ).toThrow(`"${name}.typo"`);
   });
 });

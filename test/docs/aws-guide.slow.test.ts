@@ -1,9 +1,10 @@
 import * as cdk from 'aws-cdk-lib';
 import { describe, it } from 'vitest';
-import { type Job, minutes } from '../../lib/index.ts';
+import { type Config, type Job, minutes } from '../../lib/index.ts';
 import {
   createApp,
   createLanekeeper,
+  defineEmptyConsumer,
   defineEmptyJob,
   entry,
   toTemplate,
@@ -11,8 +12,11 @@ import {
 } from '../infra/stacks.ts';
 import { loadExample } from './examples.ts';
 
-/** Synthesizes without bundling. One job stands in for the reader's config, and one file for the entries. */
-function synthesizeExample(name: string) {
+/** Synthesizes without bundling. By default, one job stands in for the reader's config, and one file for the entries. */
+function synthesizeExample(
+  name: string,
+  config: Config = { jobs: [defineEmptyJob('invoice', { timeout: minutes(2) })] },
+) {
   const { stack } = loadExample<{ stack: cdk.Stack }>(name, {
     edit: (code) =>
       code.replace('new App()', "require('app')").replaceAll(/functions\/[\w/]+\.ts/g, entry),
@@ -20,21 +24,19 @@ function synthesizeExample(name: string) {
       app: createApp(),
       'aws-cdk-lib': cdk,
       'aws-cdk-lib/aws-lambda-nodejs': cdk.aws_lambda_nodejs,
-      'lanekeeper/infra': withConfig({
-        jobs: [defineEmptyJob('invoice', { timeout: minutes(2) })],
-      }),
+      'lanekeeper/infra': withConfig(config),
     },
   });
   return toTemplate(stack);
 }
 
 describe('"Run it on AWS"', () => {
-  it('creates two queues, a function and a table for a queue handler', () => {
+  it('creates two queues and a function for a queue handler', () => {
     const template = synthesizeExample('queue-stack.ts');
 
     template.resourceCountIs('AWS::SQS::Queue', 2);
     template.resourceCountIs('AWS::Lambda::Function', 1);
-    template.resourceCountIs('AWS::DynamoDB::Table', 1);
+    template.resourceCountIs('AWS::DynamoDB::Table', 0);
   });
 
   it('creates a job whose messages return 12 minutes after a crash', () => {
@@ -68,10 +70,16 @@ describe('the guides for an existing account', () => {
   });
 
   it('subscribe another team’s queue', () => {
-    synthesizeExample('subscriber-stack.ts').hasResourceProperties('AWS::SNS::Subscription', {
-      RawMessageDelivery: true,
-      RedrivePolicy: {},
-    });
+    const config = { consumers: [defineEmptyConsumer('bookings')] };
+
+    synthesizeExample('subscriber-stack.ts', config).hasResourceProperties(
+      'AWS::SNS::Subscription',
+      {
+        TopicArn: 'arn:aws:sns:eu-west-1:123456789012:shop-events.fifo',
+        RawMessageDelivery: true,
+        RedrivePolicy: {},
+      },
+    );
   });
 });
 

@@ -4,6 +4,7 @@ import { compileFunction } from 'node:vm';
 import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
+import { exponentialBackoff } from '../../lib/aws/exponential-backoff.ts';
 import * as backend from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import * as lanekeeper from '../../lib/index.ts';
@@ -36,7 +37,7 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
   if (source === undefined) throw new Error(`no page has an example src/${name}`);
   const packages: Record<string, object> = {
     lanekeeper,
-    'lanekeeper/aws': { createHandler, onAws: () => options.backend },
+    'lanekeeper/aws': { createHandler, exponentialBackoff, onAws: () => options.backend },
     'lanekeeper/backend': backend,
     'lanekeeper/local': local,
     'node:crypto': crypto,
@@ -49,12 +50,6 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
   const module = { exports: {} as Exports };
   compileFunction(code, ['module', 'require'], { filename: `src/${name}` })(module, load);
   return module.exports;
-}
-
-/** Lets `startLocal` run the `handler` that an example exports. */
-export function loadHandler(name: string, options: LoadOptions = {}): local.HandlerFactory {
-  return (backend) =>
-    loadExample<{ handler: lanekeeper.SqsHandler }>(name, { ...options, backend }).handler;
 }
 
 /** A status, a whole response, an error of `fetch`, or a wait that ends only when the request is aborted. */

@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import type { Queue } from '../../lib/definitions/definition.ts';
-import type { Table } from '../../lib/index.ts';
+import type { SqsHandler } from '../../lib/index.ts';
 import { type Json, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { contextWithoutDeadline } from '../support/sqs-events.ts';
@@ -11,7 +9,6 @@ import {
   fakeServer,
   hang,
   loadExample,
-  loadHandler,
   type Reply,
   repeat,
 } from './examples.ts';
@@ -22,17 +19,20 @@ const orders = [
 ];
 const payment = { paymentId: 'payment-1', accountId: 'account-7', cents: 500 };
 
-const { wallets } = loadExample<{ wallets: Table }>('wallets.ts');
-
-/** Starts a queue whose messages are all in the group `customer-7`. */
-async function startQueue(handler: HandlerFactory, bodies: readonly Json[]) {
-  const local = await startLocal({ handlers: { 'shop.fifo': handler }, tables: [wallets] });
-  const queue = local.queue('shop.fifo');
+/** Starts the one export of an example, a queue or a handler. Its messages are all in the group `customer-7`. */
+async function startQueue(name: string, bodies: readonly Json[], edit = (code: string) => code) {
+  const [exported] = Object.values(loadExample<Record<string, Queue | SqsHandler>>(name, { edit }));
+  if (exported === undefined) throw new Error(`src/${name} exports nothing`);
+  const isHandler = typeof exported === 'function';
+  const local = await startLocal(
+    isHandler ? { handlers: { 'shop.fifo': exported } } : { queues: [exported] },
+  );
+  const queue = local.queue(isHandler ? 'shop.fifo' : exported);
   for (const body of bodies) await queue.send(body, { group: 'customer-7' });
   return { ...local, queue };
 }
 
-/** Keeps a handler without a backend from logging its failures. */
+/** Keeps a `fifoHandler` from logging its failures. */
 const silence = (code: string) => code.replace('schema:', 'observe() {}, schema:');
 
 describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts', 'from-batch.ts', 'from-consumer.ts'])(
@@ -42,7 +42,7 @@ describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts', 'from-batch.ts', 'fr
       'loses no message and keeps the order after %s',
       async (reply) => {
         const requests = fakeServer(reply);
-        await using local = await startQueue(loadHandler(name, { edit: silence }), orders);
+        await using local = await startQueue(name, orders, silence);
 
         expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
@@ -60,7 +60,7 @@ describe('"Retries and dead letters"', () => {
     'uses up no attempts for %s',
     async (reply) => {
       const requests = fakeServer(...repeat(reply, 20));
-      await using local = await startQueue(loadHandler('orders.ts'), orders);
+      await using local = await startQueue('orders.ts', orders);
 
       await local.runUntilIdle();
 
@@ -73,7 +73,7 @@ describe('"Retries and dead letters"', () => {
     [400, 1, 'http-400'],
   ])('gives up on %s at attempt %i, and goes on', async (reply, attempts, code) => {
     const requests = fakeServer(...repeat(reply, attempts));
-    await using local = await startQueue(loadHandler('orders.ts'), orders);
+    await using local = await startQueue('orders.ts', orders);
 
     await local.runUntilIdle();
 
@@ -89,7 +89,7 @@ describe('"Retries and dead letters"', () => {
       ),
     );
     const edit = (code: string) => code.replace(', AbortSignal.timeout(10_000)', '');
-    await using local = await startQueue(loadHandler('orders.ts', { edit }), orders);
+    await using local = await startQueue('orders.ts', orders, edit);
 
     await local.runUntilIdle();
 
@@ -100,7 +100,7 @@ describe('"Retries and dead letters"', () => {
   it('blocks a group, and sends it in order once the server accepts it', async () => {
     const requests = fakeServer(422);
     const edit = (code: string) => code.replace('schema:', "poison: 'block', schema:");
-    await using local = await startQueue(loadHandler('orders.ts', { edit }), orders);
+    await using local = await startQueue('orders.ts', orders, edit);
     await local.clock.advance(minutes(10));
     expect(requests).toHaveLength(1);
 
@@ -111,15 +111,12 @@ describe('"Retries and dead letters"', () => {
 });
 
 describe('a payment', () => {
-  const loadPayments: HandlerFactory = (backend) =>
-    createHandler(loadExample<{ payments: Queue }>('payments.ts').payments, backend);
-
   it.each([
-    ['payments.ts', 2, loadPayments],
-    ['from-idempotency-table.ts', 1, loadHandler('from-idempotency-table.ts')],
-  ])('counts once in %s after %i sends and a second delivery', async (_, sends, handler) => {
-    await using local = await startQueue(handler, repeat(payment, sends));
-    local.faults.deliverTwice('shop.fifo');
+    ['payments.ts', 2],
+    ['from-idempotency-table.ts', 1],
+  ])('counts once in %s after %i sends and a second delivery', async (name, sends) => {
+    await using local = await startQueue(name, repeat(payment, sends));
+    local.faults.deliverTwice('payments.fifo');
 
     await local.runUntilIdle();
 
@@ -129,10 +126,7 @@ describe('a payment', () => {
 
   it('is retried with the same key in from-idempotency-api.ts, and its duplicate is skipped', async () => {
     const requests = fakeServer(503);
-    await using local = await startQueue(loadHandler('from-idempotency-api.ts'), [
-      payment,
-      payment,
-    ]);
+    await using local = await startQueue('from-idempotency-api.ts', [payment, payment]);
 
     await local.runUntilIdle();
 

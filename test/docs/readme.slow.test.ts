@@ -27,7 +27,7 @@ describe('the README', () => {
         sent.push(url.split('/').at(-1));
         return new Response(null, { status: sent.length === 1 ? 503 : 200 });
       };
-      const local = await startLocal({ handlers: { 'orders.fifo': () => handler } });
+      const local = await startLocal({ handlers: { 'orders.fifo': handler } });
       for (const id of ['a1', 'a2', 'b1'])
         await local.queue('orders.fifo').send({ id, total: 1 }, { group: id[0] });
       await local.runUntilIdle();

@@ -1,6 +1,7 @@
 import type { Context, SQSRecord } from 'aws-lambda';
 import fc from 'fast-check';
-import { type Backend, fifoHandler } from 'lanekeeper';
+import { type Backend, defineQueue } from 'lanekeeper';
+import { createHandler } from 'lanekeeper/aws';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import {
@@ -46,23 +47,22 @@ async function runInterleaved(
   let overlap = false;
   let maxParallel = 0;
   await using local = await startLocal({});
-  const handler = fifoHandler(
-    {
-      parse: String,
-      poison: 'block',
-      concurrency,
-      async handle({ id, groupId: group }, context) {
-        overlap ||= running.has(group);
-        running.add(group);
-        maxParallel = Math.max(maxParallel, running.size);
-        started.push(id);
-        await scheduler.schedule(Promise.resolve(), id);
-        running.delete(group);
-        return ends[plan.find(({ name }) => name === id)?.end ?? 'done'](context);
-      },
+  const orders = defineQueue({
+    name: 'orders',
+    parse: String,
+    poison: 'block',
+    concurrency,
+    async handle({ id, groupId: group }, context) {
+      overlap ||= running.has(group);
+      running.add(group);
+      maxParallel = Math.max(maxParallel, running.size);
+      started.push(id);
+      await scheduler.schedule(Promise.resolve(), id);
+      running.delete(group);
+      return ends[plan.find(({ name }) => name === id)?.end ?? 'done'](context);
     },
-    { ...local.backend, visibility },
-  );
+  });
+  const handler = createHandler(orders, { ...local.backend, visibility });
   const response = await scheduler.waitFor(handler({ Records: plan.map(toRecord) }, {} as Context));
   const failed = response.batchItemFailures.map(({ itemIdentifier }) => itemIdentifier);
   const acknowledged = plan.map(({ name }) => name).filter((name) => !failed.includes(name));

@@ -92,7 +92,6 @@ export function createExistingStack(
   new QueueFunction(stack, 'Orders', {
     entry: getEntry('orders'),
     role: importRole('shipper'),
-    messageState: lanekeeper,
     ...network,
     ...importQueues(stack, 'orders'),
   });

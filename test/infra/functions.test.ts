@@ -16,17 +16,16 @@ import {
   toTemplate,
 } from './stacks.ts';
 
-/** Its functions have tables of their own, and two of them submit jobs. */
+/** Its job and its consumer have tables of their own. The consumer and one `QueueFunction` submit jobs. */
 const getTemplate = memoize(() => {
   const stack = createStack();
-  const shared = { entry, tables: { own: importTable(stack) } };
   const copy = defineEmptyJob('copy', { uses: [ownTable] });
   const lanekeeper = createLanekeeper(
     {
       monitoring: false,
       jobs: [copy],
       consumers: [defineEmptyConsumer('audit', { uses: [ownTable, copy] })],
-      tables: shared.tables,
+      tables: { own: importTable(stack) },
       functions: {
         copy: { environment: { NODE_OPTIONS: '--import ./telemetry.mjs' } },
         audit: { maxReceiveCount: 700 },
@@ -35,11 +34,10 @@ const getTemplate = memoize(() => {
     },
     stack,
   );
-  const workerProps = { ...shared, monitoring: false };
+  const workerProps = { entry, monitoring: false };
   new QueueFunction(stack, 'Orders', workerProps);
   const refunds = new QueueFunction(stack, 'Refunds', {
     ...workerProps,
-    messageState: lanekeeper,
     reservedConcurrency: 7,
   });
   lanekeeper.grantSubmit(refunds.function);
@@ -59,9 +57,7 @@ describe('the tables of a function', () => {
 
   it.each([
     ['a job', 'Jobcopy', withJobs],
-    ['a QueueFunction', 'OrdersWorker', { messages: 'OrdersMessages', own: 'own-table' }],
     ['a consumer that submits jobs', 'Consumeraudit', withJobs],
-    ['a QueueFunction that submits jobs', 'RefundsWorker', withJobs],
   ])('are named and granted to %s', (_, name, expected) => {
     const permissions = listPermissions(getTemplate())[`${name}FunctionRole`];
 
@@ -74,14 +70,14 @@ describe('the tables of a function', () => {
 });
 
 describe('grantSubmit', () => {
-  it('refuses to replace the bucket with the parked messages of a QueueFunction', () => {
-    const stack = createStack();
-    const { function: worker } = new QueueFunction(stack, 'Orders', { entry, messageState: true });
-    const lanekeeper = createLanekeeper({ monitoring: false }, stack);
+  it('gives a QueueFunction the jobs table and the bucket, like any other function', () => {
+    const permissions = listPermissions(getTemplate())['RefundsWorkerFunctionRole'];
 
-    expect(() => lanekeeper.grantSubmit(worker)).toThrow(
-      /Test\/Orders\/Worker\/Function already has another LANEKEEPER_BUCKET.* messageState/,
-    );
+    expect(JSON.parse(getVariable('RefundsWorker', 'LANEKEEPER_TABLES'))).toEqual({
+      jobs: 'TablesJobs',
+    });
+    expect(getVariable('RefundsWorker', 'LANEKEEPER_BUCKET')).toContain('Results');
+    expect(permissions).toContain('dynamodb:PutItem on TablesJobs');
   });
 
   it('may be repeated, but refuses to replace a variable with another value', () => {
@@ -178,8 +174,8 @@ describe('the outputs of a stack', () => {
   it('give the command line the resources of a QueueFunction', () => {
     expect(readOutputs('Test/Orders').resources).toEqual({
       construct: 'Orders',
-      tables: { messages: 'OrdersMessages' },
-      bucket: 'OrdersParkedBucket',
+      tables: {},
+      bucket: '',
       targets: { Orders: 'OrdersWorkerMessagesQueue' },
       mappings: { Orders: 'OrdersWorkerMapping' },
     });

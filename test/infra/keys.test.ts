@@ -30,7 +30,7 @@ describe('after encryptionKey has changed', () => {
     const lanekeeper = createLanekeeper(props, stack);
     lanekeeper.grantWork('copy', createRole(stack, 'Task', 'ecs-tasks'));
     lanekeeper.grantSubmit(createRole(stack, 'Api'));
-    new QueueFunction(stack, 'Orders', { entry, messageState: lanekeeper });
+    lanekeeper.grantSubmit(new QueueFunction(stack, 'Orders', { entry }).function);
     return stack;
   });
 

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readFunctionLimits } from '../../lib/aws/settings.ts';
 import { relayStreamFilter } from '../../lib/core/resources.ts';
 import { defineQueue } from '../../lib/index.ts';
+import { listPermissions } from './permissions.ts';
 import {
   basicStack,
   copyJob,
@@ -13,7 +14,6 @@ import {
   customStack,
   defineEmptyConsumer,
   queueStack,
-  statefulWorkerStack,
   toTemplate,
   workerStack,
 } from './stacks.ts';
@@ -361,19 +361,25 @@ describe('a config with only a queue', () => {
 });
 
 describe('the QueueFunction construct', () => {
-  it('has no table by default, and dead-letters a message after ten receives', () => {
+  it('has no table or bucket, and dead-letters a message after ten receives', () => {
     workerStack().template.hasResourceProperties('AWS::SQS::Queue', {
       RedrivePolicy: objectLike({ maxReceiveCount: 10 }),
     });
     workerStack().template.resourceCountIs('AWS::DynamoDB::Table', 0);
+    workerStack().template.resourceCountIs('AWS::S3::Bucket', 0);
   });
 
-  it('gets a table, a bucket and 1,000 receives with messageState', () => {
-    statefulWorkerStack().template.hasResourceProperties('AWS::SQS::Queue', {
-      RedrivePolicy: objectLike({ maxReceiveCount: 1_000 }),
-    });
-    statefulWorkerStack().template.resourceCountIs('AWS::DynamoDB::Table', 1);
-    statefulWorkerStack().template.resourceCountIs('AWS::S3::Bucket', 1);
-    workerStack().template.resourceCountIs('AWS::S3::Bucket', 0);
+  it('lets its function read and delay the messages of its queue, and nothing else', () => {
+    const permissions = listPermissions(workerStack().template)['OrdersWorkerFunctionRole'];
+
+    expect(permissions?.filter((line) => !line.startsWith('logs:'))).toEqual(
+      [
+        'ChangeMessageVisibility',
+        'DeleteMessage',
+        'GetQueueAttributes',
+        'GetQueueUrl',
+        'ReceiveMessage',
+      ].map((action) => `sqs:${action} on OrdersWorkerMessagesQueue`),
+    );
   });
 });

@@ -6,7 +6,6 @@ import {
   customStack,
   defaultStack,
   queueStack,
-  statefulWorkerStack,
   temporaryStack,
   workerStack,
 } from './stacks.ts';
@@ -18,7 +17,6 @@ describe('the AWS Solutions rules of cdk-nag', () => {
     ['a stack with an encryption key, tracing and other options', customStack],
     ['a stack without jobs', queueStack],
     ['a QueueFunction', workerStack],
-    ['a QueueFunction with message state', statefulWorkerStack],
   ])('find nothing unacknowledged in %s', (_, getStack) => {
     expect(new AwsSolutionsChecks().validateScope(getStack().stack).violations).toEqual([]);
   });

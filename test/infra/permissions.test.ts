@@ -59,7 +59,7 @@ describe('IAM permissions', () => {
       ],
     ],
     [
-      'a consumer to its queue and its message state',
+      'a consumer to its queue and its rows in messages',
       'ConsumerauditFunctionRole',
       [
         ...table('Messages', 'GetItem', 'PutItem', 'UpdateItem'),

@@ -59,7 +59,7 @@ const highest = {
   relay: { parallelizationFactor: 10 },
   canary: { timeout: Duration.minutes(15) },
   timerTimeout: Duration.minutes(30),
-  standardQueue: { batchSize: 10_000, maxReceiveCount: 1_000, messageState: true },
+  standardQueue: { batchSize: 10_000, maxReceiveCount: 100 },
   removalPolicy: RemovalPolicy.RETAIN,
 } as const;
 
@@ -80,7 +80,8 @@ it.each([
       alarmTopic: new sns.Topic(stack, 'Alarms', { enforceSSL: true, masterKey: encryptionKey }),
       tracing: true,
     };
-    const worker = { entry, timeout, ...limit.function, ...limit.queue };
+    const { margin: _margin, ...reader } = limit.queue;
+    const worker = { entry, timeout, ...limit.function, ...reader };
     const { memorySize, ...options } = { ...limit.function, ...limit.queue };
     const size = { timeout: seconds(Math.max(timeout.toSeconds(), 3)), memorySize };
     const consumer = 'b'.repeat(name.length);

@@ -76,7 +76,6 @@ describe('a name that the config does not have', () => {
 
 describe('a setting that the construct would replace or ignore', () => {
   const environment = { LANEKEEPER_TABLES: '{}' };
-  const tables = { messages: importTable(createStack()) };
 
   it.each<[string, TestProps]>([
     [
@@ -108,7 +107,8 @@ describe('a setting that the construct would replace or ignore', () => {
     expect(() => createWorker({ environment })).toThrow(
       'environment.LANEKEEPER_TABLES is reserved',
     );
-    expect(() => createWorker({ tables })).toThrow('tables.messages is reserved');
+    // A fifoHandler doesn't read the limits of its function.
+    expect(() => createWorker({ margin: Duration.seconds(5) })).toThrow('unknown setting "margin"');
   });
 });
 
@@ -121,7 +121,6 @@ describe('a value that AWS would refuse', () => {
     ['the variable "db-host"', { environment: { 'db-host': 'a' } }],
     ['timeout must be a Duration of aws-cdk-lib', { timeout: minutes(2) }],
     ['timeout must be at most 1800 s, got 1860 s', { timeout: Duration.minutes(31) }],
-    ['margin must be a Duration of aws-cdk-lib', { margin: 3 }],
     ['fifo must be true or false, got "false"', { fifo: 'false' }],
     [
       'removalPolicy must be RemovalPolicy.RETAIN or RemovalPolicy.DESTROY, got "retain-on-update-or-delete"',
@@ -136,6 +135,7 @@ describe('a value that AWS would refuse', () => {
       'timeout must be at least 1 s, got 0 s',
       { functions: { relay: { timeout: Duration.seconds(0) } } },
     ],
+    ['margin must be a Duration of aws-cdk-lib', { functions: { copy: { margin: 3 } } }],
     ['timeout must be at most 1800 s', { functions: { relay: { timeout: Duration.hours(1) } } }],
     [
       'memorySize must be an integer from 128 to 10240, got 64',

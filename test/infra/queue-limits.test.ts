@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { days, minutes, seconds } from '../../lib/index.ts';
 import {
   type QueueLimitSettings,
+  resolveFifoHandlerLimits,
   resolveQueueLimits,
 } from '../../lib/infra/queues/queue-limits.ts';
 
@@ -21,8 +22,14 @@ describe('the limits of a queue and its function', () => {
     });
   });
 
-  it('allow only ten receives if the handler does not count failures', () => {
-    expect(resolve({ countsFailures: false }).maxReceiveCount).toBe(10);
+  it('allow a fifoHandler ten receives, or any number that fits into the retention period', () => {
+    const label = 'queue "Orders"';
+    const tooMany = { label, timeout: Duration.minutes(15), maxReceiveCount: 300 };
+
+    expect(resolveFifoHandlerLimits({ label }).maxReceiveCount).toBe(10);
+    expect(() => resolveFifoHandlerLimits(tooMany)).toThrow(
+      /^queue "Orders": 300 receives with a visibility timeout of 5400 s take 1620000 s, .* retention of 1209600 s/,
+    );
   });
 
   it.each<[string, Partial<QueueLimitSettings>, RegExp]>([
@@ -50,12 +57,7 @@ describe('the limits of a queue and its function', () => {
     [
       'too few receives for an outage of a day',
       { maxReceiveCount: 100 },
-      /\(100\) is used up by an outage of 15000 s, .* 86400 s\. Raise it to 1000\. .* without messageState/,
-    ],
-    [
-      'receives that outlast the retention period',
-      { countsFailures: false, timeout: Duration.minutes(15), maxReceiveCount: 300 },
-      /300 receives with a visibility timeout of 5400 s take 1620000 s, .* retention of 1209600 s/,
+      /\(100\) is too low: a day of outage takes about 672 receives, .* Raise it to 1000\. Only a fifoHandler/,
     ],
   ])('reject %s, and show the values', (_, settings, message) => {
     expect(() => resolve(settings)).toThrow(expect.objectContaining({ code: 'settings-conflict' }));

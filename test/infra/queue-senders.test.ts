@@ -44,7 +44,7 @@ function synthesize(connect: Connect, props: Partial<QueueFunctionProps> = {}) {
 
 describe('a QueueFunction with fifo: false', () => {
   it('has two standard queues, and no alarms about groups', () => {
-    const { template, worker } = synthesizeWorker({ fifo: false, messageState: true });
+    const { template, worker } = synthesizeWorker({ fifo: false });
     const absent = Match.absent();
 
     template.resourcePropertiesCountIs(

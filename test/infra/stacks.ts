@@ -110,8 +110,6 @@ export const queueStack = memoize(() => {
 
 export const workerStack = memoize(() => synthesizeWorker({}));
 
-export const statefulWorkerStack = memoize(() => synthesizeWorker({ messageState: true }));
-
 export function createApp(context: Record<string, unknown> = {}): App {
   return new App({
     stackTraces: false,

@@ -8,14 +8,12 @@ import {
   snapshotProjection,
   type Table,
 } from '../../lib/index.ts';
-import { QueueFunction } from '../../lib/infra/index.ts';
 import { listPermissions } from './permissions.ts';
 import {
   createApp,
   createLanekeeper,
   createStack,
   defineEmptyJob,
-  entry,
   memoize,
   ownTable,
   toTemplate,
@@ -128,15 +126,15 @@ describe.each(['Table', 'TableV2'] as const)('an existing %s', (kind) => {
   });
 });
 
-describe('an imported table of a QueueFunction', () => {
+describe('an imported table', () => {
   it('must be in the region of the stack', () => {
     const stack = new Stack(createApp(), 'Test', { env: { region: 'eu-west-1' } });
-    const arn = 'arn:aws:dynamodb:us-east-1:123456789012:table/shop';
-    const tables = { shop: dynamodb.Table.fromTableArn(stack, 'Shop', arn) };
-    new QueueFunction(stack, 'Orders', { entry, tables });
+    const arn = 'arn:aws:dynamodb:us-east-1:123456789012:table/own';
+    const tables = { own: dynamodb.Table.fromTableArn(stack, 'Own', arn) };
+    createLanekeeper({ jobs: [defineEmptyJob('copy', { uses: [ownTable] })], tables }, stack);
     expect(stack.node.findAll().flatMap(({ node }) => node.validate())).toEqual([
       expect.stringContaining(
-        'tables.shop is in the region us-east-1, but the stack is in eu-west-1',
+        'tables.own is in the region us-east-1, but the stack is in eu-west-1',
       ),
     ]);
   });

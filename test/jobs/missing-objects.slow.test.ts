@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Attempt,
@@ -15,6 +14,7 @@ import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 import { getFile } from '../support/job-file.ts';
+import type { HandlerFactory } from '../support/queues.ts';
 
 const large = 'x'.repeat(250_000);
 const text = { contentType: 'text/plain' };

@@ -1,9 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type Backend, defineJob, fifoHandler, minutes } from '../../lib/index.ts';
+import { type Backend, defineJob, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 import { getFile } from '../support/job-file.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 const exportJob = defineJob({
   name: 'export',
@@ -20,7 +21,7 @@ describe('a worker that was frozen just before it completed', () => {
   it('changes nothing and publishes nothing when it thaws after a takeover', async () => {
     const consumed: string[] = [];
     const consumer = (backend: Backend) =>
-      fifoHandler(
+      createQueueHandler(
         {
           parse: (text) => text,
           async handle(message) {

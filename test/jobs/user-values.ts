@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { HandlerPromise, JobAnswer, MessageAnswer } from '../../lib/batch/answers.ts';
-import { type Attempt, defineJob, fifoHandler, type Job } from '../../lib/index.ts';
+import { type Attempt, defineJob, type Job } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 
 export type Run = (
@@ -43,9 +44,11 @@ export const put = (fields: object): OwnWrite => ({
 
 export async function startQueue(handle: () => HandlerPromise<MessageAnswer>) {
   return startLocal({
-    tables: ['own'],
-    handlers: {
-      'a.fifo': (backend) => fifoHandler({ parse: String, uses: [own], handle }, backend),
-    },
+    ...defineQueues(
+      {
+        'a.fifo': (backend) => createQueueHandler({ parse: String, uses: [own], handle }, backend),
+      },
+      [own],
+    ),
   });
 }

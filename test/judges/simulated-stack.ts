@@ -4,11 +4,11 @@ import { aws_kms as kms, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { onAws } from '../../lib/aws/index.ts';
 import { defineQueue } from '../../lib/index.ts';
-import { QueueFunction } from '../../lib/infra/index.ts';
 import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
 import { createPostgres } from '../../lib/postgres/index.ts';
 import { createRole, env } from '../infra/company-stacks.ts';
-import { createApp, createLanekeeper, entry, toTemplate } from '../infra/stacks.ts';
+import { createApp, createLanekeeper, toTemplate } from '../infra/stacks.ts';
+import { appTable } from '../simulation/scenario/app-table.ts';
 import { consumers } from '../simulation/scenario/consumers.ts';
 import { jobs, scheduledTask } from '../simulation/scenario/jobs.ts';
 import type { AccessRequest } from './iam.ts';
@@ -30,6 +30,8 @@ interface Actor {
 
 /** Each makes the calls of the simulation's client. They have `grantSubmit` without and with names, and `uses`. */
 const callers = ['caller', 'api', 'orders'];
+
+const queueNames = ['blocking', 'dead-lettering'];
 
 export function replaySimulatedCalls(calls: readonly SimulatedCall[], settings: Settings): Replay {
   const { stack, lanekeeper, actors } = createSimulatedStack(settings);
@@ -99,6 +101,9 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     postgres: createPostgres({ connect: () => Promise.reject() }, onAws()),
     queues: [
       defineQueue({ name: 'orders', schema: v.null(), uses, runOn, handle: async () => {} }),
+      ...queueNames.map((name) =>
+        defineQueue({ name, schema: v.null(), uses: [appTable], runOn, handle: async () => {} }),
+      ),
     ],
     consumers: consumers.map((consumer) => ({ ...consumer, runOn })),
   };
@@ -116,22 +121,6 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     return { roleArn: role.roleArn, ...queues, isContainer };
   }
 
-  function createHandler(name: string): Actor {
-    const tables = { app: lanekeeper.table('app') };
-    const {
-      queue,
-      deadLetters,
-      function: handler,
-    } = new QueueFunction(stack, `Queue${name}`, {
-      entry,
-      tables,
-      encryptionKey,
-      messageState: lanekeeper,
-      monitoring: false,
-    });
-    return { roleArn: handler.role?.roleArn, queue, deadLetters };
-  }
-
   const [caller, api] = [createRole(stack, 'Caller'), createRole(stack, 'Api')];
   lanekeeper.grantSubmit(caller);
   lanekeeper.grantSubmit(api, Object.keys(jobs));
@@ -146,7 +135,7 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     ]),
     ...config.jobs.map(({ name }) => [`commands-${name}`, createWorker('Job', name)]),
     ...consumers.map(({ name }) => [name, createWorker('Consumer', name)]),
-    ...['blocking', 'dead-lettering'].map((name) => [name, createHandler(name)]),
+    ...queueNames.map((name) => [name, createWorker('Queue', name)]),
   ]);
   return { stack, lanekeeper, actors };
 }

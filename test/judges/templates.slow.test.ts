@@ -8,7 +8,6 @@ import {
   customStack,
   defaultStack,
   queueStack,
-  statefulWorkerStack,
   temporaryStack,
 } from '../infra/stacks.ts';
 import type { Statement } from './iam.ts';
@@ -20,7 +19,6 @@ const stacks = [
   ['a stack that deletes its data', temporaryStack],
   ['a stack with an encryption key, tracing and other options', customStack],
   ['a stack without jobs', queueStack],
-  ['a QueueFunction with message state', statefulWorkerStack],
   ['a stack with existing resources in a VPC', existingStack],
   ['callers in another app', callersStack],
 ] as const;

@@ -3,12 +3,10 @@ import normalizer from '@middy/event-normalizer';
 import partialFailure from '@middy/sqs-partial-batch-failure';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   defineJob,
   defineTable,
-  fifoHandler,
   hours,
   minutes,
   permanent,
@@ -17,6 +15,7 @@ import {
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
+import { createQueueHandler, defineQueues, type HandlerFactory } from '../support/queues.ts';
 import type { own } from '../support/tables.ts';
 
 type Handle = NonNullable<QueueSettings<{ name: string }>['handle']>;
@@ -28,7 +27,8 @@ async function startOrders(factory: HandlerFactory, ...names: readonly string[])
   const local = await startLocal({
     runOn: 'container',
     workers: 1,
-    handlers: { 'orders.fifo': factory },
+    timeout: hours(2),
+    ...defineQueues({ 'orders.fifo': factory }),
   });
   const orders = local.queue('orders.fifo');
   for (const name of names) await orders.send({ name }, { group: name.charAt(0) });
@@ -44,7 +44,7 @@ describe('a queue handler in a container', () => {
         starts.push(`${body.name} at ${backend.clock.now() - start}`) === 1
           ? retryLater({ after: minutes(10) })
           : undefined;
-      return middy(fifoHandler({ schema, handle }, backend))
+      return middy(createQueueHandler({ schema, handle }, backend))
         .use(normalizer())
         .use(partialFailure({ logger: () => {} }));
     };
@@ -62,7 +62,7 @@ describe('a queue handler in a container', () => {
       handled.push(body.name);
     };
     await using local = await startOrders(
-      (backend) => fifoHandler({ schema, handle, poison: 'block' }, backend),
+      (backend) => createQueueHandler({ schema, handle, poison: 'block' }, backend),
       'A1',
       'A2',
       'B1',
@@ -82,7 +82,7 @@ describe('a queue handler in a container', () => {
         await backend.clock.sleep(hours(1), signal);
         if (signal.aborted) throw new Error('a library was aborted');
       };
-      return fifoHandler({ schema, handle, retry: { maxAttempts: 1 } }, backend);
+      return createQueueHandler({ schema, handle, retry: { maxAttempts: 1 } }, backend);
     }, 'A1');
     // Steps 1 and 2 are the receive.
     local.faults.shutdown({ functionName: 'orders', worker: 1, step: 3 });
@@ -102,11 +102,11 @@ describe('a queue handler in a container', () => {
         await backend.store.read('messages', key);
         throw permanent('broken', 'only the first time');
       };
-      return fifoHandler({ schema, handle }, backend);
+      return createQueueHandler({ schema, handle }, backend);
     };
     await using local = await startLocal({
       runOn: 'container',
-      handlers: { 'orders.fifo': factory },
+      ...defineQueues({ 'orders.fifo': factory }),
     });
     // Step 4 is the response to the read. After the thaw, it arrives before any timer fires.
     const frozen = local.faults.freeze({ functionName: 'orders', worker: 1, step: 4 });
@@ -127,7 +127,7 @@ describe('a queue handler in a container', () => {
           await backend.clock.sleep(seconds(body.name === 'A1' ? 1 : 10));
           if (body.name === 'A1') await crashWorker(backend);
         };
-        return fifoHandler({ schema, handle }, backend);
+        return createQueueHandler({ schema, handle }, backend);
       },
       'A1',
       'B1',

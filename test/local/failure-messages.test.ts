@@ -1,14 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  defineJob,
-  fifoHandler,
-  minutes,
-  permanent,
-  unavailable,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, minutes, permanent, unavailable } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const order = defineJob({
   name: 'order',
@@ -20,8 +14,8 @@ const order = defineJob({
 
 async function startFailing(error: Error) {
   const own = (backend: Backend) =>
-    fifoHandler({ parse: String, handle: () => Promise.reject(error) }, backend);
-  const local = await startLocal({ handlers: { 'own.fifo': own } });
+    createQueueHandler({ parse: String, handle: () => Promise.reject(error) }, backend);
+  const local = await startLocal({ ...defineQueues({ 'own.fifo': own }) });
   for (const body of [1, 2]) await local.queue('own.fifo').send(body, { group: 'a' });
   return local;
 }

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, fifoHandler, seconds } from '../../lib/index.ts';
+import { defineJob, defineQueue, seconds } from '../../lib/index.ts';
 import { type Faults, startLocal } from '../../lib/local/index.ts';
 
 const job = defineJob({ name: 'copy', input: v.string(), run: async () => {} });
@@ -30,17 +30,12 @@ describe('a fault that could never trigger', () => {
   });
 });
 
-describe('an entry of handlers that creates no handler', () => {
-  const handler = fifoHandler({ schema: v.string(), handle: async () => {} });
+describe('an entry of handlers', () => {
+  it('is refused if it is a definition', async () => {
+    const orders = defineQueue({ name: 'orders', schema: v.string(), handle: async () => {} });
 
-  it.each([
-    ['the handler itself', handler],
-    ['an object', { handler: () => handler, maxReceiveCount: 5 }],
-    ['a function that returns nothing', () => {}],
-    ['an async function', async () => handler],
-  ])('is refused if it is %s', async (_, orders) => {
     await expect(startLocal({ handlers: { orders: orders as never } })).rejects.toThrow(
-      /^queue "orders(\.fifo)?" needs a function that returns its handler, .* \(\) => handler$/,
+      /^handlers\["orders"\] must be a Lambda handler, .* got object\. List a definition in queues$/,
     );
   });
 });

@@ -8,11 +8,13 @@ import {
   fifoHandler,
   type HandlerContext,
   minutes,
+  type SqsHandler,
   seconds,
   streamHandler,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { kinesisEvent } from '../streams/events.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const silent = { parse: String, observe: () => {} };
 
@@ -21,21 +23,20 @@ describe('a local handler without a backend', () => {
     'of a %s gets its remaining time and its signal from the local clock',
     async (kind) => {
       const seen: unknown[] = [];
-      const createHandler = ({ clock }: Backend) => {
-        async function handle(_: unknown, { remaining, signal }: HandlerContext) {
-          await clock.sleep(seconds(20));
-          seen.push(remaining());
-          await clock.sleep(seconds(20), signal);
-          seen.push(signal.reason?.code);
-        }
-        if (kind === 'queue') return fifoHandler({ ...silent, handle });
-        const handler = streamHandler({ ...silent, source: 'kinesis', handle });
-        return (_: unknown, context: HandlerContext['context']) =>
-          handler(kinesisEvent('A1'), context);
-      };
+      async function handle(_: unknown, { remaining, signal }: HandlerContext) {
+        await local.clock.sleep(seconds(20));
+        seen.push(remaining());
+        await local.clock.sleep(seconds(20), signal);
+        seen.push(signal.reason?.code);
+      }
+      const ofStream = streamHandler({ ...silent, source: 'kinesis', handle });
+      const handler: SqsHandler =
+        kind === 'queue'
+          ? fifoHandler({ ...silent, handle })
+          : (_, context) => ofStream(kinesisEvent('A1'), context);
       await using local = await startLocal({
         timeout: seconds(30),
-        handlers: { 'meters.fifo': createHandler },
+        handlers: { 'meters.fifo': handler },
       });
 
       await local.queue('meters.fifo').send(1, { group: 'a' });
@@ -50,7 +51,7 @@ describe('a local handler without a backend', () => {
       if (body === '1') await new Promise(() => {});
     };
     await using local = await startLocal({
-      handlers: { 'meters.fifo': () => fifoHandler({ ...silent, handle }) },
+      handlers: { 'meters.fifo': fifoHandler({ ...silent, handle }) },
     });
     const queue = local.queue('meters.fifo');
 
@@ -64,8 +65,11 @@ describe('a local handler without a backend', () => {
 
 describe('a message without a group', () => {
   it('is accepted by a standard queue, and refused by a FIFO queue', async () => {
-    const create = (backend: Backend) => fifoHandler({ parse: String, async handle() {} }, backend);
-    await using local = await startLocal({ handlers: { thumbs: create, 'orders.fifo': create } });
+    const create = (backend: Backend) =>
+      createQueueHandler({ parse: String, async handle() {} }, backend);
+    await using local = await startLocal({
+      ...defineQueues({ thumbs: create, 'orders.fifo': create }),
+    });
 
     await local.queue('thumbs').send(1);
     await expect(local.queue('orders.fifo').send(1)).rejects.toMatchObject({
@@ -84,7 +88,9 @@ describe('fractions of a millisecond', () => {
     let runs = 0;
     const handle = async () => (++runs === 1 ? retryLater({ after }) : undefined);
     await using local = await startLocal({
-      handlers: { 'ticks.fifo': (backend) => fifoHandler({ parse: String, handle }, backend) },
+      ...defineQueues({
+        'ticks.fifo': (backend) => createQueueHandler({ parse: String, handle }, backend),
+      }),
     });
 
     await local.queue('ticks.fifo').send(1, { group: 'a' });

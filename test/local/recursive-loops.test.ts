@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, fifoHandler, hours, seconds } from '../../lib/index.ts';
+import { type Backend, hours, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { OutgoingMessage } from '../../lib/ports/sender.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 /** Each queue's handler counts down, and sends the rest to the queue that `routes` names. */
 async function countDown(
@@ -11,7 +12,7 @@ async function countDown(
 ) {
   let runs = 0;
   const forwardTo = (queue: string) => (backend: Backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         parse: Number,
         async handle({ id, body, groupId }) {
@@ -24,7 +25,7 @@ async function countDown(
       backend,
     );
   const queues = Object.entries(routes).map(([name, next]) => [name, forwardTo(next)] as const);
-  await using local = await startLocal({ handlers: Object.fromEntries(queues) });
+  await using local = await startLocal({ ...defineQueues(Object.fromEntries(queues)) });
   await local.queue(Object.keys(routes)[0] ?? '').send(start, { group: 'A' });
   const result = await local.runUntilIdle({ timeout: hours(1) });
   return { ...result, runs };

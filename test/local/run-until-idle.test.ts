@@ -1,17 +1,10 @@
 import { setTimeout as realSleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  defineJob,
-  defineQueue,
-  fifoHandler,
-  hours,
-  minutes,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, defineJob, defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const loopJob = defineJob({
   name: 'loop',
@@ -29,7 +22,7 @@ const slowJob = defineJob({
 });
 
 const failingHandler = (backend: Backend) =>
-  fifoHandler(
+  createQueueHandler(
     {
       parse: (text) => text,
       async handle() {
@@ -40,7 +33,7 @@ const failingHandler = (backend: Backend) =>
   );
 
 const succeedingHandler = (backend: Backend) =>
-  fifoHandler({ parse: (text) => text, handle: async () => {} }, backend);
+  createQueueHandler({ parse: (text) => text, handle: async () => {} }, backend);
 
 describe('runUntilIdle', () => {
   it('returns at once, without advancing the clock, if there is no work', async () => {
@@ -79,7 +72,7 @@ describe('runUntilIdle', () => {
   });
 
   it('reports a message that is still being retried at the timeout', async () => {
-    await using local = await startLocal({ handlers: { 'orders.fifo': failingHandler } });
+    await using local = await startLocal({ ...defineQueues({ 'orders.fifo': failingHandler }) });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
 
     expect(await local.runUntilIdle({ timeout: seconds(1) })).toEqual({
@@ -138,7 +131,7 @@ describe('runUntilIdle', () => {
 describe('local.queue', () => {
   it('returns a queue by its name', async () => {
     await using local = await startLocal({
-      handlers: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
+      ...defineQueues({ 'orders.fifo': succeedingHandler, plain: succeedingHandler }),
     });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
     await local.queue('plain').send('B1', { group: 'B' });
@@ -152,7 +145,7 @@ describe('local.queue', () => {
 
   it('throws for an unknown name and lists the existing queues', async () => {
     await using local = await startLocal({
-      handlers: { 'orders.fifo': succeedingHandler, plain: succeedingHandler },
+      ...defineQueues({ 'orders.fifo': succeedingHandler, plain: succeedingHandler }),
     });
 
     expect(() => local.queue('order' as never)).toThrow(
@@ -199,7 +192,7 @@ describe('a local environment with the real clock', () => {
   it('is stuck if work takes longer than the timeout', async () => {
     await using local = await startLocal({
       clock: 'real',
-      handlers: { 'orders.fifo': failingHandler },
+      ...defineQueues({ 'orders.fifo': failingHandler }),
     });
     await local.queue('orders.fifo').send('A1', { group: 'A' });
 
@@ -213,14 +206,14 @@ describe('a local environment with the real clock', () => {
     const local = await startLocal({
       clock: 'real',
       jobs: [loopJob],
-      handlers: {
+      ...defineQueues({
         'broken.fifo': () => () => Promise.reject(new Error('broken')),
         'sleepy.fifo': (backend: Backend) => async () => {
           await backend.clock.sleep(minutes(1));
           return { batchItemFailures: [] };
         },
         'failing.fifo': failingHandler,
-      },
+      }),
     });
     for (const name of ['broken.fifo', 'sleepy.fifo', 'failing.fifo'] as const)
       await local.queue(name).send('A1', { group: 'A' });

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   type Backend,
   defineJob,
-  fifoHandler,
   minutes,
   permanent,
   seconds,
@@ -12,6 +11,7 @@ import {
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { subscribeHandler } from '../support/consumers.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 const importJob = defineJob({
   name: 'import',
@@ -48,7 +48,7 @@ async function runWithFaults(seed: number) {
   const telemetry: string[] = [];
   const bodies: string[] = [];
   const consumer = (backend: Backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         parse: (text) => text,
         async handle(message) {

@@ -94,8 +94,13 @@ describe.each(['lambda', 'container'] as const)('sleeping on the test’s clock 
       await local.clock.sleep(minutes(20));
       ends.push(local.clock.now() - +now);
     }
-    const handlers = { 'orders.fifo': () => fifoHandler({ parse: String, handle }) };
-    await using local = await startLocal({ handlers, runOn, now, timeout: minutes(25) });
+    const handlers = { 'orders.fifo': fifoHandler({ parse: String, handle }) };
+    await using local = await startLocal({
+      handlers,
+      runOn,
+      now,
+      timeout: minutes(25),
+    });
     const pauses = countPauses();
     await local.queue('orders.fifo').send('a', { group: 'a' });
 

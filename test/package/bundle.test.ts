@@ -1,4 +1,5 @@
 import { resolve, sep } from 'node:path';
+import { build as esbuild } from 'esbuild';
 import { build, type Plugin, type Rolldown } from 'vite';
 import { describe, expect, it } from 'vitest';
 
@@ -48,24 +49,48 @@ async function createBundle(code: string): Promise<Bundle> {
 const exportSampleFile = (name: string, exported: string): string =>
   `export { ${exported} } from ${JSON.stringify(resolve(`functions/export/${name}.ts`))};`;
 
-describe('the bundle', () => {
-  it('of a queue handler contains no job code and no package', async () => {
-    const { folders, packages, imports } = await createBundle(
-      "export { fifoHandler } from 'lanekeeper';",
-    );
+const exportFifoHandler = "export { fifoHandler } from 'lanekeeper';";
+const exportBackoff = "export { exponentialBackoff } from 'lanekeeper/aws';";
 
-    expect(folders).toEqual([
-      'batch',
-      'core',
-      'invocation',
-      'ports',
-      'queue',
-      'store',
-      'tables',
-      'telemetry',
-    ]);
+describe('the bundle', () => {
+  it('of a fifoHandler contains nothing of jobs, tables or the AWS SDK, and no package', async () => {
+    const { folders, packages, imports } = await createBundle(exportFifoHandler);
+
+    expect(folders).toEqual(['batch', 'core', 'invocation', 'telemetry']);
     expect(packages).toEqual([]);
-    expect(imports).toEqual(['node:crypto']);
+    expect(imports).toEqual([]);
+  });
+
+  it('of a fifoHandler with a backoff loads no package before the first failure', async () => {
+    const { folders, packages, imports } = await createBundle(exportFifoHandler + exportBackoff);
+
+    expect(folders).toEqual(['aws', 'batch', 'core', 'invocation', 'telemetry']);
+    expect(packages).toEqual([]);
+    expect(imports).toEqual([]);
+  });
+
+  it.each([
+    ['without a backoff', exportFifoHandler, []],
+    ['with a backoff', exportFifoHandler + exportBackoff, ['dynamic-import @aws-sdk/client-sqs']],
+  ])('of a fifoHandler %s is at most 42 kB as CDK builds it', async (_, code, expected) => {
+    const { metafile } = await esbuild({
+      stdin: { contents: code, resolveDir: process.cwd() },
+      bundle: true,
+      minify: true,
+      format: 'esm',
+      platform: 'node',
+      conditions: ['lanekeeper-source', 'module'],
+      external: ['@aws-sdk/*'],
+      write: false,
+      metafile: true,
+    });
+    const [output] = Object.values(metafile.outputs);
+
+    expect(output?.bytes).toBeLessThanOrEqual(42_000);
+    expect(output?.imports.map(({ kind, path }) => `${kind} ${path}`)).toEqual(expected);
+    expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
+      /jobs|tables|queue\/|node_modules/,
+    );
   });
 
   it('of a stream handler contains no code that needs a backend', async () => {

@@ -98,7 +98,7 @@ it('recognizes a duplicate behind middy', async () => {
   const handler = middy<Parameters<SqsHandler>[0]>()
     .use(eventNormalizer())
     .handler(handle) as unknown as SqsHandler;
-  await using local = await startLocal({ postgres, handlers: { 'notes.fifo': () => handler } });
+  await using local = await startLocal({ postgres, handlers: { 'notes.fifo': handler } });
   local.faults.deliverTwice('notes.fifo');
 
   await shop.send('notes', 'ada', 'a');

@@ -155,7 +155,7 @@ describe('handleOnce', () => {
         { id: ({ body }) => body.text },
       ),
     });
-    await using local = await startLocal({ postgres, handlers: { 'notes.fifo': () => handler } });
+    await using local = await startLocal({ postgres, handlers: { 'notes.fifo': handler } });
 
     await shop.send('notes', 'ada', '\0', '\0', '\0'.repeat(1_024));
     await local.runUntilIdle();

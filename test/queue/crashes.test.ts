@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { retryLater } from '../../lib/batch/answers.ts';
-import { type Backend, fifoHandler, hours, minutes, seconds } from '../../lib/index.ts';
+import { type Backend, hours, minutes, seconds } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 /** Sends the bodies. Those that end in `!` kill their process until the bug is fixed. The first letter is the group. */
 async function startOrders(
@@ -13,7 +14,7 @@ async function startOrders(
   const bug = { isFixed: false, attempts: [] as number[] };
   const processed = new Set<string>();
   const createHandler = (backend: Backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         ...settings,
         parse: (text) => String(JSON.parse(text)),
@@ -29,7 +30,7 @@ async function startOrders(
       },
       backend,
     );
-  const local = await startLocal({ handlers: { [name]: createHandler } });
+  const local = await startLocal({ ...defineQueues({ [name]: createHandler }) });
   const orders = local.queue(name);
   for (const body of bodies) await orders.send(body, { group: body.charAt(0) });
   return { ...local, orders, bug, processed };
@@ -112,8 +113,8 @@ it('does not take a message for poison if outages keep the end of some runs from
     return runs < 20 ? retryLater({ after: minutes(1) }) : undefined;
   }
   const createHandler = (backend: Backend) =>
-    fifoHandler({ parse: String, retry: { maxAttempts: 1 }, handle }, backend);
-  await using local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
+    createQueueHandler({ parse: String, retry: { maxAttempts: 1 }, handle }, backend);
+  await using local = await startLocal({ ...defineQueues({ 'orders.fifo': createHandler }) });
   await local.queue('orders.fifo').send(1, { group: 'A' });
 
   await local.runUntilIdle();

@@ -8,7 +8,6 @@ import {
 } from '../../lib/batch/answers.ts';
 import {
   type Backend,
-  fifoHandler,
   minutes,
   permanent,
   seconds,
@@ -17,6 +16,7 @@ import {
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 import { hang } from '../support/worker.ts';
 
@@ -37,7 +37,7 @@ async function startOrders(
     return name;
   }
   const createHandler = (backend: Backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         ...settings,
         parse,
@@ -51,7 +51,7 @@ async function startOrders(
       backend,
     );
   const handlers = { 'orders.fifo': createHandler };
-  const local = await startLocal({ handlers, tables: ['own'], runOn, workers: 1 });
+  const local = await startLocal({ ...defineQueues(handlers, [own]), runOn, workers: 1 });
   const orders = local.queue('orders.fifo');
   async function run(...names: string[]): Promise<void> {
     await Promise.all(names.map((name) => orders.send(name, { group: name.charAt(0) })));

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
-import { fifoHandler, permanent } from '../../lib/index.ts';
+import { permanent } from '../../lib/index.ts';
 import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
 import type { Inbox } from '../../lib/queue/options.ts';
 import { guardContract } from '../contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -57,7 +58,7 @@ async function deliverEach(
   options: { readonly writes?: readonly OwnWrite[]; readonly inbox?: Inbox<string> } = {},
 ) {
   const runs: string[] = [];
-  const handler = fifoHandler<string, typeof own>(
+  const handler = createQueueHandler<string, typeof own>(
     {
       parse: String,
       poison: 'block',
@@ -111,7 +112,7 @@ describe('done with writes', () => {
     const backend = new QueueBackend(createTestClock());
     const throttled = Object.assign(new Error('slow down'), { name: 'ThrottlingException' });
     backend.store.commit = () => Promise.reject(throttled);
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         parse: String,
         poison: 'block',
@@ -150,7 +151,7 @@ describe('done with writes', () => {
     ['not an array', () => 'x' as never, 'write-invalid'],
   ])('applies the poison policy if the writes are invalid: %s', async (_, writes, code) => {
     const backend = new QueueBackend(createTestClock());
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       { parse: String, uses: [own], handle: async (_, { done }) => done({ writes: writes() }) },
       backend,
     );
@@ -203,7 +204,7 @@ describe('an inbox', () => {
   it('can take the id from the parsed body', async () => {
     const backend = new QueueBackend(createTestClock());
     const runs: string[] = [];
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         schema: z.object({ order: z.string() }),
         inbox: { id: ({ body }) => body.order },

@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, fifoHandler, seconds } from '../../lib/index.ts';
+import { type Backend, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const reactions = ['throws its reason', 'throws another error', 'ignores it'] as const;
 
 /** The function has 60 seconds, and each body says how many its message needs. */
 const createHandler = (reaction: (typeof reactions)[number]) => (backend: Backend) =>
-  fifoHandler(
+  createQueueHandler(
     {
       parse: Number,
       concurrency: 1,
@@ -23,7 +24,9 @@ describe.each(reactions)('a handler that gets the abort signal and %s', (reactio
   it.each(['thumbs', 'thumbs.fifo'])(
     'uses no attempt if other messages of %s took the time',
     async (name) => {
-      await using local = await startLocal({ handlers: { [name]: createHandler(reaction) } });
+      await using local = await startLocal({
+        ...defineQueues({ [name]: createHandler(reaction) }),
+      });
       for (let i = 0; i < 100; i++) await local.queue(name).send(25, { group: 'A' });
 
       await local.runUntilIdle();
@@ -34,7 +37,9 @@ describe.each(reactions)('a handler that gets the abort signal and %s', (reactio
   );
 
   it('uses an attempt if the message had nearly the whole invocation', async () => {
-    await using local = await startLocal({ handlers: { 'thumbs.fifo': createHandler(reaction) } });
+    await using local = await startLocal({
+      ...defineQueues({ 'thumbs.fifo': createHandler(reaction) }),
+    });
     for (const body of [5, 70]) await local.queue('thumbs.fifo').send(body, { group: 'A' });
 
     await local.runUntilIdle();

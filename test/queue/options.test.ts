@@ -3,18 +3,12 @@ import type { BatchSettings } from '../../lib/batch/options.ts';
 import type { FunctionLimits } from '../../lib/core/queue-limits.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import {
-  type Backend,
-  fifoHandler,
-  hours,
-  minutes,
-  type RetrySettings,
-  seconds,
-} from '../../lib/index.ts';
+import { type Backend, hours, minutes, type RetrySettings, seconds } from '../../lib/index.ts';
 import type { Inbox } from '../../lib/queue/options.ts';
 import { createTestBackend } from '../support/backend.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   advanceTo,
   contextWithTimeLeft,
@@ -41,7 +35,7 @@ const conflictMatching = (message: RegExp) =>
     message: expect.stringMatching(message),
   });
 
-describe('creating a fifoHandler', () => {
+describe('creating the handler of a queue', () => {
   const prepareHandler = (
     settings: BatchSettings & { readonly retry?: RetrySettings; readonly inbox?: Inbox<string> },
     overrides: Partial<FunctionLimits> = {},
@@ -49,7 +43,8 @@ describe('creating a fifoHandler', () => {
     const backend: Backend = Object.assign(new QueueBackend(), {
       functionLimits: { ...functionLimits, ...overrides },
     });
-    return () => fifoHandler({ parse: String, handle: async () => {}, ...settings }, backend);
+    return () =>
+      createQueueHandler({ parse: String, handle: async () => {}, ...settings }, backend);
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([
@@ -108,7 +103,7 @@ describe('creating a fifoHandler', () => {
   it('checks no limits if the backend has none', () => {
     const settings = { parse: String, handle: async () => {}, retry: { maxDelay: hours(12) } };
 
-    expect(() => fifoHandler(settings, new QueueBackend())).not.toThrow();
+    expect(() => createQueueHandler(settings, new QueueBackend())).not.toThrow();
   });
 
   it.each<[string, BatchSettings, number]>([
@@ -120,7 +115,7 @@ describe('creating a fifoHandler', () => {
       functionLimits: { ...functionLimits, margin: seconds(10) },
     });
     const aborted: number[] = [];
-    const handler = fifoHandler(
+    const handler = createQueueHandler(
       {
         parse: String,
         handle: (_, context) =>

@@ -1,14 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { type Backend, fifoHandler, minutes, seconds } from '../../lib/index.ts';
+import { type Backend, minutes, seconds } from '../../lib/index.ts';
 import type { Service } from '../../lib/local/faults/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { own } from '../support/tables.ts';
 
 /** Creates a handler that appends each order to the list of its group, exactly once. */
 const createOrdersHandler = (poison: PoisonPolicy) => (backend: Backend) =>
-  fifoHandler(
+  createQueueHandler(
     {
       parse: (text) => String(JSON.parse(text)),
       poison,
@@ -37,8 +38,7 @@ describe.each<Service>(['sqs', 'dynamodb', 's3', 'stream', 'lambda'])(
       async (poison) => {
         await using local = await startLocal({
           jobs: [fullPathJob],
-          handlers: { 'orders.fifo': createOrdersHandler(poison) },
-          tables: ['own'],
+          ...defineQueues({ 'orders.fifo': createOrdersHandler(poison) }, [own]),
         });
         const queue = local.queue('orders.fifo');
         local.faults.outage(service, minutes(30));

@@ -1,13 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  fifoHandler,
-  minutes,
-  permanent,
-  type RetrySettings,
-  seconds,
-} from '../../lib/index.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { defineQueue, minutes, permanent, type RetrySettings, seconds } from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
 
 type PoisonPolicy = 'dead-letter' | 'block';
 
@@ -18,42 +11,36 @@ interface Run {
   readonly time: number;
 }
 
-/** Creates a handler that records each run, and throws the error that `errorFor` returns for the body. */
-const createRecordingHandler =
-  (
-    runs: Run[],
-    options: {
-      readonly poison?: PoisonPolicy;
-      readonly retry?: RetrySettings;
-      readonly duration?: number;
-      errorFor(body: string): unknown;
+/** Starts a queue that records each run, and throws the error that `errorFor` returns for the body. */
+async function startRecording(
+  runs: Run[],
+  options: {
+    readonly poison?: PoisonPolicy;
+    readonly retry?: RetrySettings;
+    readonly duration?: number;
+    errorFor(body: string): unknown;
+  },
+) {
+  const orders = defineQueue({
+    name: 'orders',
+    parse: (text) => String(JSON.parse(text)),
+    ...(options.poison === undefined ? {} : { poison: options.poison }),
+    ...(options.retry === undefined ? {} : { retry: options.retry }),
+    async handle({ body, attempt, record }): Promise<void> {
+      const receives = Number(record.attributes.ApproximateReceiveCount);
+      runs.push({ body, attempt, receives, time: local.clock.now() });
+      await local.clock.sleep((options.duration ?? 10) as never);
+      const error = options.errorFor(body);
+      if (error !== undefined) throw error;
     },
-  ) =>
-  (backend: Backend) =>
-    fifoHandler(
-      {
-        parse: (text) => String(JSON.parse(text)),
-        ...(options.poison === undefined ? {} : { poison: options.poison }),
-        ...(options.retry === undefined ? {} : { retry: options.retry }),
-        async handle({ body, attempt, record }) {
-          const receives = Number(record.attributes.ApproximateReceiveCount);
-          runs.push({ body, attempt, receives, time: backend.clock.now() });
-          await backend.clock.sleep((options.duration ?? 10) as never);
-          const error = options.errorFor(body);
-          if (error !== undefined) throw error;
-        },
-      },
-      backend,
-    );
+  });
+  const local = await startLocal({ queues: [orders] });
+  return { ...local, orders: local.queue(orders) };
+}
 
 const failOn = (...bodies: readonly string[]) => ({
   errorFor: (body: string) => (bodies.includes(body) ? new Error('no') : undefined),
 });
-
-async function sendAll(local: LocalEnvironment<'orders.fifo'>, ...bodies: readonly string[]) {
-  for (const body of bodies)
-    await local.queue('orders.fifo').send(body, { group: body.slice(0, 1) });
-}
 
 const waiting = Array.from({ length: 9 }, (_, i) => `A${i + 2}`);
 
@@ -63,11 +50,9 @@ describe.each([4, 10])('a poison message with maxAttempts %s', (maxAttempts) => 
     async (poison) => {
       const runs: Run[] = [];
       const options = { poison, retry: { maxAttempts, maxDelay: minutes(2) }, ...failOn('A1') };
-      await using local = await startLocal({
-        handlers: { 'orders.fifo': createRecordingHandler(runs, options) },
-      });
-      const queue = local.queue('orders.fifo');
-      await sendAll(local, 'A1', ...waiting);
+      await using local = await startRecording(runs, options);
+      const queue = local.orders;
+      for (const body of ['A1', ...waiting]) await queue.send(body, { group: 'A' });
 
       await local.clock.advance(minutes(maxAttempts * 2));
 
@@ -104,12 +89,11 @@ describe('one poison group among a thousand good ones', () => {
   it('does not slow the good ones down', async () => {
     const measureDuration = async (...poison: readonly string[]) => {
       const runs: Run[] = [];
-      const handler = createRecordingHandler(runs, {
+      await using local = await startRecording(runs, {
         duration: seconds(1),
         errorFor: (body) => (poison.includes(body) ? permanent('bad', 'bad') : undefined),
       });
-      await using local = await startLocal({ handlers: { 'orders.fifo': handler } });
-      const queue = local.queue('orders.fifo');
+      const queue = local.orders;
       for (let group = 0; group < 1_000; group++)
         await queue.send(`good-${group}`, { group: `g${group}` });
       for (const body of poison) await queue.send(body, { group: 'bad' });

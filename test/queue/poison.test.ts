@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { MessageAnswer } from '../../lib/batch/answers.ts';
-import { type Backend, fifoHandler, permanent } from '../../lib/index.ts';
+import { type Backend, permanent } from '../../lib/index.ts';
+import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { SendResult } from '../../lib/ports/sender.ts';
 import { failureCountKey } from '../../lib/queue/backoff.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -39,7 +41,7 @@ async function deliver(
     Records,
   } = options;
   const runs: string[] = [];
-  const handler = fifoHandler(
+  const handler = createQueueHandler(
     {
       parse: String,
       ...(poison === undefined ? {} : { poison }),
@@ -152,28 +154,9 @@ describe('a message that fails', () => {
     expect(count(base)).toBe(1);
     expect(base.sent).toEqual([]);
   });
-
-  it('is counted by its receives if the backend has no tables', async () => {
-    const base = new QueueBackend(createTestClock());
-    const backend = {
-      ...copyParts(base),
-      get store(): never {
-        throw permanent('setting-missing', 'no tables are named');
-      },
-    } as unknown as Backend;
-
-    const once = await deliver(new Error('no'), { backend, Records: [sqsRecord('A1')] });
-    const twice = await deliver(new Error('no'), {
-      backend,
-      Records: [sqsRecord('A1', { receives: 2 })],
-    });
-
-    expect(once.failed).toEqual(['A1']);
-    expect(twice.failed).toEqual([]);
-  });
 });
 
-describe('a fifoHandler', () => {
+describe('the handler of a queue', () => {
   it.each<[string, () => unknown, string]>([
     [
       'an unknown poison policy',
@@ -194,6 +177,11 @@ describe('a fifoHandler', () => {
       () => handler({ inbox: { table: 'none' } }),
       'unknown setting "inbox.table"',
     ],
+    [
+      'a backend without the table in which it counts failures',
+      () => handler({}, { store: new MemoryStore({}) }),
+      'queue "orders" needs the table "messages"',
+    ],
     ['an inbox that is false', () => handler({ inbox: false as never }), 'must be an object'],
   ])('is refused at start with %s', (_, create, message) => {
     expect(create).toThrowError(
@@ -203,7 +191,7 @@ describe('a fifoHandler', () => {
 });
 
 const handler = (settings: object, overrides: Partial<Backend> = {}) =>
-  fifoHandler({ parse: String, handle: async () => {}, ...settings }, {
+  createQueueHandler({ parse: String, handle: async () => {}, ...settings }, {
     ...copyParts(new QueueBackend(createTestClock())),
     ...overrides,
   } as Backend);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { retryLater } from '../../lib/batch/answers.ts';
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import {
   type Backend,
   type Duration,
@@ -12,6 +11,7 @@ import {
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
+import { createQueueHandler, defineQueues, type HandlerFactory } from '../support/queues.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);
 
@@ -56,17 +56,24 @@ async function startVideos(videos: readonly Video[], settings: Settings = {}) {
     processed.push(body);
     return undefined;
   }
-  const createHandler: HandlerFactory = (backend) => {
-    const handle = ({ body }: { body: number }) => encode(backend, body);
-    if (hasBackend) return fifoHandler({ ...delivery, schema: z.number(), handle }, backend);
-    return fifoHandler({
-      schema: z.number(),
-      observe: backend.observe,
-      handle: async (message) => void (await handle(message)),
-    });
-  };
-  const handlers = { 'videos.fifo': createHandler };
-  const local = await startLocal({ handlers, runOn, maxReceiveCount });
+  const schema = z.number();
+  const createHandler: HandlerFactory = (backend) =>
+    createQueueHandler(
+      { ...delivery, schema, handle: ({ body }) => encode(backend, body) },
+      backend,
+    );
+  const plainHandler = fifoHandler({
+    schema,
+    observe: () => {},
+    handle: async ({ body }): Promise<void> => void (await encode(local.backend, body)),
+  });
+  const local = await startLocal({
+    ...(hasBackend
+      ? defineQueues({ 'videos.fifo': createHandler })
+      : { handlers: { 'videos.fifo': plainHandler } }),
+    runOn,
+    maxReceiveCount,
+  });
   const queue = local.queue('videos.fifo');
   for (const body of videos.keys())
     await queue.send(body, { group: `customer-${isUnrelated ? body : 7}` });
@@ -184,7 +191,7 @@ describe.each(['lambda', 'container'] as const)('on %s', (runOn) => {
 
 it('the suspects of a container do not use up their receives while they take turns', async () => {
   const createHandler: HandlerFactory = (backend) =>
-    fifoHandler(
+    createQueueHandler(
       {
         schema: z.number(),
         async handleBatch(messages) {
@@ -196,7 +203,11 @@ it('the suspects of a container do not use up their receives while they take tur
       backend,
     );
   const handlers = { videos: createHandler };
-  await using local = await startLocal({ handlers, runOn: 'container', maxReceiveCount: 10 });
+  await using local = await startLocal({
+    ...defineQueues(handlers),
+    runOn: 'container',
+    maxReceiveCount: 10,
+  });
   for (const body of countTo(10)) await local.queue('videos').send(body);
 
   await local.runUntilIdle();
@@ -204,7 +215,7 @@ it('the suspects of a container do not use up their receives while they take tur
   expect(local.queue('videos').deadLetters()).toMatchObject([{ body: '4' }]);
 });
 
-describe('a container with a handler that has no backend', () => {
+describe('a container with a fifoHandler', () => {
   const settings = { runOn: 'container', hasBackend: false, maxReceiveCount: 3 } as const;
 
   it.each([seconds(65), minutes(20), hours(2)])(

@@ -1,8 +1,8 @@
+import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import { type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
 import {
   days,
-  fifoHandler,
   hours,
   minutes,
   permanent,
@@ -11,6 +11,7 @@ import {
   transient,
 } from '../../lib/index.ts';
 import { buildCountFailureWrite, failureCountKey } from '../../lib/queue/backoff.ts';
+import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -27,11 +28,11 @@ import {
 /** Delivers a batch with the policy `block`. The listed messages end as given, and all others are done. */
 async function deliver(
   handlers: Record<string, () => MessageAnswer | undefined>,
-  event: Parameters<ReturnType<typeof fifoHandler>>[0],
+  event: SQSEvent,
   options: { backend?: QueueBackend; retry?: RetrySettings } = {},
 ) {
   const { backend = new QueueBackend(createTestClock()), retry = {} } = options;
-  const handler = fifoHandler(
+  const handler = createQueueHandler(
     { parse: String, poison: 'block', retry, handle: async ({ id }) => handlers[id]?.() },
     backend,
   );
@@ -209,6 +210,7 @@ describe('a failed message', () => {
       'message-deferred A2',
       'message-done B1',
       'message-failed A1',
+      'queue-request-failed ',
     ]);
   });
 

@@ -1,17 +1,13 @@
 import { once } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { type BatchPromise, type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
-import {
-  type Backend,
-  fifoHandler,
-  type HandlerContext,
-  minutes,
-  permanent,
-} from '../../lib/index.ts';
+import { type Backend, type HandlerContext, minutes, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import type { DeliverySettings } from '../../lib/queue/options.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { failedIds, sqsRecord, standardQueue } from '../support/sqs-events.ts';
+import { own } from '../support/tables.ts';
 import { hang } from '../support/worker.ts';
 
 type Work = (names: string[], context: HandlerContext) => BatchPromise<MessageAnswer>;
@@ -20,7 +16,7 @@ const hundred = Array.from({ length: 100 }, (_, index) => `m${index}`);
 
 /** A name that ends in `?` can't be parsed. */
 function createHandler(backend: Backend, calls: string[], work: Work, settings = {}) {
-  return fifoHandler(
+  return createQueueHandler(
     {
       ...settings,
       parse: (text): string => JSON.parse(text.endsWith('?"') ? '' : text),
@@ -74,7 +70,11 @@ describe.each(['lambda', 'container'] as const)(
       const handlers = {
         mails: (backend: Backend) => createHandler(backend, calls, work, settings),
       };
-      await using local = await startLocal({ handlers, tables: ['own'], runOn, workers: 1 });
+      await using local = await startLocal({
+        ...defineQueues(handlers, [own]),
+        runOn,
+        workers: 1,
+      });
       const mails = local.queue('mails');
       // A container passes its first message alone.
       for (const round of [['warm-up'], names]) {

@@ -1,10 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { done } from '../../lib/batch/answers.ts';
-import { type Backend, defineJob, fifoHandler, type JobRequest } from '../../lib/index.ts';
+import { type Backend, defineJob, type JobRequest } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 
 type Request = JobRequest<number>;
@@ -50,12 +51,11 @@ describe.each([
     });
     const createHandler = (backend: Backend) => {
       const handle = async () => done(buildWrites());
-      return fifoHandler({ parse: String, uses: [step, own], handle }, backend);
+      return createQueueHandler({ parse: String, uses: [step, own], handle }, backend);
     };
     const local = await startLocal({
       jobs: [plan, step],
-      handlers: { 'plans.fifo': createHandler },
-      tables: ['own'],
+      ...defineQueues({ 'plans.fifo': createHandler }, [own]),
     });
     onTestFinished(async () => local[Symbol.asyncDispose]());
 

@@ -15,6 +15,7 @@ import {
 import { startLocal } from '../../lib/local/index.ts';
 import { type DeliverySettings, resolveRetryPolicy } from '../../lib/queue/options.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -30,9 +31,9 @@ const partnerDown = unavailable('partner-down', 'the partner is down');
 async function startShop(settings: DeliverySettings<string> = {}, headers = {}) {
   const partner = { status: 503, received: [] as string[], attempts: new Set<number>() };
   const local = await startLocal({
-    handlers: {
+    ...defineQueues({
       'updates.fifo': (backend) =>
-        fifoHandler(
+        createQueueHandler(
           {
             ...settings,
             schema: z.string(),
@@ -47,7 +48,7 @@ async function startShop(settings: DeliverySettings<string> = {}, headers = {}) 
           },
           backend,
         ),
-    },
+    }),
   });
   onTestFinished(async () => local[Symbol.asyncDispose]());
   return { local, partner, queue: local.queue('updates.fifo') };
@@ -135,7 +136,10 @@ describe('two days after a message was sent', () => {
     const backend = new QueueBackend(createTestClock(days(2)));
     const record = sqsRecord('A1');
     record.attributes.ApproximateFirstReceiveTimestamp = String(firstReceivedAt);
-    const handler = fifoHandler({ parse: String, handle: () => Promise.reject(error) }, backend);
+    const handler = createQueueHandler(
+      { parse: String, handle: () => Promise.reject(error) },
+      backend,
+    );
     await handler({ Records: [record] }, contextWithoutDeadline);
     return backend.telemetry.map((event) => event.kind === 'message-failed' && event.attempt);
   }

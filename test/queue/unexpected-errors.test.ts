@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { done, type MessageAnswer } from '../../lib/batch/answers.ts';
-import { type Backend, defineJob, fifoHandler, minutes, permanent } from '../../lib/index.ts';
+import { type Backend, defineJob, minutes, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   createTestClock,
@@ -20,8 +21,9 @@ const malformedWrites = [
 const timeout = minutes(5);
 
 async function startOrders(handle: () => Promise<MessageAnswer>) {
-  const createHandler = (backend: Backend) => fifoHandler({ parse: String, handle }, backend);
-  const local = await startLocal({ handlers: { 'orders.fifo': createHandler } });
+  const createHandler = (backend: Backend) =>
+    createQueueHandler({ parse: String, handle }, backend);
+  const local = await startLocal({ ...defineQueues({ 'orders.fifo': createHandler }) });
   await local.queue('orders.fifo').send(1, { group: 'A' });
   await local.runUntilIdle({ timeout });
   return local;
@@ -65,7 +67,10 @@ it('counts an unexpected error while a dead letter is sent', async () => {
   backend.sender.send = () => Promise.reject(new TypeError('a bug'));
   const handle = () => Promise.reject(permanent('bad', 'it is bad'));
 
-  await fifoHandler({ parse: String, handle }, backend)(sqsEvent('A1'), contextWithoutDeadline);
+  await createQueueHandler({ parse: String, handle }, backend)(
+    sqsEvent('A1'),
+    contextWithoutDeadline,
+  );
 
   expect(backend.telemetry).toMatchObject([{ attempt: 1, failure: { code: 'unexpected-error' } }]);
 });

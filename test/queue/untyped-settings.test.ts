@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import type { FifoHandlerSettings } from '../../lib/batch/fifo-handler.ts';
 import { createJobs, defineJob, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { FifoHandlerSettings } from '../../lib/queue/fifo-handler.ts';
 import {
   createContext,
   createRecord,
@@ -72,7 +72,7 @@ describe('a mistake that types would have caught', () => {
 
     const starting = startLocal({
       consumers: [subscribeHandler('orders', createHandler)],
-      handlers: { 'orders.fifo': createHandler },
+      handlers: { 'orders.fifo': createHandler() },
     });
 
     await expect(starting).rejects.toMatchObject({ code: 'queue-name-twice' });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Backend, defineJob, defineTable, fifoHandler, hours } from '../../lib/index.ts';
+import { type Backend, defineJob, defineTable, hours } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { definePlainTable, own } from '../support/tables.ts';
 
 const rightWrite = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };
@@ -22,7 +23,7 @@ describe.each([
     async (access) => {
       let write: typeof rightWrite = wrongWrite;
       const createHandler = (backend: Backend) =>
-        fifoHandler(
+        createQueueHandler(
           {
             parse: String,
             retry: { maxAttempts: 1 },
@@ -35,8 +36,7 @@ describe.each([
           backend,
         );
       await using local = await startLocal({
-        handlers: { 'sums.fifo': createHandler },
-        tables: ['own'],
+        ...defineQueues({ 'sums.fifo': createHandler }, [own]),
       });
       await local.tables.commit([rightWrite]);
       for (const body of [1, 2]) await local.queue('sums.fifo').send(body, { group: 'A' });

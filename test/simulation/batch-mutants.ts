@@ -1,6 +1,6 @@
 import type { Mutants } from './mutants.ts';
 
-const file = 'lib/queue/handle-batch.ts';
+const file = 'lib/batch/handle-batch.ts';
 
 /** Deliberate bugs around `handleBatch`. */
 export const batchMutants: Mutants = {

@@ -99,11 +99,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/batch/classify-error.test.ts',
     'is a failure even if reading it throws',
   ],
-  'result queue/fifo-handler done': [
+  'result batch/fifo-handler done': [
     'test/queue/envelopes.test.ts',
     'is deleted without a failure if it comes %s',
   ],
-  'result queue/fifo-handler not-started': [
+  'result batch/fifo-handler not-started': [
     'test/batch/busy-handler.test.ts',
     'starts no group within the margin, so the processed messages are acknowledged',
   ],
@@ -112,7 +112,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'starts no group within the margin with a backend either, and counts no failure',
   ],
   'result batch/answers deferred': [
-    'test/queue/without-backend.test.ts',
+    'test/batch/fifo-handler.test.ts',
     'leaves a message and the rest of its group in the queue after retryLater',
   ],
   'result batch/telemetry message-redriven': [

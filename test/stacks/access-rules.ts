@@ -15,6 +15,7 @@ type Names = Pick<ConstructResources, 'tables' | 'bucket' | 'targets'>;
 // A stack has only some of these functions.
 const sweeper = ['Sweeper'];
 const publishers = ['Relay', 'Timer'];
+const fifoHandlerId = 'OrdersWorker';
 const hash = '0'.repeat(32);
 /** These have `grantSubmit`, which covers all jobs. */
 const callers = ['Api', 'Jobsendinvoice0'];
@@ -28,11 +29,12 @@ const hasRules = (name: string): boolean => /\D(0|1|10)?$/.test(name);
 export function listAccessRules(names: Names, { functions }: Account): readonly Rule[] {
   const deadLetterRules = [...functions].flatMap(([id, { variables }]) => {
     const url = JSON.parse(variables['LANEKEEPER_TARGETS'] ?? '{}')['dead-letters'];
-    return url && hasRules(id) ? listQueueRules(url, 'none', [id]) : [];
+    return url && hasRules(id) ? listQueueRules(url, 'none', id === fifoHandlerId ? [] : [id]) : [];
   });
   return [
     ...Object.entries(names.targets).flatMap(([name, url]) => listTargetRules(names, name, url)),
-    ...listConsumerRules(names, 'OrdersWorker', 'orders.fifo', 'orders.fifo'),
+    [toRequests('sqs', toQueueArn('orders.fifo'), 'ChangeMessageVisibility'), [fifoHandlerId]],
+    ...listQueueRules('orders.fifo', fifoHandlerId, []),
     ...deadLetterRules,
     ...listSharedRules(names, [...functions.keys()]),
   ];

@@ -195,7 +195,8 @@ async function processOrder(account: Account): Promise<void> {
   const targets = { orders: arn('sqs', 'orders.fifo') };
   const backend = onAws({ ...(await readNames(account)), targets });
   await backend.sender.send('orders', [{ id: '1', groupId: parseGroupId('a'), body: 'an order' }]);
-  await vi.waitUntil(() => countRows(backend, 'inbox#orders.fifo#'), patiently);
+  const isShipped = () => account.readLog().some((line) => line.includes('shipped an order'));
+  await vi.waitUntil(isShipped, patiently);
 }
 
 /** Gives the sweeper a job to delete, as if it had swept the job yesterday and the job's retention had ended. */

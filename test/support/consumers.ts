@@ -1,6 +1,6 @@
-import type { HandlerFactory } from '../../lib/batch/sqs-handler.ts';
 import { resolveDefinition } from '../../lib/definitions/definition.ts';
 import type { Consumer } from '../../lib/index.ts';
+import type { HandlerFactory } from './queues.ts';
 
 /** Gives the events to any handler, such as one that records their raw bodies. */
 export function subscribeHandler(name: string, factory: HandlerFactory): Consumer {

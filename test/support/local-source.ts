@@ -1,5 +1,6 @@
+import { listDefinitions, listTables } from '../../lib/config/check-config.ts';
 import type { ConsoleSource } from '../../lib/console/source.ts';
-import { assembleParts, listUserTables } from '../../lib/local/assemble.ts';
+import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
 import { describeCatalog } from '../../lib/operations/catalog.ts';
@@ -26,7 +27,7 @@ export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
   };
   const memory = {
     store,
-    listTables: () => listUserTables(settings),
+    listTables: () => listTables(listDefinitions(settings)),
     listQueues: () => [...queueWorkers.values()].map(({ queue }) => queue),
   };
   const dev = { getSource: () => source, canWrite: true, memory } satisfies ConsoleSource;

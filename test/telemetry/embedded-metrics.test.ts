@@ -8,6 +8,7 @@ import { startLocal } from '../../lib/local/index.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { combineObservers } from '../../lib/telemetry/index.ts';
 import { extractMetrics } from '../support/embedded-metrics.ts';
+import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { sampleEvents, uncountedFailures } from '../support/telemetry-events.ts';
 
 let printed: string[] = [];
@@ -139,13 +140,13 @@ describe('a monitored function', () => {
       throw permanent('broken', 'it is broken');
     };
     await using local = await startLocal({
-      handlers: {
+      ...defineQueues({
         'orders.fifo': (backend) =>
-          fifoHandler(
+          createQueueHandler(
             { parse: String, observe: fail, handle: fail },
             { ...overrideBackend(backend, {}), withMetrics: onAws().withMetrics },
           ),
-      },
+      }),
     });
 
     await local.queue('orders.fifo').send({}, { group: 'a' });
@@ -159,7 +160,7 @@ describe('a monitored function', () => {
     const handle = vi.fn(async () => {}).mockRejectedValueOnce(missing);
     await using local = await startLocal({
       handlers: {
-        'orders.fifo': () => fifoHandler({ parse: String, handle, observe: onAws().observe }),
+        'orders.fifo': fifoHandler({ parse: String, handle, observe: onAws().observe }),
       },
     });
 

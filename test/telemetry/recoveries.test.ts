@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs, fifoHandler } from '../../lib/index.ts';
+import { createJobs } from '../../lib/index.ts';
 import { redrivenReason } from '../../lib/queue/dead-letter.ts';
 import {
   createContext,
@@ -13,11 +13,12 @@ import {
   countJob,
   createUnreliableStore,
 } from '../support/count-job.ts';
+import { createQueueHandler } from '../support/queues.ts';
 
 /** Processes one record, and returns the kinds of its telemetry events. */
 async function processRecord(record: ReturnType<typeof createRecord>, handle = async () => {}) {
   const backend = createTestBackend();
-  await fifoHandler({ parse: String, handle }, backend)(
+  await createQueueHandler({ parse: String, handle }, backend)(
     createSqsEvent(record),
     createContext(backend),
   );

@@ -87,7 +87,7 @@ it('a handler reaches only what it uses', () => {
       await jobs.get(payout, job.key);
     },
   });
-  // @ts-expect-error `uses` needs a backend
+  // @ts-expect-error `uses` needs defineQueue
   fifoHandler({ schema, uses: [sellers], async handle() {} });
 });
 
@@ -95,10 +95,6 @@ it('a helper says what it needs, and takes every context that uses at least that
   const read = ({ tables }: QueueContext<typeof sellers.readOnly>) =>
     tables.scan(sellers).toArray();
 
-  fifoHandler(
-    { schema, uses: [sellers, payout], handle: async (_, context) => void (await read(context)) },
-    onAws(),
-  );
   defineQueue({
     name: 'helper',
     schema,

@@ -19,6 +19,7 @@ import {
   createJobs,
   defineConsumer,
   defineJob,
+  defineQueue,
   deltaProjection,
   type EventOf,
   fifoHandler,
@@ -125,35 +126,30 @@ export const plain = fifoHandler({
 });
 plain satisfies SQSHandler;
 
-export const orders = (own: Backend) =>
-  fifoHandler(
-    {
-      schema: Order,
-      unwrap: 'sns',
-      poison: 'block',
-      inbox: { id: (order) => order.body.id },
-      retry: {
-        maxAttempts: 6,
-        classify: (error) =>
-          error instanceof TypeError
-            ? permanent('bug', error.message, { cause: error })
-            : undefined,
-      },
-      async handle(order, context) {
-        if (order.body.total < 0)
-          throw permanent('negative-total', `total must be at least 0, got ${order.body.total}`, {
-            facts: { id: order.body.id },
-          });
-        if (order.attempt > 2)
-          throw transient('slow-carrier', 'the carrier asked us to wait', {
-            retryAfter: minutes(1),
-          });
-        await ship(order.body, { idempotencyKey: order.id, signal: context.signal });
-        return order.body.total > 10 ? undefined : context.retryLater({ after: seconds(30) });
-      },
-    },
-    own,
-  );
+export const orders = defineQueue({
+  name: 'orders',
+  schema: Order,
+  unwrap: 'sns',
+  poison: 'block',
+  inbox: { id: (order) => order.body.id },
+  retry: {
+    maxAttempts: 6,
+    classify: (error) =>
+      error instanceof TypeError ? permanent('bug', error.message, { cause: error }) : undefined,
+  },
+  async handle(order, context) {
+    if (order.body.total < 0)
+      throw permanent('negative-total', `total must be at least 0, got ${order.body.total}`, {
+        facts: { id: order.body.id },
+      });
+    if (order.attempt > 2)
+      throw transient('slow-carrier', 'the carrier asked us to wait', {
+        retryAfter: minutes(1),
+      });
+    await ship(order.body, { idempotencyKey: order.id, signal: context.signal });
+    return order.body.total > 10 ? undefined : context.retryLater({ after: seconds(30) });
+  },
+});
 
 export const lines = fifoHandler({
   parse: (text) => text.split('\n'),
@@ -306,11 +302,12 @@ export async function aStaleWorkerChangesNothing() {
   await using local = await startLocal({
     jobs: [exportJob],
     consumers: [catalogue],
-    handlers: { 'orders.fifo': orders },
+    queues: [orders],
+    handlers: { 'lines.fifo': lines },
   });
   const frozen = local.faults.freeze({ at: 'complete', when: 'before' });
   await local.jobs.submit(exportJob, { key: 'a', input: { dataset: 'movies' } });
-  await local.queue('orders.fifo').send({ id: '1', total: 1 }, { group: 'A' });
+  await local.queue(orders).send({ id: '1', total: 1 }, { group: 'A' });
   await local.clock.advance(minutes(20));
   frozen.thaw();
   return [

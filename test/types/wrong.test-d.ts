@@ -2,7 +2,7 @@ import type { Context, DynamoDBStreamEvent } from 'aws-lambda';
 import { it } from 'vitest';
 import { z } from 'zod';
 import { createHandler } from '../../lib/aws/index.ts';
-import { type Backend, createJobs, defineConsumer, defineJob, deltaProjection, type Failure, fifoHandler, permanent, type QueueContext, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
+import { type Backend, createJobs, defineConsumer, defineJob, defineQueue, deltaProjection, type Failure, fifoHandler, permanent, type QueueContext, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 
 declare const retryLater: QueueContext['retryLater'];
@@ -52,7 +52,7 @@ it('rejects missing and wrong answers', () => {
   // @ts-expect-error a response that was not checked
   fifoHandler({ schema: Order, handle: () => fetch('https://example.com') });
   // @ts-expect-error done without calling it
-  fifoHandler({ schema: Order, async handle(_, { done }) { return done; } }, backend);
+  defineQueue({ name: 'q', schema: Order, async handle(_, { done }) { return done; } });
   // @ts-expect-error only the context creates answers
   fifoHandler({ schema: Order, async handle() { return { kind: 'done' }; } });
   // @ts-expect-error a handler must return a promise
@@ -92,7 +92,9 @@ it('rejects wrong uses of the job client', () => {
 });
 
 it('rejects wrong arguments of handlers', () => {
-  // @ts-expect-error retry settings need a backend
+  // @ts-expect-error only a definition has a backend
+  fifoHandler({ schema: Order, async handle() { } }, backend);
+  // @ts-expect-error retry settings need defineQueue
   fifoHandler({ schema: Order, retry: { maxAttempts: 3 }, async handle() { } });
   // @ts-expect-error maxAttempts belongs in retry
   defineJob({ name: 'a', input: Order, maxAttempts: 3, run: async () => {} });
@@ -107,7 +109,7 @@ it('rejects wrong arguments of handlers', () => {
 });
 
 it('rejects wrong uses of the local environment', async () => {
-  const handler = () => fifoHandler({ schema: Order, async handle() { } });
+  const handler = fifoHandler({ schema: Order, async handle() { } });
   await using real = await startLocal({ jobs: [shipJob], clock: 'real', handlers: { 'orders.fifo': handler } });
   // @ts-expect-error a real clock can't be moved
   await real.clock.advance(seconds(1));
@@ -142,9 +144,9 @@ it('rejects invalid poison and inbox settings', () => {
   // @ts-expect-error writes without a backend
   fifoHandler({ schema: Order, async handle(_, { done }) { return done({ writes: [] }); } });
   // @ts-expect-error an unknown policy
-  fifoHandler({ schema: Order, poison: 'drop', async handle() { } }, backend);
+  defineQueue({ name: 'q', schema: Order, poison: 'drop', async handle() { } });
   // @ts-expect-error an id made of a field that the body lacks
-  fifoHandler({ schema: Order, inbox: { id: ({ body }) => body.idd }, async handle() { } }, backend);
+  defineQueue({ name: 'q', schema: Order, inbox: { id: ({ body }) => body.idd }, async handle() { } });
 });
 
 it('rejects invalid consumers and projections', () => {

@@ -26,7 +26,7 @@ export interface ILanekeeper {
    * Lets a function or a role use `createJobs`. It may also send the jobs' commands, so that they start sooner.
    *
    * A function of this app also gets the variables of `submitEnvironment`, even through its alias or version. The
-   * function of a job, a consumer or a `QueueFunction` keeps its other tables.
+   * function of a job, a queue or a consumer keeps its other tables.
    *
    * @param jobs - the names of the jobs that it may submit, read and change. Without them, all jobs
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if the function already has other values for these variables
@@ -192,6 +192,6 @@ function checkVariable(handler: lambda.Function, name: string, value: string): v
     return;
   throw permanent(
     'settings-conflict',
-    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable. For a QueueFunction, pass this Lanekeeper as its messageState`,
+    `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable`,
   );
 }

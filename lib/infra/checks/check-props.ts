@@ -2,7 +2,7 @@
 
 import { permanent, settingFailure } from '../../core/failure.ts';
 import { assertRules } from '../../core/queue-limits.ts';
-import { busConsumerName, durations, environmentVariables, tables } from '../../core/resources.ts';
+import { busConsumerName, durations, environmentVariables } from '../../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
 import { functionOptionNames } from '../lambda/function-options.ts';
@@ -12,7 +12,7 @@ import type {
   LanekeeperAttributes,
   LanekeeperProps,
   MonitoringProps,
-  QueueFunctionSettings,
+  QueueFunctionProps,
   QueueOptions,
   RelayProps,
   SharedProps,
@@ -32,9 +32,8 @@ const readerNames = {
   maxConcurrency: true,
   reservedConcurrency: true,
   batchSize: true,
-  margin: true,
 } as const;
-const queueNames: SettingNames<QueueOptions> = {
+const queueNames: SettingNames<Omit<QueueOptions, 'margin'>> = {
   ...readerNames,
   maxReceiveCount: true,
   contentBasedDeduplication: true,
@@ -63,20 +62,20 @@ const lanekeeperNames: SettingNames<LanekeeperProps> = {
   canary: true,
   functions: true,
 };
-const queueFunctionNames: SettingNames<QueueFunctionSettings & { messageState: unknown }> = {
+const queueFunctionNames: SettingNames<QueueFunctionProps> = {
   ...functionOptionNames,
   ...sizeNames,
   ...queueNames,
   ...sharedNames,
   entry: true,
-  tables: true,
   fifo: true,
-  messageState: true,
 };
+/** A `fifoHandler` has its `margin` in its own settings. */
+const definitionNames = { ...functionOptionNames, margin: true } as const;
 const namesByKind = {
-  job: { ...functionOptionNames, ...readerNames },
-  consumer: { ...functionOptionNames, ...readerNames, maxReceiveCount: true },
-  queue: { ...functionOptionNames, ...queueNames },
+  job: { ...definitionNames, ...readerNames },
+  consumer: { ...definitionNames, ...readerNames, maxReceiveCount: true },
+  queue: { ...definitionNames, ...queueNames },
   canary: {},
   postgres: { ...functionOptionNames, memorySize: true },
 } as const;
@@ -160,7 +159,7 @@ export function unknownName(
 
 function checkNamedFunction(
   name: string,
-  settings: Partial<QueueFunctionSettings>,
+  settings: Partial<QueueFunctionProps>,
   plan: Plan,
   config: string,
 ): void {
@@ -183,7 +182,7 @@ function checkNamedFunction(
 
 function checkWorker(
   path: string,
-  settings: Partial<QueueFunctionSettings>,
+  settings: Partial<QueueFunctionProps>,
   worker: PlannedWorker,
 ): void {
   const { kind, runOn } = worker;
@@ -196,7 +195,7 @@ function checkWorker(
   checkQueueType({ ...settings, fifo: worker.fifo });
 }
 
-function checkBuiltIn(name: string, settings: Partial<QueueFunctionSettings>): void {
+function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void {
   checkFunction(`functions.${name}.`, settings, { ...functionOptionNames, ...sizeNames });
   if (name !== 'timer' && name !== 'schedules') return;
   const timeout = settings.timeout?.toMilliseconds() ?? durations.timerTimeout;
@@ -212,7 +211,7 @@ function refuseSize(path: string, settings: object, owner: string): void {
 }
 
 /** Does for a `QueueFunction` what {@link checkLanekeeperProps} does for a `Lanekeeper`. */
-export function checkQueueFunctionProps(props: QueueFunctionSettings): void {
+export function checkQueueFunctionProps(props: QueueFunctionProps): void {
   checkFunction('', props, queueFunctionNames);
   checkSharedValues(props);
   checkQueueType(props);
@@ -231,18 +230,13 @@ function checkSettings(path: string, props: object, names: object): void {
   checkResourceValues(path, props);
 }
 
-function checkFunction(path: string, props: Partial<QueueFunctionSettings>, names: object): void {
+function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: object): void {
   checkSettings(path, props, names);
   checkFunctionValues(path, props);
-  const { environment = {}, tables: userTables = {} } = props;
+  const { environment = {} } = props;
   const variable = Object.values(environmentVariables).find((name) => name in environment);
   if (variable !== undefined) {
     const message = `${path}environment.${variable} is reserved for the construct. Remove it. To give a handler more tables, list them in its uses`;
-    throw permanent('setting-reserved', message);
-  }
-  const tableName = Object.values(tables).find((name) => name in userTables);
-  if (tableName !== undefined) {
-    const message = `${path}tables.${tableName} is reserved for a table of lanekeeper. Choose another name for yours`;
     throw permanent('setting-reserved', message);
   }
 }

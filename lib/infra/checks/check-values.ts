@@ -6,7 +6,14 @@ import { assertRules, type Rule } from '../../core/queue-limits.ts';
 import { durations } from '../../core/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';
-import type { QueueFunctionSettings, SharedProps } from '../props.ts';
+import type { FunctionOptions } from '../lambda/function-options.ts';
+import type {
+  FunctionSize,
+  LanekeeperProps,
+  QueueFunctionProps,
+  QueueOptions,
+  SharedProps,
+} from '../props.ts';
 import { rangeRule } from '../queues/queue-limits.ts';
 
 /** In MiB (Lambda developer guide, "Lambda quotas"). */
@@ -27,7 +34,7 @@ const resourceSettings: readonly string[] = [
 
 /** Refuses a name or an ARN in place of a resource. `path` leads to the settings, as in `functions.export.`. */
 export function checkResourceValues(path: string, props: object): void {
-  const { formerEncryptionKeys = [], tables = {} }: Partial<QueueFunctionSettings> = props;
+  const { formerEncryptionKeys = [], tables = {} }: LanekeeperProps = props;
   if (!Array.isArray(formerEncryptionKeys))
     throw settingFailure('formerEncryptionKeys must be an array. Put the key in brackets');
   const resources = [
@@ -59,7 +66,7 @@ export function checkSharedValues(props: SharedProps): void {
 export function checkQueueType({
   fifo = true,
   contentBasedDeduplication,
-}: Partial<QueueFunctionSettings>): void {
+}: Partial<QueueFunctionProps>): void {
   if (typeof fifo !== 'boolean')
     throw settingFailure(`fifo must be true or false, got ${JSON.stringify(fifo)}`);
   assertRules([
@@ -71,7 +78,10 @@ export function checkQueueType({
 }
 
 /** `path` leads to the function's settings, as in `functions.export.`. */
-export function checkFunctionValues(path: string, props: Partial<QueueFunctionSettings>): void {
+export function checkFunctionValues(
+  path: string,
+  props: FunctionOptions & FunctionSize & QueueOptions,
+): void {
   const { memorySize, environment = {} } = props;
   checkDuration(`${path}timeout`, props.timeout);
   checkDuration(`${path}margin`, props.margin);

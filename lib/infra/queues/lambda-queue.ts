@@ -13,7 +13,7 @@ import {
 } from './queue-limits.ts';
 
 export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, QueueLimitSettings {
-  /** The limits of a built-in worker that takes no settings for them. @default they follow from the other props */
+  /** The limits of a built-in worker or a `fifoHandler`. @default those of a definition with the other props */
   readonly limits?: FunctionLimits;
 }
 

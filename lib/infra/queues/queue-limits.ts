@@ -1,13 +1,16 @@
 import { Token } from 'aws-cdk-lib';
 import {
   assertRules,
+  averageOutageDelay,
   type FunctionLimits,
+  fifoHandlerReceiveCount,
   marginRules,
+  outageRule,
   type Rule,
   retentionRule,
   sqsMaximum,
 } from '../../core/queue-limits.ts';
-import { formatDuration, hours, milliseconds, minutes, multiply } from '../../core/time.ts';
+import { milliseconds } from '../../core/time.ts';
 import { buildFunctionLimits, shareConcurrency } from '../../plan/queue-access.ts';
 import { defaultTimeout } from '../lambda/node-function.ts';
 import type { FunctionSize, QueueOptions } from '../props.ts';
@@ -15,36 +18,42 @@ import type { FunctionSize, QueueOptions } from '../props.ts';
 export interface QueueLimitSettings extends QueueOptions, FunctionSize {
   /** Names the queue in error messages. */
   readonly label: string;
-  /** Whether the handler counts failures in a table, instead of relying on SQS's receive count. @default true */
-  readonly countsFailures?: boolean;
   readonly fifo?: boolean;
   /** How many functions of jobs, queues and consumers the construct has. @default 1 */
   readonly functionCount?: number;
 }
 
-/** An outage of this length must not move a message to the dead-letter queue. */
-const longestOutage = hours(24);
-
-/** The average time between two receives during a long outage: half of the maximum delay. */
-const averageOutageDelay = minutes(2.5);
-
 /**
- * Fills in the defaults for a queue and its function.
+ * Fills in the defaults for the queue and the function of a definition. Its `maxReceiveCount` must not be reached during
+ * an outage, but it must be reached before SQS deletes the message.
+ *
  * @throws Failure `settings-conflict` for an invalid combination
  */
 export function resolveQueueLimits(settings: QueueLimitSettings): FunctionLimits {
-  const { countsFailures = true, timeout = defaultTimeout, batchSize, margin } = settings;
+  const limits = resolveLimits(settings);
+  const delay = { name: 'an outage delay', duration: averageOutageDelay };
+  assertRules([outageRule(limits.maxReceiveCount), retentionRule(delay, limits)], settings.label);
+  return limits;
+}
+
+/** Does the same for a `fifoHandler`, which leaves it to SQS to give up. */
+export function resolveFifoHandlerLimits(settings: QueueLimitSettings): FunctionLimits {
+  const { maxReceiveCount = fifoHandlerReceiveCount } = settings;
+  const limits = resolveLimits({ ...settings, maxReceiveCount });
+  const delay = { name: 'a visibility timeout', duration: limits.visibility };
+  assertRules([retentionRule(delay, limits)], settings.label);
+  return limits;
+}
+
+function resolveLimits(settings: QueueLimitSettings): FunctionLimits {
+  const { timeout = defaultTimeout, batchSize, maxReceiveCount, margin } = settings;
   assertRules(listTokenRules(settings), settings.label);
   const limits = buildFunctionLimits(milliseconds(timeout.toMilliseconds()), {
     batchSize,
-    maxReceiveCount: settings.maxReceiveCount ?? (countsFailures ? undefined : 10),
+    maxReceiveCount,
     margin: margin && milliseconds(margin.toMilliseconds()),
   });
-  const rules = [
-    ...listAwsRules(limits, settings),
-    ...marginRules(limits.margin, limits),
-    ...listRedriveRules(limits, countsFailures),
-  ];
+  const rules = [...listAwsRules(limits, settings), ...marginRules(limits.margin, limits)];
   assertRules(rules, settings.label);
   return limits;
 }
@@ -94,18 +103,4 @@ export function rangeRule(name: string, value: number | undefined, min: number, 
     holds: value === undefined || (Number.isInteger(value) && value >= min && value <= max),
     message: `${name} must be an integer from ${min} to ${max}, got ${value}`,
   };
-}
-
-/** `maxReceiveCount` must not be reached during an outage, but it must be reached before SQS deletes the message. */
-function listRedriveRules(limits: FunctionLimits, countsFailures: boolean): readonly Rule[] {
-  if (!countsFailures)
-    return [retentionRule({ name: 'a visibility timeout', duration: limits.visibility }, limits)];
-  const coveredOutage = multiply(averageOutageDelay, limits.maxReceiveCount);
-  return [
-    {
-      holds: coveredOutage > longestOutage,
-      message: `maxReceiveCount (${limits.maxReceiveCount}) is used up by an outage of ${formatDuration(coveredOutage)}, but must last longer than ${formatDuration(longestOutage)}. Raise it to ${sqsMaximum.receiveCount}. Only a QueueFunction without messageState can have a low number`,
-    },
-    retentionRule({ name: 'an outage delay', duration: averageOutageDelay }, limits),
-  ];
 }

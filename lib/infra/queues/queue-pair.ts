@@ -1,12 +1,12 @@
 import { Duration, aws_iam as iam, RemovalPolicy, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct, Dependable } from 'constructs';
 import type { FunctionLimits } from '../../core/queue-limits.ts';
-import type { ExistingQueueProps, QueueFunctionSettings, SharedProps } from '../props.ts';
+import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
 
 export interface QueuePairProps
   extends SharedProps,
     ExistingQueueProps,
-    Pick<QueueFunctionSettings, 'fifo' | 'contentBasedDeduplication'> {}
+    Pick<QueueFunctionProps, 'fifo' | 'contentBasedDeduplication'> {}
 
 const highThroughputFifo: sqs.QueueProps = {
   fifo: true,

@@ -1,3 +1,4 @@
+import { withVisibility } from '../../batch/visibility.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
 import type { Handler } from '../../invocation/handler.ts';
 import { withClock } from '../../invocation/system-clock.ts';
@@ -98,7 +99,10 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     const { name, gate, backend } = createSandbox(this.#settings, worker, coldStarts);
     const ownHandler = this.#settings.createHandler(backend, gate);
     const handler: Handler<Event, Response> = (event, lambdaContext) =>
-      ownHandler(event, withClock(lambdaContext, backend.clock));
+      ownHandler(
+        event,
+        withVisibility(withClock(lambdaContext, backend.clock), backend.visibility),
+      );
     this.#sandboxes[worker - 1] = { name, gate, handler, coldStarts, isRunning: false };
   }
 

@@ -1,3 +1,4 @@
+import { listDefinitions, listTables } from '../../config/check-config.ts';
 import { durations, tables } from '../../core/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import {
@@ -12,12 +13,7 @@ import {
 } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { listKeyAttributes, resolveTable } from '../../ports/table.ts';
-import {
-  assembleParts,
-  type LocalParts,
-  listUserTables,
-  type SimulationHooks,
-} from '../assemble.ts';
+import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
 import { findScheduleDueTime } from '../compute/rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';
 import { findCallingSandbox } from '../time/test-clock.ts';
@@ -245,7 +241,9 @@ async function advanceWhile({ local }: RunContext, step: Duration, condition: ()
 
 async function readEndState({ store, bucket, settings }: LocalParts): Promise<EndState> {
   const state = new Map<string, string>();
-  for (const table of [...Object.values(tables), ...listUserTables(settings)].map(resolveTable))
+  for (const table of [...Object.values(tables), ...listTables(listDefinitions(settings))].map(
+    resolveTable,
+  ))
     for (const row of store.rawRows(table.name)) {
       const key = listKeyAttributes(table).map(({ name }) => row[name]);
       state.set(`the row ${key.join(' ')} of table ${table.name}`, toJson(row));

@@ -13,7 +13,7 @@ import { runPlan, runSeed } from './run.ts';
 /** Options of {@link simulate}: a config, some options of `startLocal`, and the scenario. */
 export interface SimulateSettings
   extends Config,
-    Pick<LocalSettings<string, 'manual'>, 'handlers' | 'tables' | 'runOn' | 'now'> {
+    Pick<LocalSettings<string, 'manual'>, 'handlers' | 'runOn' | 'now'> {
   /** How many consecutive seeds to run. */
   readonly seeds: number;
   /** Set it to a failed seed, with `seeds: 1`, to repeat that run. @default 1 */
@@ -122,7 +122,6 @@ function validateSettings(settings: SimulateSettings): void {
     faults: true,
     ...configNames,
     handlers: true,
-    tables: true,
     runOn: true,
     now: true,
     scenario: true,

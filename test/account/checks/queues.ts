@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  ChangeMessageVisibilityCommand,
   ReceiveMessageCommand,
   SendMessageBatchCommand,
   SendMessageCommand,
@@ -77,6 +78,34 @@ export const queues: readonly Assumption[] = [
       const [moved] = await waitForMessages(deadLetters, 1);
       assert.equal(moved?.Body, 'first', `The dead-letter queue has ${moved?.Body}.`);
       return 'The first message moved, and the second was delivered.';
+    },
+  },
+  {
+    id: 'head-alone',
+    claim:
+      'SQS delivers the first message of a group alone while those behind it are still hidden. So with `backoff`, they keep their receives. No guarantee rests on this',
+    source: 'SQS developer guide, "FIFO queue delivery logic", which does not describe this case',
+    code: 'lib/batch/visibility.ts',
+    method: 'Receives three messages of a group, makes only the first visible, and receives again',
+    async check(context) {
+      const { sqs } = context.clients;
+      const QueueUrl = await createFifoQueue();
+      for (const body of ['first', 'second', 'third']) await send(context, QueueUrl, body);
+      const request = {
+        QueueUrl,
+        MaxNumberOfMessages: 10,
+        VisibilityTimeout: 120,
+        WaitTimeSeconds: 10,
+      };
+      const receive = async () =>
+        (await sqs.send(new ReceiveMessageCommand(request))).Messages ?? [];
+      const [head, ...rest] = await receive();
+      if (rest.length === 0) throw new NotChecked('SQS did not deliver the messages together.');
+      const change = { QueueUrl, ReceiptHandle: head?.ReceiptHandle, VisibilityTimeout: 1 };
+      await sqs.send(new ChangeMessageVisibilityCommand(change));
+      const bodies = (await receive()).map(({ Body }) => Body);
+      assert.deepEqual(bodies, ['first'], `SQS delivered ${bodies.join(', ') || 'nothing'}.`);
+      return 'The first message came alone.';
     },
   },
   {

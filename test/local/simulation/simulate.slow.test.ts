@@ -1,18 +1,12 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import {
-  type Backend,
-  defineConsumer,
-  defineJob,
-  fifoHandler,
-  type Job,
-  minutes,
-} from '../../../lib/index.ts';
+import { type Backend, defineConsumer, defineJob, type Job, minutes } from '../../../lib/index.ts';
 import {
   type SimulateSettings,
   type SimulationResult,
   simulate,
 } from '../../../lib/local/index.ts';
+import { createQueueHandler, defineQueues } from '../../support/queues.ts';
 import { own } from '../../support/tables.ts';
 
 /** An external system. It accepts every charge, unless the caller passes an idempotency key. */
@@ -160,7 +154,7 @@ describe('a simulation', () => {
     const result = await simulate({
       jobs: [pay],
       seeds: 50,
-      tables: ['own'],
+
       consumers: [
         defineConsumer({
           name: 'books',
@@ -169,17 +163,20 @@ describe('a simulation', () => {
           handle: async (_, { done }) => done({ writes: [write('paid')] }),
         }),
       ],
-      handlers: {
-        'orders.fifo': (backend: Backend) =>
-          fifoHandler(
-            {
-              parse: JSON.parse,
-              uses: [own],
-              handle: async (_, { done }) => done({ writes: [write('ordered')] }),
-            },
-            backend,
-          ),
-      },
+      ...defineQueues(
+        {
+          'orders.fifo': (backend: Backend) =>
+            createQueueHandler(
+              {
+                parse: JSON.parse,
+                uses: [own],
+                handle: async (_, { done }) => done({ writes: [write('ordered')] }),
+              },
+              backend,
+            ),
+        },
+        [own],
+      ),
       async scenario(local) {
         await local.queue('orders.fifo').send({ id: 'order-1' }, { group: 'a' });
         await local.jobs.submit(pay, { key: 'order-1', input: { cents: 5 } });

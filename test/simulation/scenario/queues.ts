@@ -1,5 +1,5 @@
 import type { MessageAnswer, OrNothing } from '../../../lib/batch/answers.ts';
-import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
+import type { MessageCode } from '../../../lib/batch/message-handler.ts';
 import {
   addDuration,
   type Duration,
@@ -12,7 +12,6 @@ import {
 } from '../../../lib/core/time.ts';
 import {
   type Backend,
-  fifoHandler,
   type Message,
   permanent,
   type QueueContext,
@@ -22,7 +21,7 @@ import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import type { Row } from '../../../lib/ports/store.ts';
 import type { PoisonPolicy } from '../../../lib/queue/options.ts';
-import type { MessageCode } from '../../../lib/queue/queue-context.ts';
+import { createQueueHandler, type HandlerFactory } from '../../support/queues.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
 export type QueueName = 'blocking.fifo' | 'dead-lettering.fifo';
@@ -61,7 +60,7 @@ export function createQueues(
       : {
           handleBatch: (messages, context) => handleBatch({ backend, queue, context }, messages),
         };
-    return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
+    return createQueueHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
     'blocking.fifo': createFactory('blocking.fifo', 'block'),

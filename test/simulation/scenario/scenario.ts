@@ -9,6 +9,7 @@ import type {
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
 import { commitWithRetry } from '../../../lib/store/commit.ts';
+import { defineQueues } from '../../support/queues.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';
 import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
@@ -34,8 +35,8 @@ export const scenario: Scenario<Action> = {
     }).map((job) => (usesContainers(actions) ? { ...job, timeout: minutes(15) } : job)),
     runOn: usesContainers(actions) ? 'container' : 'lambda',
     consumers,
-    handlers: createQueues(
-      actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle',
+    ...defineQueues(
+      createQueues(actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle'),
     ),
     ...findReceiveLimit(actions),
   }),

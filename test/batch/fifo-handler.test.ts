@@ -14,7 +14,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-describe('a handler without a backend', () => {
+describe('a fifoHandler', () => {
   it('logs each failure as one line of JSON, without the body', async () => {
     const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
     const handler = fifoHandler({
@@ -49,7 +49,7 @@ describe('a handler without a backend', () => {
   });
 
   it('leaves a message and the rest of its group in the queue after retryLater', async () => {
-    // The types forbid this, because the delay can't be set without a backend.
+    // The types forbid this: only defineQueue has retryLater.
     const later = async () => retryLater({ after: minutes(1) }) as never;
     const handler = fifoHandler({ parse: String, observe: () => {}, handle: later });
 

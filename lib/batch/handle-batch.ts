@@ -3,28 +3,27 @@
 // queue, where each message is its own group, the first one calls it for the whole batch.
 
 import type { SQSRecord } from 'aws-lambda';
-import {
-  type BatchResult,
-  type CheckedAnswer,
-  requireBatchResults,
-  retryLater,
-} from '../batch/answers.ts';
-import type { Outcome } from '../batch/run-batch.ts';
-import { type HandledMessage, SharedCall } from '../batch/shared-call.ts';
-import type { ProcessMessage } from '../batch/sqs-handler.ts';
-import { isFifoRecord, type Message, readReceiveCount } from '../batch/sqs-messages.ts';
-import { describeMessage } from '../batch/telemetry.ts';
-import { classifyError } from '../core/classify/classify-error.ts';
+import { type ClassifyError, classifyError } from '../core/classify/classify-error.ts';
 import { Failure } from '../core/failure.ts';
 import { durations } from '../core/resources.ts';
 import { min, seconds } from '../core/time.ts';
 import { hasTimeLeft, type MessageContext } from '../invocation/handler-context.ts';
 import { findClock } from '../invocation/system-clock.ts';
 import type { Observer } from '../ports/backend.ts';
+import type { Clock } from '../ports/clock.ts';
 import { ignoreObserverErrors } from '../telemetry/instrument.ts';
-import { findInboxId, isDuplicate } from './inbox.ts';
-import type { DeliveryPolicy } from './options.ts';
-import type { MessageHandler } from './process-message.ts';
+import {
+  type BatchResult,
+  type CheckedAnswer,
+  requireBatchResults,
+  retryLater,
+} from './answers.ts';
+import type { MessageHandler } from './message-handler.ts';
+import type { Outcome } from './run-batch.ts';
+import { type HandledMessage, SharedCall } from './shared-call.ts';
+import type { ProcessMessage } from './sqs-handler.ts';
+import { isFifoRecord, type Message, readReceiveCount } from './sqs-messages.ts';
+import { describeMessage } from './telemetry.ts';
 
 /** The user's code, if it takes several messages together. */
 export interface BatchHandler extends Pick<MessageHandler, 'onDuplicate'> {
@@ -36,8 +35,18 @@ interface Invocation {
   readonly handler: BatchHandler;
   readonly batch: readonly Message<string>[];
   readonly observe: Observer;
-  /** A handler without a backend has none. */
-  readonly policy?: DeliveryPolicy;
+  /** @default that of the Lambda context */
+  readonly clock?: Clock;
+  readonly classify?: ClassifyError | undefined;
+  /** Keeps duplicates out of the calls. @default no message is a duplicate */
+  readonly inbox?: InboxCheck | undefined;
+}
+
+interface InboxCheck {
+  /** Two messages with the same id are duplicates. */
+  findId(message: Message<unknown>): string;
+  /** Reads whether the message was processed before. */
+  isDuplicate(message: Message<unknown>): Promise<boolean>;
 }
 
 /** Lets the processor of single messages run a {@link BatchHandler}, for one invocation. */
@@ -82,7 +91,7 @@ export function createBatchProcessor(
 
 /** Creates the call for the messages of a standard queue. Those of a FIFO queue never take part. */
 function createUnorderedCall(invocation: Invocation) {
-  const { handler, batch, policy } = invocation;
+  const { handler, batch, inbox } = invocation;
   const candidates = batch.filter((message) => !isFifoRecord(message.record) && canShare(message));
   const byRecord = new Map(candidates.map((message) => [message.record, message]));
   const inboxIds = new Set<string>();
@@ -91,13 +100,11 @@ function createUnorderedCall(invocation: Invocation) {
     candidates: [...byRecord.keys()],
     async read(record) {
       const message = await handler.parse(byRecord.get(record) as Message<string>);
-      if (message === undefined || (policy && (await isDuplicate(policy, message))))
-        return undefined;
-      return message;
+      return message && (await inbox?.isDuplicate(message)) ? undefined : message;
     },
     admit(record, message) {
-      if (message === undefined || policy?.inbox === undefined) return true;
-      const id = findInboxId(policy.inbox, message);
+      if (message === undefined || inbox === undefined) return true;
+      const id = inbox.findId(message);
       // If two messages have the same inbox id, the second returns to the queue. By its next receive, the inbox shows
       // whether the first is done.
       if (inboxIds.has(id))
@@ -119,13 +126,13 @@ function createUnorderedCall(invocation: Invocation) {
 
 /** Reports that a call for several messages threw. Returns their answer if the error asks for a delay. */
 function reportSplit(
-  { observe, policy }: Invocation,
+  { observe, clock, classify }: Invocation,
   head: Message<unknown>,
   { error, size }: { readonly error: unknown; readonly size: number },
   context: MessageContext,
 ): BatchResult | undefined {
-  const { failure } = classifyError(error, policy?.retry.classify);
-  const at = (policy?.backend.clock ?? findClock(context.context)).now();
+  const { failure } = classifyError(error, classify);
+  const at = (clock ?? findClock(context.context)).now();
   ignoreObserverErrors(observe)({
     ...describeMessage(head),
     kind: 'batch-split',
@@ -200,12 +207,12 @@ class GroupBatch {
 
   /** Leaves out duplicates and ignored events. Stops at a message that can't be read, so that none overtakes it. */
   async #collectMessages(head: Message<unknown>): Promise<readonly Message<unknown>[]> {
-    const { policy } = this.#invocation;
+    const { inbox } = this.#invocation;
     const reads = this.findFollowers(head).map(async (follower) => {
       const message = await this.parse(follower);
-      return message && policy && (await isDuplicate(policy, message)) ? undefined : message;
+      return message && (await inbox?.isDuplicate(message)) ? undefined : message;
     });
-    const identify = (message: Message<unknown>) => findInboxId(policy?.inbox, message);
+    const identify = (message: Message<unknown>) => inbox?.findId(message) ?? message.id;
     const messages = new Map([[identify(head), head]]);
     for (const read of await Promise.allSettled(reads)) {
       if (read.status === 'rejected') break;

@@ -1,0 +1,81 @@
+import { type Backoff, shortestDelay } from '../batch/backoff.ts';
+import { findVisibility } from '../batch/visibility.ts';
+import { settingFailure } from '../core/failure.ts';
+import { durations } from '../core/resources.ts';
+import { checkSettingNames } from '../core/setting-names.ts';
+import { type Duration, formatDuration, min, multiply } from '../core/time.ts';
+import { createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
+
+/** Options of {@link exponentialBackoff}. */
+export interface BackoffSettings {
+  /** The delay after the first receive, at least 2 seconds. */
+  readonly minDelay: Duration;
+  /** The delay stops growing here, at most at 12 hours. */
+  readonly maxDelay: Duration;
+}
+
+/**
+ * Creates the `backoff` of a `fifoHandler`. A message that fails at its nth receive returns after `minDelay` · 2^(n-1),
+ * up to `maxDelay`. An error's `retryAfter`, such as a `Retry-After` header, can make that longer. There is no jitter,
+ * and every kind of error is treated alike.
+ *
+ * SQS moves the message to the dead-letter queue after `maxReceiveCount` receives, so add up the delays: they must
+ * outlast the outages that you expect, and fit into the queue's retention period. With the values of the example, the
+ * fifth receive comes after 2½ minutes and the tenth after 51.
+ *
+ * The function needs `sqs:ChangeMessageVisibility` and `sqs:GetQueueUrl` on its queue. If a delay can't be set, it logs
+ * `queue-request-failed`, and the message returns after the queue's visibility timeout. The AWS SDK is loaded at the
+ * first failure.
+ *
+ * @throws Failure `setting-unknown` or `setting-invalid`
+ * @example
+ * import { exponentialBackoff } from 'lanekeeper/aws';
+ *
+ * export const handler = fifoHandler({
+ *   schema: Order,
+ *   backoff: exponentialBackoff({ minDelay: seconds(10), maxDelay: minutes(15) }),
+ *   async handle(order) {
+ *     await ship(order.body, { idempotencyKey: order.body.id });
+ *   },
+ * });
+ */
+export function exponentialBackoff(settings: BackoffSettings): Backoff {
+  checkDelays(settings);
+  const { minDelay, maxDelay } = settings;
+  let sqs: Promise<Sqs> | undefined;
+  const onAws = createSqsVisibility(() => {
+    sqs ??= loadSqs(({ SQSClient }) => new SQSClient({ requestHandler: timeouts }));
+    return sqs;
+  });
+  return {
+    '~chooseDelay': (receiveCount) => min(maxDelay, multiply(minDelay, 2 ** (receiveCount - 1))),
+    '~findVisibility': (lambdaContext) => findVisibility(lambdaContext) ?? onAws,
+  };
+}
+
+/** For the SDK's own HTTP handler. Ours would be in the bundle, and make every cold start half as long again. */
+const timeouts = {
+  connectionTimeout: durations.requestTimeout,
+  requestTimeout: durations.requestTimeout,
+  throwOnRequestTimeout: true,
+} as const;
+
+function checkDelays(settings: BackoffSettings): void {
+  checkSettingNames('exponentialBackoff', settings, { minDelay: true, maxDelay: true });
+  const { minDelay, maxDelay } = settings;
+  if (!(Number.isFinite(minDelay) && minDelay >= shortestDelay))
+    throw settingFailure(
+      `minDelay must be at least 2 seconds, so that a retry can't run beside an attempt that has timed out, got ${formatDelay(minDelay)}. Pass a duration such as seconds(10)`,
+    );
+  if (!(Number.isFinite(maxDelay) && maxDelay <= durations.maxVisibilityTimeout))
+    throw settingFailure(
+      `maxDelay must be at most 12 hours, the limit of SQS, got ${formatDelay(maxDelay)}. Pass a duration such as minutes(15)`,
+    );
+  if (maxDelay < minDelay)
+    throw settingFailure(
+      `maxDelay (${formatDuration(maxDelay)}) must not be shorter than minDelay (${formatDuration(minDelay)}): lengthen the first or shorten the second`,
+    );
+}
+
+const formatDelay = (delay: Duration): string =>
+  typeof delay === 'number' ? formatDuration(delay) : String(JSON.stringify(delay));

@@ -1,0 +1,59 @@
+import type { Context } from 'aws-lambda';
+import { classifyError } from '../core/classify/classify-error.ts';
+import { settingFailure } from '../core/failure.ts';
+import { durations } from '../core/resources.ts';
+import { add, type Duration, max, seconds, zero } from '../core/time.ts';
+import {
+  findHandBackReason,
+  type RunResult,
+  runWithDeadline,
+  timeoutFailure,
+} from '../invocation/handler-context.ts';
+import type { Visibility } from '../ports/visibility.ts';
+import type { Outcome } from './run-batch.ts';
+import type { ProcessMessage } from './sqs-handler.ts';
+import { type Message, readReceiveCount } from './sqs-messages.ts';
+
+/** The setting `backoff` of `fifoHandler`. Create it with `exponentialBackoff` of `lanekeeper/aws`. */
+export interface Backoff {
+  /** Returns the delay of a message that has failed at this receive. */
+  readonly '~chooseDelay': (receiveCount: number) => Duration;
+  /** Returns the way to SQS. The setting brings it, so that a handler without one never refers to the AWS SDK. */
+  readonly '~findVisibility': (lambdaContext: Context) => Visibility;
+}
+
+/**
+ * The shortest delay before a message is redelivered.
+ *
+ * A handler that timed out may keep running for the grace period, and the next attempt must not run beside it.
+ */
+export const shortestDelay: Duration = add(durations.gracePeriod, seconds(1));
+
+/** Gives a message that fails the delay of the backoff, or that of its error's `retryAfter` if that is longer. */
+export function withBackoff(backoff: Backoff, processMessage: ProcessMessage): ProcessMessage {
+  return async (message, context) => {
+    // Code that hangs is given up before the response, so that there is still time to set the delay.
+    const run = await runWithDeadline(context, () => processMessage(message, context));
+    const outcome = toOutcome(run, message);
+    if (outcome.kind !== 'failed' && outcome.kind !== 'deferred') return outcome;
+    // A worker that shuts down hands its messages back, so that another one can go on with them.
+    if (findHandBackReason(context) !== undefined) return { ...outcome, delay: shortestDelay };
+    const delay = backoff['~chooseDelay'](readReceiveCount(message.record));
+    return { ...outcome, delay: max(delay, outcome.delay ?? zero) };
+  };
+}
+
+/** The outcome's delay is the one that the error asks for. `handleBatch` defers its messages after such an error. */
+function toOutcome(run: RunResult<Outcome>, { attempt }: Message<string>): Outcome {
+  if (run.kind === 'returned') return run.value;
+  const failure = run.kind === 'threw' ? classifyError(run.error).failure : timeoutFailure();
+  return { kind: 'failed', failure, attempt, delay: failure.retryAfter ?? zero };
+}
+
+/** @throws Failure `setting-invalid` */
+export function checkBackoff(backoff: Backoff | undefined): void {
+  if (backoff === undefined || typeof Object(backoff)['~chooseDelay'] === 'function') return;
+  throw settingFailure(
+    `backoff must be the result of exponentialBackoff({ minDelay, maxDelay }) from lanekeeper/aws, got ${JSON.stringify(backoff) ?? typeof backoff}`,
+  );
+}

@@ -1,0 +1,115 @@
+import { permanent } from '../core/failure.ts';
+import { checkSettingNames, isClassInstance } from '../core/setting-names.ts';
+import { type HandlerContext, hasTimeLeft } from '../invocation/handler-context.ts';
+import { consoleObserver } from '../telemetry/log-lines.ts';
+import { decidePlainOutcome } from './answers.ts';
+import { type Backoff, checkBackoff, withBackoff } from './backoff.ts';
+import { createBatchProcessor } from './handle-batch.ts';
+import type { MessageCode, MessageHandler } from './message-handler.ts';
+import { type BatchSettings, batchSettingNames } from './options.ts';
+import { type BodyParser, bodyParserNames, checkBodyParser, createParser } from './parse-body.ts';
+import { checkHandleFunction } from './shared-call.ts';
+import { createSqsHandler, type ProcessMessage, type SqsHandler } from './sqs-handler.ts';
+import type { Message } from './sqs-messages.ts';
+
+/** Options of {@link fifoHandler}: your code, how it gets its bodies, and how its batches run. */
+export type FifoHandlerSettings<Body> = BatchSettings &
+  BodyParser<Body> &
+  MessageCode<Message<Body>, HandlerContext, never> & {
+    /**
+     * When a failed message returns. Pass `exponentialBackoff(…)` of `lanekeeper/aws`.
+     * @default after the queue's visibility timeout, or after 3 minutes under `startWorker`
+     */
+    readonly backoff?: Backoff;
+  };
+
+/**
+ * Creates a Lambda handler for an SQS queue that you have. It processes the messages of a group in order, and different
+ * groups in parallel. On a standard queue, every message is its own group.
+ *
+ * It stores nothing, so SQS decides when to give up: a failed message returns until the queue's redrive policy moves it
+ * to the dead-letter queue. To tell an outage from a bad message, or to skip duplicates, use `defineQueue`.
+ *
+ * @privateRemarks
+ * To follow a message through the source, read on in this order:
+ * 1. `sqs-handler.ts` parses the SQS event, and builds the response.
+ * 2. `run-batch.ts` runs the groups, and collects the outcome of each message.
+ * 3. `createProcessor` below calls your handler and decides that outcome.
+ *
+ * @throws Failure `setting-unknown` or `setting-invalid`
+ * @example
+ * export const handler = fifoHandler({
+ *   schema: Order,
+ *   async handle(order) {
+ *     // An order can arrive twice, so the warehouse needs a key to recognize it.
+ *     await ship(order.body, { idempotencyKey: order.body.id });
+ *   },
+ * });
+ */
+export function fifoHandler<Body>(settings: FifoHandlerSettings<Body>): SqsHandler;
+export function fifoHandler<Body>(
+  settings: FifoHandlerSettings<Body>,
+  secondArgument?: unknown,
+): SqsHandler {
+  checkSettings(settings, secondArgument);
+  const { backoff } = settings;
+  const observe = settings.observe ?? consoleObserver;
+  const parse = createParser(settings);
+  const environment = { observe, findVisibility: backoff?.['~findVisibility'] };
+  return createSqsHandler(settings, environment, (batch) => {
+    if (settings.handleBatch === undefined)
+      return createProcessor({ parse, handle: settings.handle.bind(settings) }, backoff);
+    const handler = { parse, handleBatch: settings.handleBatch.bind(settings) };
+    return createBatchProcessor({ handler, batch, observe }, (single) =>
+      createProcessor(single, backoff),
+    );
+  });
+}
+
+const settingNames = {
+  ...batchSettingNames,
+  ...bodyParserNames,
+  handle: true,
+  handleBatch: true,
+  backoff: true,
+} as const;
+
+function checkSettings<Body>(settings: FifoHandlerSettings<Body>, secondArgument: unknown): void {
+  if (secondArgument !== undefined)
+    throw permanent(
+      'setting-unknown',
+      'fifoHandler takes only one argument. Leave out the second, or use defineQueue and createHandler for a handler with a backend',
+    );
+  refuseSettingsOfQueue(Object(settings));
+  checkSettingNames<object>('fifoHandler', settings, settingNames);
+  checkHandleFunction(settings);
+  checkBodyParser(settings);
+  checkBackoff(settings.backoff);
+}
+
+function refuseSettingsOfQueue(settings: Readonly<Record<string, unknown>>): void {
+  const ofDelivery = ['retry', 'poison', 'inbox', 'uses'];
+  // An instance of a class may need a field such as `name` for its own methods.
+  const ofDeployment = isClassInstance(settings)
+    ? []
+    : ['name', 'fifo', 'timeout', 'memorySize', 'runOn'];
+  const name = [...ofDelivery, ...ofDeployment].find((each) => settings[each] !== undefined);
+  if (name === undefined) return;
+  const wayOut = name === 'retry' ? 'Set backoff instead' : 'Remove it';
+  throw permanent(
+    'setting-unknown',
+    `fifoHandler has the unknown setting "${name}". ${wayOut}, or use defineQueue, which has it`,
+  );
+}
+
+/** Only the user's handler runs. A message that is not done stays in its queue. */
+function createProcessor(handler: MessageHandler<unknown>, backoff?: Backoff): ProcessMessage {
+  const processMessage: ProcessMessage = async (message, context) => {
+    const parsed = await handler.parse(message, context);
+    if (parsed === undefined) return { kind: 'done' };
+    if (!hasTimeLeft(context) && !handler.hasResult?.(parsed)) return { kind: 'not-started' };
+    const answer = await handler.handle(parsed, context);
+    return decidePlainOutcome(['done', 'retry-later'], answer);
+  };
+  return backoff ? withBackoff(backoff, processMessage) : processMessage;
+}

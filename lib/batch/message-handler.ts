@@ -1,0 +1,41 @@
+import type { MessageContext } from '../invocation/handler-context.ts';
+import type { BatchPromise, CheckedAnswer, HandlerPromise, MessageAnswer } from './answers.ts';
+import type { Outcome } from './run-batch.ts';
+import type { Message } from './sqs-messages.ts';
+
+/** Your code: a function for one message or event, or one for several. */
+export type MessageCode<Item, Context, Answer = MessageAnswer> =
+  | {
+      /** Processes one message. If it throws, the message has failed. */
+      handle(message: Item, context: Context): HandlerPromise<Answer>;
+      readonly handleBatch?: never;
+    }
+  | {
+      /**
+       * Processes 1 to 10 messages of one group, which are in order, or the whole batch of a standard queue. See
+       * {@link BatchPromise} for its results.
+       *
+       * If it throws for several messages, no failure is counted, and it is called again for each of them alone.
+       * Redelivered messages always come alone.
+       */
+      handleBatch(messages: readonly Item[], context: Context): BatchPromise<Answer>;
+      readonly handle?: never;
+    };
+
+/** The user's code, as lanekeeper calls it. Each `fifoHandler`, queue and consumer has one. */
+export interface MessageHandler<Answer = CheckedAnswer | NotProcessed> {
+  /** Parses the body. Returns `undefined` if the handler ignores the message, for example an event of another type. */
+  parse(message: Message<string>, context: MessageContext): Promise<Message<unknown> | undefined>;
+  handle(message: Message<unknown>, context: MessageContext): Promise<Answer>;
+  /** Whether the user's code has run for this message already, so that `handle` only returns the result. */
+  hasResult?(message: Message<unknown>): boolean;
+  /** Reports a message that was processed before. */
+  onDuplicate?(message: Message<unknown>): void;
+}
+
+/** The message was not processed, so there is nothing to commit. */
+export type NotProcessed =
+  /** The message is a duplicate, or the handler ignores messages like this one. */
+  | { readonly kind: 'skipped'; readonly outcome: Outcome }
+  /** The message returns without using up an attempt. The outcome `failed` only logs a reason. */
+  | { readonly kind: 'redeliver'; readonly outcome: Outcome };
