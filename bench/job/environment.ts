@@ -3,6 +3,8 @@ import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import type { Context } from 'aws-lambda';
 import { seconds } from 'lanekeeper';
 import { createResources, type Resources } from '../../lib/aws/emulator/create-resources.ts';
+import { buildFunctionLimits } from '../../lib/plan/queue-access.ts';
+import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
 
 const functionTimeout = seconds(8);
 const visibilityTimeout = seconds(16);
@@ -23,9 +25,13 @@ export interface Environment extends Resources {
 export async function createEnvironment(): Promise<Environment> {
   const prefix = `bench-${randomUUID().slice(0, 13)}`;
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
-  const queue = { visibilityTimeout, maxReceiveCount: 1_000, kind: 'job' } as const;
-  const queues = ['commands-report.fifo', 'events.fifo'].map((name) => ({ ...queue, name }));
-  const resources = await createResources({ endpoint, prefix, tables: [], queues });
+  const limits = { ...buildFunctionLimits(visibilityTimeout), visibility: visibilityTimeout };
+  const queues = [
+    { ...planQueue({ kind: 'job', name: 'report' }), limits },
+    { ...planQueue({ kind: 'queue', name: 'events' }), limits },
+    planWakeUpQueue(),
+  ];
+  const resources = await createResources({ endpoint, prefix, tables: [], queues, topics: [] });
   const jobsTable = resources.tables['jobs'] as string;
   const commandQueue = resources.queues['commands-report.fifo'] as Queue;
   const eventQueue = resources.queues['events.fifo'] as Queue;

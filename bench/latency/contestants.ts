@@ -4,18 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { on } from 'node:events';
 import { DynamoDBClient, PutItemCommand, UpdateItemCommand } from '@aws-sdk/client-dynamodb';
 import { SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';
-import {
-  createJobs,
-  defineConsumer,
-  defineJob,
-  type JobRequest,
-  minutes,
-  type Observer,
-} from 'lanekeeper';
+import { createJobs, defineConsumer, defineJob, type JobRequest, type Observer } from 'lanekeeper';
 import { createHandler, onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
+import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { findFreePort } from '../../scripts/emulators/ports.ts';
 import { startBullMq } from '../peers/bullmq.ts';
@@ -110,15 +104,16 @@ export async function startPlainSqs(aws: DelayedAws, writes?: Writes): Promise<C
 }
 
 async function createStack({ endpoint }: DelayedAws) {
-  const limits = { visibilityTimeout: minutes(1), maxReceiveCount: 1_000 };
   const { tables, bucket, queues, targets } = await createResources({
     endpoint,
     prefix: `bench-${randomUUID().slice(0, 13)}`,
     tables: [],
     queues: [
-      { ...limits, name: 'commands-ping.fifo', kind: 'job' },
-      { ...limits, name: 'listener.fifo', kind: 'consumer' },
+      planQueue({ kind: 'job', name: 'ping' }),
+      planQueue({ kind: 'consumer', name: 'listener' }),
+      planWakeUpQueue(),
     ],
+    topics: ['events'],
   });
   const commands = queues['commands-ping.fifo'] as QueueAddress;
   return {

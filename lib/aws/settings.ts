@@ -2,7 +2,6 @@ import { type Failure, unavailable } from '../core/failure.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { FunctionLimits } from '../core/queue-limits.ts';
 import { environmentVariables, tables } from '../core/resources.ts';
-import type { CatalogJob } from '../operations/source.ts';
 import type { Observer } from '../ports/backend.ts';
 import type { Emulator } from './emulator/emulators.ts';
 
@@ -83,7 +82,7 @@ export interface ConstructResources {
   /** The entries of `LANEKEEPER_JOBS`. A `QueueFunction` has none. */
   readonly jobs?: NameMap;
   /** The value of `LANEKEEPER_CATALOG`. */
-  readonly catalog?: readonly CatalogJob[];
+  readonly catalog?: readonly object[];
   readonly monitoring?: MonitoringSettings;
   /** The emulator for which the stack was built. */
   readonly emulator?: Emulator;

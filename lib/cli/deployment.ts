@@ -1,5 +1,4 @@
 import { importOptional } from '../aws/clients.ts';
-import { readDeployedCatalog } from '../aws/deployed-catalog.ts';
 import { requireRegion } from '../aws/doctor/access-errors.ts';
 import { onAws } from '../aws/on-aws.ts';
 import { SqsQueueAdmin } from '../aws/queue-admin.ts';
@@ -8,6 +7,7 @@ import { loadNames } from '../aws/stored-names.ts';
 import { type Failure, permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Source } from '../operations/source.ts';
+import { readDeployedCatalog } from '../plan/deployed-catalog.ts';
 import type { Backend } from '../ports/backend.ts';
 import { jsonOption, type OptionValues, type Shell } from './command.ts';
 import { connectToDev, selectDev } from './dev-source.ts';

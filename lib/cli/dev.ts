@@ -178,11 +178,11 @@ function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: st
           `topic     ${targets['events'] ?? 'none'}`,
         ];
   // Only the user's own queues get messages from the user's code. The URLs of the others matter only in an emulator.
-  const shownQueues = plan.catalog.queues
-    .filter(({ kind }) => kind === 'queue' || endpoint !== undefined)
-    .flatMap(({ address }) => queues[address] ?? []);
-  const jobs = plan.catalog.jobs.map(({ name }) => name);
-  const consumers = plan.catalog.queues.filter(({ kind }) => kind === 'consumer');
+  const shownQueues = plan.queues
+    .filter(({ kind }) => kind === 'queue' || kind === 'outside' || endpoint !== undefined)
+    .flatMap(({ localName }) => queues[localName] ?? []);
+  const jobs = plan.jobs.map(({ name }) => name);
+  const consumers = plan.queues.filter(({ kind }) => kind === 'consumer');
   return [
     ...storage,
     `jobs      ${jobs.join(', ') || 'none'}`,

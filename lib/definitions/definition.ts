@@ -71,9 +71,3 @@ export function resolveDefinition(
     ...resolveFunctionSettings(owner, settings),
   };
 }
-
-/** Returns the name of the SQS queue, without the prefix of a deployment. */
-export function toQueueName(definition: Queue | Consumer): string {
-  const isFifo = definition.kind === 'consumer' || definition.fifo;
-  return isFifo ? `${definition.name}.fifo` : definition.name;
-}

@@ -14,8 +14,8 @@ import { timerHandler } from '../timer/timer-handler.ts';
 import { createLambdaContext } from '../worker/lambda-protocol.ts';
 import { type QueueHandler, Worker } from '../worker/worker.ts';
 import type { DevEvent } from './events.ts';
-import { workerTimes } from './plan.ts';
 import type { Deployment } from './services.ts';
+import { workerTimes } from './worker-times.ts';
 
 interface ScheduleSettings {
   /** Stops the invocations. */

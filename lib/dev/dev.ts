@@ -6,12 +6,12 @@ import { unavailable } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
 import { systemClock } from '../invocation/system-clock.ts';
-import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
-import type { CatalogQueue, Source } from '../operations/source.ts';
+import type { Source } from '../operations/source.ts';
+import { createCatalog } from '../plan/catalog.ts';
+import type { Topology } from '../plan/topology.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
 import type { DevEvent } from './events.ts';
-import type { DevPlan } from './plan.ts';
 import type { Deployment, Services, Variables } from './services.ts';
 import { type SourceWatcher, watchSources } from './watch.ts';
 import { type ProcessSettings, readPlan, superviseWorker } from './worker-process.ts';
@@ -32,7 +32,7 @@ export interface DevSettings {
 
 /** The code that runs, and what belongs to it. */
 interface LoadedCode {
-  readonly plan: DevPlan;
+  readonly plan: Topology;
   readonly deployment: Deployment;
   readonly calls: Pick<Source, 'checks' | 'database'>;
   readonly loadedAt: Instant;
@@ -78,11 +78,7 @@ export class DevServer implements AsyncDisposable {
   createSource(name: string): Source {
     const { plan, deployment, calls } = this.loaded;
     const { backend, queues, resources } = deployment;
-    const withArn = (queue: CatalogQueue) => ({
-      ...queue,
-      address: resources.queues[queue.address]?.arn ?? '',
-    });
-    const catalog = { ...plan.catalog, queues: plan.catalog.queues.map(withArn) };
+    const catalog = createCatalog(plan, ({ localName }) => resources.queues[localName]?.arn ?? '');
     return { kind: 'dev', name, backend, queues, catalog, ...calls, commandOptions: [] };
   }
 
@@ -171,14 +167,14 @@ export class DevServer implements AsyncDisposable {
     this.#newestDeployment = deployment;
 
     const getDeployment = () => this.#newestDeployment;
-    if (plan.catalog.jobs.length > 0)
+    if (plan.jobs.length > 0)
       this.#builtInFunctions ??= runBuiltInFunctions({ getDeployment, signal, emit });
     await this.#replaceWorkers(plan, deployment);
     signal.throwIfAborted();
   }
 
   /** The new workers can fail although the plan was read, because the user may have saved again since then. */
-  async #replaceWorkers(plan: DevPlan, deployment: Deployment): Promise<void> {
+  async #replaceWorkers(plan: Topology, deployment: Deployment): Promise<void> {
     const oldWorkers = [...this.#workers];
     const { workers: length, services } = this.#settings;
     const { resources, environment } = deployment;
@@ -193,7 +189,7 @@ export class DevServer implements AsyncDisposable {
       const [first] = workers;
       const calls = {
         checks: first?.checks,
-        database: hasPostgres(plan.catalog) ? first?.database : undefined,
+        database: plan.postgres ? first?.database : undefined,
       };
       this.#loaded = { plan, deployment, calls, loadedAt: systemClock.now() };
       return this.#stopWorkers(oldWorkers);

@@ -6,11 +6,12 @@ import type { Config } from '../config/config.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { sqsMaximum } from '../core/queue-limits.ts';
 import { targets } from '../core/resources.ts';
-import { add, max, seconds } from '../core/time.ts';
+import { add, seconds } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { DevConnection } from '../dev-client/connection.ts';
 import { createDevReceiver } from '../dev-client/ports.ts';
-import type { CatalogQueue } from '../operations/source.ts';
+import { findDefinition } from '../plan/describe-config.ts';
+import { hasWorker, type PlannedQueue, type Topology } from '../plan/topology.ts';
 import type { Receiver } from '../ports/receiver.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
 import { Waker } from '../postgres/waker.ts';
@@ -18,13 +19,13 @@ import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
 import { type DevEvent, toStack } from './events.ts';
-import { type DevPlan, hasHandler, workerTimes } from './plan.ts';
 import { QueueReporter } from './queue-reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
+import { workerTimes } from './worker-times.ts';
 
 interface HandlerSettings extends WorkerTask {
   readonly config: Config;
-  readonly plan: DevPlan;
+  readonly plan: Topology;
   /** Starts the worker's shutdown. */
   readonly signal: AbortSignal;
   emit(event: DevEvent): void;
@@ -35,8 +36,8 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
   const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
-  for (const queue of plan.catalog.queues.filter(hasHandler)) {
-    const address = resources.queues[queue.address];
+  for (const queue of plan.queues.filter(hasWorker)) {
+    const address = resources.queues[queue.localName];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
     const name = queueNameFromArn(address.arn);
@@ -82,11 +83,11 @@ async function chooseReceivers(
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
 function prepareHandler(
   { config, resources, emit }: HandlerSettings,
-  queue: CatalogQueue,
+  queue: PlannedQueue,
   { arn, deadLetters }: QueueAddress,
 ): Omit<WorkerQueue, 'receiver'> {
   const reporter = new QueueReporter(queueNameFromArn(arn), emit);
-  if (queue.target === targets.postgres && config.postgres) {
+  if (queue.kind === 'postgres' && config.postgres) {
     const backend = onAws({ observe: (event) => reporter.observeRelay(event) });
     // This handler is not wrapped, because a line for each wake-up would only be in the way.
     return { handler: postgresRelayHandler(config.postgres, backend) };
@@ -96,18 +97,8 @@ function prepareHandler(
     targets: { ...resources.targets, ...ownTargets },
     observe: (event) => reporter.observe(event),
   });
-  const jobs = config.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
-  if (jobs.length > 0) {
-    return {
-      handler: reporter.wrap(createHandler(jobs, backend)),
-      timeout: jobs.map((job) => add(job.timeout, seconds(5))).reduce((a, b) => max(a, b)),
-    };
-  }
-  const { queues = [], consumers = [] } = config;
-  const definition = [...queues, ...consumers].find(({ name }) => name === queue.name);
-  if (definition === undefined) throw new Error(`the config has no handler for "${queue.name}"`);
   return {
-    handler: reporter.wrap(createHandler(definition, backend)),
-    timeout: definition.timeout,
+    handler: reporter.wrap(createHandler(findDefinition(config, queue), backend)),
+    timeout: queue.kind === 'job' ? add(queue.timeout, seconds(5)) : queue.timeout,
   };
 }

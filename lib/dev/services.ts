@@ -1,10 +1,10 @@
 import type { DynamoDBStreamEvent } from 'aws-lambda';
 import type { Resources } from '../aws/emulator/create-resources.ts';
+import type { Topology } from '../plan/topology.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { QueueAdmin } from '../ports/queue-admin.ts';
 import type { Receiver } from '../ports/receiver.ts';
 import type { DevEvent } from './events.ts';
-import type { DevPlan } from './plan.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -13,7 +13,7 @@ export interface Services {
   /** The variables for the process that reads the config. Its code may call `onAws()`, which must not reach the real AWS. */
   readonly environment: Variables;
   /** Creates the resources that are missing, and keeps the data of all others. */
-  deploy(plan: DevPlan): Promise<Deployment>;
+  deploy(plan: Topology): Promise<Deployment>;
 }
 
 /** The resources of one plan. */

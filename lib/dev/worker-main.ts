@@ -1,14 +1,16 @@
 // The entry point of the processes that worker-process.ts starts. It loads the project's config. If its input has a task,
 // it then runs the project's handlers.
+
 import * as module from 'node:module';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../dev-client/encoding.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
+import { describeConfig } from '../plan/describe-config.ts';
+import { createTopology } from '../plan/topology.ts';
 import { type DevEvent, toStack } from './events.ts';
 import { loadConfig } from './load-config.ts';
-import { createDevPlan } from './plan.ts';
 import type { ProjectCalls, ServerMessage, WorkerMessage } from './worker-process.ts';
 
 const [configFile = ''] = process.argv.slice(2);
@@ -45,7 +47,7 @@ async function load() {
   const handlers = task === '' ? undefined : await import('./run-handlers.ts');
   reportImports();
   const config = await loadConfig(pathToFileURL(configFile));
-  const plan = createDevPlan(config);
+  const plan = createTopology(describeConfig(config), { engine: true });
   const emit = (event: DevEvent) => send({ kind: 'event', event });
   const settings = { ...JSON.parse(task || '{}'), config, plan, signal: shutdown.signal, emit };
   const runHandlers = await handlers?.prepareHandlers(settings);

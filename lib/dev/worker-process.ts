@@ -16,8 +16,9 @@ import { decodeAnswer, encode } from '../dev-client/encoding.ts';
 import { systemClock } from '../invocation/system-clock.ts';
 import { formatError } from '../operations/format.ts';
 import type { Database, JobChecks } from '../operations/source.ts';
+import type { Topology } from '../plan/topology.ts';
 import type { DevEvent } from './events.ts';
-import { type DevPlan, workerTimes } from './plan.ts';
+import { workerTimes } from './worker-times.ts';
 
 export interface ProcessSettings {
   /** The path of the project's config file. */
@@ -41,7 +42,7 @@ export interface WorkerTask {
 
 /** A process sends these in the field `lanekeeper`, because the project's code can call `process.send` too. */
 export type WorkerMessage =
-  | { readonly kind: 'ready'; readonly plan: DevPlan }
+  | { readonly kind: 'ready'; readonly plan: Topology }
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'imported'; readonly file: string }
   | { readonly kind: 'event'; readonly event: DevEvent }
@@ -68,7 +69,7 @@ const entryPoint = new URL(`worker-main${extname(import.meta.url)}`, import.meta
  *
  * @throws Error if the project's code can't be loaded, or not in time
  */
-export function readPlan(settings: ProcessSettings): Promise<DevPlan> {
+export function readPlan(settings: ProcessSettings): Promise<Topology> {
   const { child, ready } = startProcess(settings);
   return ready.finally(() => child.kill('SIGKILL'));
 }
@@ -200,7 +201,7 @@ function startProcess(settings: ProcessSettings, task?: WorkerTask) {
 
   onMessage(child, 'imported', ({ file }) => onImport(file));
   onMessage(child, 'event', ({ event }) => emit(event));
-  const ready = new Promise<DevPlan>((resolve, reject) => {
+  const ready = new Promise<Topology>((resolve, reject) => {
     onMessage(child, 'ready', ({ plan }) => resolve(plan));
     onMessage(child, 'failed', ({ reason }) => reject(new Error(reason)));
     const cancelAlarm = systemClock.alarm(addDuration(systemClock.now(), loadTimeout), () =>

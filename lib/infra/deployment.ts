@@ -9,6 +9,7 @@ import {
   type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import type { DoctorEvent } from '../aws/doctor/doctor-handler.ts';
 import { readEmulator } from '../aws/emulator/emulators.ts';
 import type { NameMap } from '../aws/settings.ts';
@@ -111,7 +112,7 @@ export class Deployment {
     this.mappings = listMappings(plan, (id) =>
       String(this.#resources.readers?.[id]?.mapping.eventSourceMappingId),
     );
-    const { [canaryJobName]: canaryJob, ...userJobs } = plan.deployedJobs;
+    const { [canaryJobName]: canaryJob, ...userJobs } = formatDeployedJobs(plan.deployedJobs);
     this.#jobs = { [canaryJobName]: canaryJob, ...this.settings.store('Jobs', userJobs) };
     this.#connectWorkers();
     this.#connectBuiltIns(props);

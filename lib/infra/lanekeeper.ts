@@ -10,6 +10,7 @@ import {
   type aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { permanent } from '../core/failure.ts';
 import { environmentVariables, targets } from '../core/resources.ts';
 import type { MetricName } from '../core/telemetry-event.ts';
@@ -301,7 +302,10 @@ export class Lanekeeper extends Construct implements ILanekeeper {
       bucket: this.bucket.bucketName,
       targets: { ...addresses.list(plan.builtIns.doctor.targets), ...Object.fromEntries(queues) },
       mappings,
-      ...(plan.jobs.length > 0 && { jobs: plan.deployedJobs, catalog: plan.catalog }),
+      ...(plan.jobs.length > 0 && {
+        jobs: formatDeployedJobs(plan.deployedJobs),
+        catalog: plan.catalog,
+      }),
       monitoring: getMonitoringSettings(deployment),
     });
   }

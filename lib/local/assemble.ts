@@ -1,23 +1,16 @@
 import { inspect } from 'node:util';
 import type { DynamoDBStreamEvent, SQSEvent } from 'aws-lambda';
-import { checkConfig, listDefinitions, listTables } from '../config/check-config.ts';
+import { checkConfig } from '../config/check-config.ts';
 import { settingFailure } from '../core/failure.ts';
 import { durations, tables, targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import { type Duration, fromDate, type Instant } from '../core/time.ts';
 import type { Handler } from '../invocation/handler.ts';
 import { systemClock } from '../invocation/system-clock.ts';
-import { describeJobs } from '../jobs/define/deployment.ts';
-import { groupByQueue } from '../jobs/define/shared-queues.ts';
 import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
-import { canaryJob } from '../outbox/canary.ts';
 import { needsRelay, relayHandler } from '../outbox/relay.ts';
-import {
-  type Backend,
-  type DeployedJobs,
-  type Observer,
-  overrideBackend,
-} from '../ports/backend.ts';
+import { hasWorker, planWakeUpQueue, type Topology, type WorkerQueue } from '../plan/topology.ts';
+import { type Backend, type Observer, overrideBackend } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
 import { listSchedules, type Schedule } from '../timer/schedule.ts';
 import { scheduleHandler } from '../timer/schedule-handler.ts';
@@ -37,23 +30,14 @@ import {
   type Service,
   type TriggeredFault,
 } from './faults/faults.ts';
+import { createLocalTopology, toFunctionName } from './local-topology.ts';
 import { MemoryBucket } from './memory-bucket.ts';
-import {
-  defaultTimeout,
-  defineQueues,
-  findTargetQueue,
-  type QueueDefinition,
-  toFunctionName,
-} from './queue-definitions.ts';
+import { chooseHandler } from './queue-handlers.ts';
 import { type Effect, type MemoryBackend, recordEffects, recordTelemetry } from './recorder.ts';
 import { SeededRandom } from './seeded-random.ts';
-import { MemoryQueue } from './sqs/fifo-queue.ts';
-import {
-  createMemorySender,
-  createMemoryVisibility,
-  MemoryTopic,
-  type SendTarget,
-} from './sqs/sender.ts';
+import type { MemoryQueue } from './sqs/fifo-queue.ts';
+import { MemoryQueues } from './sqs/memory-queues.ts';
+import { createMemorySender, createMemoryVisibility } from './sqs/sender.ts';
 import type { LocalSettings } from './start-local.ts';
 import { createTestClock } from './time/test-clock.ts';
 import type { ActivityCounter } from './time/time-driver.ts';
@@ -79,6 +63,7 @@ export interface SimulationHooks {
 /** The parts that are needed to create all others. */
 export interface SharedParts {
   readonly settings: LocalSettings<string, 'manual' | 'real'>;
+  readonly topology: Topology;
   readonly hooks: SimulationHooks;
   readonly clock: Clock;
   readonly random: SeededRandom;
@@ -90,13 +75,10 @@ interface Services extends SharedParts {
   readonly store: MemoryStore;
   readonly stream: ChangeStream;
   readonly bucket: MemoryBucket;
-  readonly topic: MemoryTopic;
-  readonly sendTargets: ReadonlyMap<string, SendTarget>;
+  readonly sqs: MemoryQueues;
   readonly telemetry: readonly TelemetryEvent[];
   /** They get each telemetry event. */
   readonly listeners: Set<Observer>;
-  readonly deployed: DeployedJobs;
-  readonly wakeUpQueue: MemoryQueue;
   readonly backend: MemoryBackend;
 }
 
@@ -111,6 +93,7 @@ export interface LocalParts extends Omit<Services, 'backend'> {
   readonly timer: LambdaFunction<Partial<SQSEvent>>;
   /** The timer's function as the wake-up queue invokes it. It has workers of its own, so that the rule always finds one. */
   readonly waker: LambdaFunction<SQSEvent>;
+  readonly wakeUpQueue: MemoryQueue;
   readonly wakeUpMapping: QueueMapping;
   readonly scheduler: LambdaFunction<unknown>;
   /** The simulation empties this list to stop the schedules. */
@@ -119,6 +102,7 @@ export interface LocalParts extends Omit<Services, 'backend'> {
 
 /** A queue, its function, and the event source mapping between them. Containers take the place of both. */
 export interface QueueWorker {
+  readonly planned: WorkerQueue;
   readonly queue: MemoryQueue;
   readonly deadLetters: MemoryQueue;
   readonly lambda: LambdaFunction<SQSEvent> | ContainerService;
@@ -137,22 +121,20 @@ export function assembleParts<Queues extends string>(
   const clock = createClock(settings);
   const random = new SeededRandom(settings.seed ?? 1, clock);
   const faults = new FaultInjector(clock, pauseMappings, hooks.onFault, listNames);
-  const shared: SharedParts = { settings, hooks, clock, random, faults, activity: { count: 0 } };
+  const topology = createLocalTopology(settings);
+  const activity = { count: 0 };
 
-  const queues = defineQueues(shared);
-  const services = createServices(shared, queues);
+  const services = createServices({ settings, topology, hooks, clock, random, faults, activity });
+  const queues = topology.queues.filter(hasWorker);
   const queueWorkers = new Map(
-    queues.map((definition) => [definition.queue.name, createQueueWorker(services, definition)]),
+    queues.map((planned) => [planned.localName, createQueueWorker(services, planned)]),
   );
   const schedules = [...listSchedules(settings.jobs ?? [])];
   const functions = createBuiltInFunctions(services, schedules);
   const { relay, waker } = functions;
   const streamMapping = new StreamMapping({ ...services, lambda: relay, filter: needsRelay });
-  const wakeUpMapping = new QueueMapping({
-    ...services,
-    queue: services.wakeUpQueue,
-    lambda: waker,
-  });
+  const wakeUpQueue = services.sqs.open(planWakeUpQueue());
+  const wakeUpMapping = new QueueMapping({ ...services, queue: wakeUpQueue, lambda: waker });
 
   function pauseMappings(service: Service, end: Instant): void {
     if (service === 'stream') streamMapping.pause(end);
@@ -171,12 +153,12 @@ export function assembleParts<Queues extends string>(
     return {
       functions: [...workers, ...Object.values(functions)].map(({ name }) => name),
       queues: [...queueWorkers.keys()],
-      commandTargets: [...groupByQueue(settings.jobs ?? []).keys()].map(targets.commands),
+      commandTargets: queues.filter(({ kind }) => kind === 'job').map(({ id }) => id),
     };
   }
 
   const backend = createClientBackend(services);
-  const mappings = { streamMapping, wakeUpMapping };
+  const mappings = { streamMapping, wakeUpQueue, wakeUpMapping };
   return { ...services, ...functions, ...mappings, backend, queueWorkers, schedules };
 }
 
@@ -189,85 +171,58 @@ function createClock({ clock, now }: SharedParts['settings']): Clock {
   throw settingFailure(`now must be a Date from 1970 on, such as new Date(), got ${inspect(now)}`);
 }
 
-function createServices(shared: SharedParts, queues: readonly QueueDefinition[]): Services {
-  const { settings, hooks, clock, random, faults } = shared;
+function createServices(shared: SharedParts): Services {
+  const { settings, topology, hooks, clock, random, faults } = shared;
   const stream = new ChangeStream(tables.jobs, clock, 2 * (hooks.parallelizationFactor ?? 1));
-  const store = createMemoryStore(stream, listTables(listDefinitions(settings)));
+  const store = createMemoryStore(stream, topology.tables);
   const bucket = new MemoryBucket('results', clock);
-  const subscribers = queues.filter(({ role }) => role === 'consumer').map(({ queue }) => queue);
-  const topic = new MemoryTopic(clock, subscribers);
-  const visibilityTimeout = durations.timerTimeout;
-  const wakeUpQueue = new MemoryQueue({ clock, random, name: targets.wakeUps, visibilityTimeout });
-  const sendTargets = mapSendTargets(queues, topic).set(targets.wakeUps, wakeUpQueue);
-  for (const name of settings.postgres?.targets ?? [])
-    sendTargets.set(targets.outbox(name), findTargetQueue(shared, queues, name));
-  const deployed = describeJobs([
-    ...(settings.jobs ?? []),
-    ...(settings.canary ? [canaryJob] : []),
-  ]);
-  const sender = createMemorySender(sendTargets, faults);
-  const visibility = createMemoryVisibility(queues.map(({ queue }) => queue));
+  const sqs = new MemoryQueues(shared);
+  sqs.connect(topology);
+  const sender = createMemorySender(sqs.sendTargets, faults);
+  const visibility = createMemoryVisibility(sqs.all);
   const telemetry: TelemetryEvent[] = [];
   const listeners = new Set<Observer>();
   const observe = recordTelemetry(telemetry, settings.observe, listeners);
   const backend = { clock, random, store, bucket, sender, visibility, observe };
-  return {
-    ...shared,
-    stream,
-    store,
-    bucket,
-    topic,
-    sendTargets,
-    telemetry,
-    listeners,
-    deployed,
-    wakeUpQueue,
-    backend,
-  };
+  return { ...shared, stream, store, bucket, sqs, telemetry, listeners, backend };
 }
 
-/** Returns the queue or topic for each name that a handler can send to, including the ARNs of all queues. */
-function mapSendTargets(queues: readonly QueueDefinition[], topic: MemoryTopic) {
-  const sendTargets = new Map<string, SendTarget>([[targets.events, topic]]);
-  for (const { role, queue, jobs = [] } of queues) {
-    for (const { name } of jobs) sendTargets.set(targets.commands(name), queue);
-    sendTargets.set(queue.arn, queue);
-    if (role === 'canary') sendTargets.set(targets.canary, queue);
-    if (role === 'postgres') sendTargets.set(targets.postgres, queue);
-    if (role === 'canary' || role === 'job') sendTargets.set(toFunctionName(queue.name), queue);
-  }
-  return sendTargets;
-}
-
-function createQueueWorker(services: Services, definition: QueueDefinition): QueueWorker {
-  const { settings, clock, faults } = services;
-  const { queue, deadLetters, timeout } = definition;
+function createQueueWorker(services: Services, planned: WorkerQueue): QueueWorker {
+  const { settings, clock, faults, sqs } = services;
+  const { queue, deadLetters } = sqs.openPair(planned);
+  const { timeout } = planned;
   // Each function sends dead letters to its own queue, so it needs its own sender.
-  const sendTargets = new Map(services.sendTargets).set(targets.deadLetters, deadLetters);
+  const sendTargets = new Map(sqs.sendTargets).set(targets.deadLetters, deadLetters);
   const backend = { ...services.backend, sender: createMemorySender(sendTargets, faults) };
   const name = toFunctionName(queue.name);
-  if (definition.runOn === 'container') {
-    const options = { name, backend, concurrency: settings.batchSize };
+  const createHandler = chooseHandler(services, planned);
+  if (planned.runOn === 'container') {
+    const { queues = [], consumers = [] } = settings;
+    const hasOwnTimeout = [...queues, ...consumers].some((each) => each.name === planned.name);
     const service = new ContainerService({
       ...getSandboxSettings(services),
-      ...definition,
-      ...options,
+      name,
+      queue,
+      backend,
+      createHandler,
+      concurrency: settings.batchSize,
+      invocationTimeout: hasOwnTimeout ? timeout : undefined,
     });
-    return { queue, deadLetters, lambda: service, mapping: service };
+    return { planned, queue, deadLetters, lambda: service, mapping: service };
   }
-  const createHandler = detectRecursiveLoops(queue, definition.createHandler);
-  const lambda = createFunction({ ...services, backend }, name, createHandler, { timeout });
+  const guarded = detectRecursiveLoops(queue, createHandler);
+  const lambda = createFunction({ ...services, backend }, name, guarded, { timeout });
   const mapping = new QueueMapping({ queue, lambda, clock, faults, batchSize: settings.batchSize });
-  return { queue, deadLetters, lambda, mapping };
+  return { planned, queue, deadLetters, lambda, mapping };
 }
 
 /** A wake-up keeps its worker for up to a second, so a rate of 100 a second needs this many. */
 const wakeUpWorkers = 10;
 
 function createBuiltInFunctions(services: Services, schedules: readonly Schedule[]) {
-  const { settings, deployed } = services;
+  const { settings, topology } = services;
   const { workers, parallelizationFactor = 1 } = getSandboxSettings(services);
-  const readDeployedJobs = async () => deployed;
+  const readDeployedJobs = async () => topology.deployedJobs;
   function create<Event>(
     name: string,
     createHandler: (backend: Backend) => Handler<Event, unknown>,
@@ -301,7 +256,7 @@ function createFunction<Event>(
   name: string,
   createHandler: CreateHandler<Event>,
   {
-    timeout = services.settings.timeout ?? defaultTimeout,
+    timeout = services.settings.timeout ?? durations.defaultTimeout,
     isBuiltIn = false,
   }: { readonly timeout?: Duration | undefined; readonly isBuiltIn?: boolean } = {},
 ): LambdaFunction<Event> {
@@ -323,7 +278,7 @@ function createClientBackend(services: Services): Backend {
   const { faults, activity, hooks } = services;
   const clock = createTestClock(services.clock);
   const backend = recordEffects({ ...services.backend, clock }, 'outside', hooks.onEffect);
-  const readDeployedJobs = async () => services.deployed;
+  const readDeployedJobs = async () => services.topology.deployedJobs;
   if (!hooks.hasClientFaults) return { ...backend, readDeployedJobs };
   // The gate gets an injector without faults: a client's calls can fail, but it never crashes or freezes.
   const gate = new FaultGate('outside', 0, new FaultInjector(clock), activity);

@@ -10,7 +10,7 @@ import type { TimeDriver } from './time/time-driver.ts';
 
 /** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
 export function createLocalJobs(
-  { backend, deployed }: LocalParts,
+  { backend, topology }: LocalParts,
   driver: TimeDriver | undefined,
 ): JobClient {
   const jobs = createJobs(backend);
@@ -18,7 +18,7 @@ export function createLocalJobs(
     <Rest extends unknown[], Result>(submit: (job: Job, ...rest: Rest) => Promise<Result>) =>
     async (job: Job, ...rest: Rest) => {
       const { name } = getDefinition(job);
-      if (Object.hasOwn(deployed, name)) return submit(job, ...rest);
+      if (Object.hasOwn(topology.deployedJobs, name)) return submit(job, ...rest);
       throw permanent(
         'job-unknown',
         `job "${name}" was not started. Add it to the jobs of startLocal`,

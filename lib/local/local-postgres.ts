@@ -51,9 +51,9 @@ export class LocalPostgres implements DatabaseWatch {
 
   /** Acts like the schedule. The test may have committed rows through another client or process. */
   wakeRelay(): void {
-    const { sendTargets, random } = this.#parts;
+    const { sqs, random } = this.#parts;
     const wakeUp = { body: '{}', group: wakeUpGroup, dedupId: random.ulid() };
-    sendTargets.get(targets.postgres)?.send(wakeUp);
+    sqs.sendTargets.get(targets.postgres)?.send(wakeUp);
   }
 
   /** Asks the database, because the user's own transaction may have committed after the relay's last read. */

@@ -4,7 +4,8 @@ import type { Json } from '../core/json.ts';
 import { targets } from '../core/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue, type Jsonable } from '../core/values.ts';
-import { type Consumer, type Queue, toQueueName } from '../definitions/definition.ts';
+import type { Consumer, Queue } from '../definitions/definition.ts';
+import { planQueue } from '../plan/topology.ts';
 import { parseDeadLetterReason } from '../queue/dead-letter.ts';
 import type { LocalParts } from './assemble.ts';
 import { MemoryQueue } from './sqs/fifo-queue.ts';
@@ -29,11 +30,8 @@ export interface LocalQueue<In = unknown> {
 }
 
 /** Returns the messages that wait where a target of `createPostgres` leads. */
-export function listSentMessages(
-  { sendTargets, queueWorkers, settings }: LocalParts,
-  target: string,
-) {
-  const queue = sendTargets.get(targets.outbox(target));
+export function listSentMessages({ sqs, queueWorkers, settings }: LocalParts, target: string) {
+  const queue = sqs.sendTargets.get(targets.outbox(target));
   if (!(queue instanceof MemoryQueue))
     throw permanent(
       'target-unknown',
@@ -50,7 +48,7 @@ export function listSentMessages(
 
 export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | string): LocalQueue {
   const { queueWorkers, random } = parts;
-  const name = typeof wanted === 'object' ? toQueueName(wanted) : wanted;
+  const name = typeof wanted === 'object' ? planQueue(wanted).localName : wanted;
   const worker = queueWorkers.get(name);
   if (worker === undefined) {
     const names = [...queueWorkers.keys()].join(', ');

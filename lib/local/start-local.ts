@@ -189,13 +189,9 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
       postgres?.close();
       parts.streamMapping.stop();
       parts.wakeUpMapping.stop();
-      parts.wakeUpQueue.close();
       for (const lambda of listBuiltInFunctions(parts)) lambda.close();
-      for (const { mapping, queue, deadLetters } of parts.queueWorkers.values()) {
-        mapping.stop();
-        queue.close();
-        deadLetters.close();
-      }
+      for (const { mapping } of parts.queueWorkers.values()) mapping.stop();
+      parts.sqs.close();
     },
   };
 }
@@ -326,18 +322,18 @@ function isPending(job: JobRow, now: number): boolean {
   return true;
 }
 
-function describePendingJob({ sendTargets }: LocalParts, job: JobRow): string {
+function describePendingJob({ sqs }: LocalParts, job: JobRow): string {
   const { id, name, status, reason, generation, failure } = job;
   if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the sweeper`;
   if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
-  if (!sendTargets.has(targets.commands(name)))
+  if (!sqs.sendTargets.has(targets.commands(name)))
     return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;
   const lastFailure = failure ? `, last failed with ${failure.code}: ${failure.message}` : '';
   return `job ${id}: ${status}${reason ? ` (${reason})` : ''}, generation ${generation}${lastFailure}`;
 }
 
-function findPublishedEvents<J extends Job>({ topic }: LocalParts, job: J): readonly EventOf<J>[] {
-  return topic
+function findPublishedEvents<J extends Job>({ sqs }: LocalParts, job: J): readonly EventOf<J>[] {
+  return sqs.events
     .published()
     .map(({ body }) => parseEnvelope(body))
     .filter(({ source }) => source === `/lanekeeper/${job.name}`)

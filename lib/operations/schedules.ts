@@ -3,6 +3,7 @@ import { durations, tables } from '../core/resources.ts';
 import { elapsed, type Instant } from '../core/time.ts';
 import { createJobId, type JobRow } from '../jobs/job-row.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
+import type { CatalogJob } from '../plan/catalog.ts';
 import { findNextTick, type Timing } from '../timer/schedule.ts';
 import {
   formatJobKey,
@@ -13,7 +14,7 @@ import {
 import { type Alert, type Findings, reportUnreadable } from './findings.ts';
 import { formatAge } from './format.ts';
 import { found, readSection, type Section } from './section.ts';
-import type { CatalogJob, JobSource } from './source.ts';
+import type { JobSource } from './source.ts';
 import { say } from './text.ts';
 
 export interface ScheduleView {

@@ -1,6 +1,6 @@
-import type { Duration } from '../core/time.ts';
 import type { CheckedRequest } from '../jobs/client/job-request.ts';
 import type { Notification } from '../jobs/steps/notifications.ts';
+import type { Catalog } from '../plan/catalog.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { QueueAdmin } from '../ports/queue-admin.ts';
 
@@ -27,50 +27,6 @@ export interface Database {
 
 /** The parts of a source that the pages and actions for one job need. */
 export type JobSource = Omit<Source, 'queues'>;
-
-/** The jobs and queues of a project, as plain data. The indexes are queried by these names, which only a scan could find otherwise. */
-export interface Catalog {
-  readonly jobs: readonly CatalogJob[];
-  readonly queues: readonly CatalogQueue[];
-}
-
-export interface CatalogQueue {
-  /** The name of its definition, or the `sharedQueue`. */
-  readonly name: string;
-  readonly kind: 'job' | 'queue' | 'consumer';
-  /** Its URL, ARN or name in SQS. */
-  readonly address: string;
-  /** The names of the jobs whose commands it carries. */
-  readonly jobs: readonly string[];
-  /** The name under which `lanekeeper/postgres` sends to it: `postgres` for wake-ups, or `outbox-NAME`. @default unknown */
-  readonly target?: string;
-}
-
-export interface CatalogJob {
-  readonly name: string;
-  /** The name of its group. */
-  readonly group?: string | undefined;
-  readonly limit?: CatalogLimit | undefined;
-  /** The names of the notifications that it accepts. */
-  readonly notifications: readonly string[];
-  /** @default unknown, so all that have a row in the table `messages` are shown */
-  readonly schedules?: readonly CatalogSchedule[] | undefined;
-}
-
-interface CatalogSchedule {
-  readonly name: string;
-  readonly cron: string;
-  readonly timeZone: string;
-}
-
-export interface CatalogLimit {
-  readonly name: string;
-  readonly concurrency: number;
-  /** The time between two starts, if it has a rate. */
-  readonly interval?: Duration | undefined;
-  /** Whether each key has its own slots. */
-  readonly hasKey: boolean;
-}
 
 /**
  * Checks data against the schemas of a job. That runs the user's code, which may be in another process, so arguments and

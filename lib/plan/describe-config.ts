@@ -1,4 +1,4 @@
-// The child process of inspect-config.ts runs this file, and reports the result as JSON.
+// Turns a config into plain data. For a deployment, the child process of inspect-config.ts runs this file.
 
 import {
   checkConfig,
@@ -11,13 +11,15 @@ import {
   listTables,
 } from '../config/check-config.ts';
 import { type Config, defineConfig } from '../config/config.ts';
-import { max } from '../core/time.ts';
+import { type Duration, max } from '../core/time.ts';
+import type { Definition } from '../definitions/definition.ts';
 import type { Job } from '../jobs/define/define-job.ts';
 import { describeJobs, listLineNames } from '../jobs/define/deployment.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
 import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
-import { createCatalogJobs } from '../operations/catalog.ts';
+import type { CatalogJob } from './catalog.ts';
 import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
+import type { PlannedQueue } from './topology.ts';
 
 export interface Inspection {
   readonly description: ConfigDescription;
@@ -68,12 +70,16 @@ export function inspect(exported: unknown, modules: readonly Module[]): Inspecti
  */
 export function describeConfig(config: Config, format = formatName): ConfigDescription {
   checkConfig(config, format);
-  const { jobs = [], queues = [], consumers = [] } = config;
   const definitions = listDefinitions(config);
   if (definitions.length === 0 && config.postgres === undefined)
     throw configFailure('the config needs at least one job, queue or consumer');
-  for (const definition of definitions) checkUsedJobs(definition, jobs, format);
+  for (const definition of definitions) checkUsedJobs(definition, config.jobs ?? [], format);
+  return describeDefinitions(config);
+}
 
+/** Checks nothing, because a test may start an empty config, or one with stand-ins. */
+export function describeDefinitions(config: Config): ConfigDescription {
+  const { jobs = [], queues = [], consumers = [] } = config;
   const handlers = [...queues, ...consumers];
   const managed = consumers.flatMap(({ managedTables }) => managedTables.map(({ name }) => name));
   return {
@@ -89,12 +95,34 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
     })),
     deployedJobs: describeJobs(jobs),
     catalog: createCatalogJobs(jobs),
-    tables: listTables(definitions).map(({ access, ...table }) => ({
+    tables: listTables(listDefinitions(config)).map(({ access, ...table }) => ({
       ...table,
       hasExpiringRows: managed.includes(table.name),
     })),
     postgres: describePostgres(config),
   };
+}
+
+function createCatalogJobs(jobs: readonly Job[]): readonly CatalogJob[] {
+  return jobs.map((job) => {
+    const { name, limit, notifications, schedules } = getDefinition(job);
+    return {
+      name,
+      group: listLineNames(job).group,
+      limit: limit && {
+        name: limit.name,
+        concurrency: limit.concurrency,
+        interval: limit.interval as Duration | undefined,
+        hasKey: limit.key !== undefined,
+      },
+      notifications: [...notifications.keys()],
+      schedules: Object.entries(schedules).map(([name, { cron, timeZone = 'UTC' }]) => ({
+        name,
+        cron,
+        timeZone,
+      })),
+    };
+  });
 }
 
 function describePostgres({ postgres, queues = [] }: Config): PostgresDescription | undefined {
@@ -151,4 +179,13 @@ function describeWorker(
     usesPostgres: used.some((each) => each.kind === 'postgres'),
     fillsGaps: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
   };
+}
+
+/** Returns what `createHandler` needs for the queue of a job, a queue or a consumer. */
+export function findDefinition(config: Config, { kind, name, jobs }: PlannedQueue): Definition {
+  const { queues = [], consumers = [] } = config;
+  const handler = [...queues, ...consumers].find(
+    (each) => each.kind === kind && each.name === name,
+  );
+  return handler ?? config.jobs?.filter((job) => jobs.includes(job.name)) ?? [];
 }

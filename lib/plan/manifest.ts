@@ -1,11 +1,12 @@
 // A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
 
-import { formatCatalogJobs } from '../aws/deployed-catalog.ts';
-import { durations, jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
+import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
+import { jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
 import { relayMapping, timerMapping } from './built-ins.ts';
+import { formatCatalogJobs } from './deployed-catalog.ts';
 import {
   describeMonitoring,
   formatEnvironment,
@@ -44,7 +45,7 @@ export function createManifest(plan: Plan) {
 
 export type Manifest = ReturnType<typeof createManifest>;
 
-function byId<Item extends PlannedFunction, Value>(
+function byId<Item extends { readonly id: string }, Value>(
   items: readonly Item[],
   describe: (item: Item) => Value,
 ): Record<string, Value> {
@@ -77,28 +78,18 @@ function describeKey({ name, type }: KeyAttribute) {
   return { name, type: { string: 'S', number: 'N', binary: 'B' }[type] };
 }
 
-function describeQueues({ workers, builtIns }: Plan) {
-  const queues = byId(workers, ({ fifo, limits, topic, wakeUpInterval }) => ({
+function describeQueues({ queues }: Plan) {
+  const own = queues.filter(({ kind }) => kind !== 'outside');
+  return byId(own, ({ fifo, limits, hasDeadLetters, topic, wakeUpInterval }) => ({
     fifo,
     visibilitySeconds: toSeconds(limits.visibility),
     retentionSeconds: toSeconds(limits.retention),
-    maxReceiveCount: limits.maxReceiveCount as number | null,
+    maxReceiveCount: hasDeadLetters ? limits.maxReceiveCount : null,
     topic: topic ?? null,
     schedule: wakeUpInterval
       ? { minutes: wakeUpInterval / minutes(1), messageGroupId: wakeUpGroup }
       : null,
   }));
-  // The queue of wake-ups needs no dead-letter queue, because the timer also finds each job in the table.
-  if (builtIns.timer)
-    queues[targets.wakeUps] = {
-      fifo: false,
-      visibilitySeconds: toSeconds(builtIns.timer.timeout),
-      retentionSeconds: toSeconds(durations.wakeUpRetention),
-      maxReceiveCount: null,
-      topic: null,
-      schedule: null,
-    };
-  return queues;
 }
 
 function describeWorker(worker: PlannedWorker, plan: Plan) {
@@ -178,7 +169,7 @@ function listVariables(planned: PlannedFunction, plan: Plan) {
   return {
     ...referToStorage(planned.tables),
     targets: formatAddresses(planned.targets),
-    jobs: planned.needsDeployedJobs ? plan.deployedJobs : undefined,
+    jobs: planned.needsDeployedJobs ? formatDeployedJobs(plan.deployedJobs) : undefined,
     metrics: { construct: refer('deployment'), source: getMetricsSource(planned) },
   };
 }
@@ -214,7 +205,7 @@ function describeCommandLine(plan: Plan) {
     environment: formatEnvironment({
       ...referToStorage(doctor.tables),
       targets: { ...formatAddresses(doctor.targets), ...queues },
-      jobs: plan.deployedJobs,
+      jobs: formatDeployedJobs(plan.deployedJobs),
       catalog: formatCatalogJobs(plan.catalog),
       mappings: referToMappings(plan),
     }),

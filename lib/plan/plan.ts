@@ -1,9 +1,6 @@
-import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import type { NameMap } from '../aws/settings.ts';
-import type { FunctionLimits } from '../core/queue-limits.ts';
-import { canaryJobName, tables, targets } from '../core/resources.ts';
-import { type Duration, seconds } from '../core/time.ts';
-import { planBuiltInWorkers, planDoctor, planEngine } from './built-ins.ts';
+import { tables, targets } from '../core/resources.ts';
+import type { Duration } from '../core/time.ts';
+import { planBusConsumer, planCanary, planDoctor, planEngine } from './built-ins.ts';
 import {
   allowCalls,
   allowWork,
@@ -12,13 +9,8 @@ import {
   listCommandTargets,
 } from './job-access.ts';
 import { planPostgresRelay, wakeUpTargets } from './postgres.ts';
-import type { JobDescription, Project, TableDescription, WorkerDescription } from './project.ts';
-import {
-  allowHandling,
-  allowMessageRows,
-  buildFunctionLimits,
-  containerLimits,
-} from './queue-access.ts';
+import type { Project, WorkerDescription } from './project.ts';
+import { allowHandling, allowMessageRows } from './queue-access.ts';
 import {
   allowSends,
   allowTable,
@@ -26,24 +18,21 @@ import {
   type Statement,
   type Targets,
 } from './statements.ts';
+import {
+  createTopology,
+  hasWorker,
+  type Topology,
+  type TopologySettings,
+  type WorkerQueue,
+} from './topology.ts';
 
 /**
  * What a project needs on AWS, as plain data. The construct and `lanekeeper build` are both made from it, so all
- * permissions are derived here. Every deployment also has the bucket and the table `messages`.
+ * permissions are derived here. Every deployment also has the bucket and the table `messages`. Without jobs there is no
+ * table `jobs`, and no relay, timer, sweeper or canary.
  */
-export interface Plan {
-  /** Without jobs there is no table `jobs`, and no relay, timer, sweeper or canary. */
-  readonly jobs: readonly JobDescription[];
-  /** The entries of `LANEKEEPER_JOBS`. */
-  readonly deployedJobs: NameMap;
-  /** The value of `LANEKEEPER_CATALOG`. */
-  readonly catalog: Project['catalog'];
-  /** The user's tables. */
-  readonly tables: readonly TableDescription[];
-  readonly postgres: Project['postgres'];
-  /** The logical names of the FIFO topics. */
-  readonly topics: readonly string[];
-  /** The functions and containers that read a queue with a dead-letter queue. */
+export interface Plan extends Topology {
+  /** The functions and containers that read a queue of their own. */
   readonly workers: readonly PlannedWorker[];
   /** The other functions. The relay reads the stream of the table `jobs`, and the timer the standard queue `wake-ups`. */
   readonly builtIns: { readonly doctor: PlannedFunction } & Partial<
@@ -75,58 +64,33 @@ export interface PlannedFunction {
   readonly statements: readonly Statement[];
 }
 
-export interface PlannedWorker extends PlannedFunction, Pick<WorkerDescription, 'runOn' | 'fifo'> {
-  readonly kind: WorkerDescription['kind'] | 'canary' | 'postgres';
-  /** The name of its definition, or the `sharedQueue`. */
-  readonly name: string;
-  /** The settings of its queue, and the value of `LANEKEEPER_FUNCTION`. */
-  readonly limits: FunctionLimits;
-  /** The topic to which its queue subscribes, with raw delivery. @default none */
-  readonly topic?: string;
-  /** How often a schedule sends a message to its queue. @default never */
-  readonly wakeUpInterval?: Duration;
+export interface PlannedWorker extends PlannedFunction, WorkerQueue {
   /** Whether its function gets `LANEKEEPER_WORKER`. @default false */
   readonly hasHandWrittenEntry?: boolean;
 }
 
-export interface PlanSettings {
+export interface PlanSettings extends TopologySettings {
   /** Whether the doctor watches metrics and alarms. */
   readonly monitoring: boolean;
-  readonly canary: boolean;
-  /** Whether a built-in consumer forwards the events to a bus. */
-  readonly eventBus: boolean;
   /** The service of each of the `outsideTargets` of `postgres`. @default unknown */
   readonly outsideTargets?: Readonly<Record<string, { readonly kind: 'queue' | 'topic' | 'bus' }>>;
 }
 
 /** @throws Failure `setting-invalid` if a function's permissions don't fit into its policy */
 export function createPlan(project: Project, settings: PlanSettings): Plan {
-  const { jobs, catalog, postgres } = project;
-  const hasCanary = settings.canary && jobs.length > 0;
-  const workers = [
-    ...project.workers.map((worker) => planWorker(worker, project)),
-    ...planPostgresRelay(project, settings),
-    ...planBuiltInWorkers({ ...settings, canary: hasCanary }),
-  ];
-  const subscribed = workers.flatMap(({ topic }) => topic ?? []);
-  const topics = [...new Set([...(jobs.length > 0 ? [targets.events] : []), ...subscribed])];
-  const engine = jobs.length > 0 ? planEngine(project, { ...settings, canary: hasCanary }) : {};
-  const doctor = planDoctor({ workers, topics, relay: engine.relay }, settings);
-  const deployedJobs = formatDeployedJobs({
-    ...(hasCanary && { [canaryJobName]: { retention: undefined, limit: undefined } }),
-    ...project.deployedJobs,
+  const hasJobs = project.jobs.length > 0;
+  const topology = createTopology(project, { ...settings, canary: settings.canary && hasJobs });
+  const { queues, topics } = topology;
+  const workers = queues.filter(hasWorker).map((queue) => {
+    if (queue.kind === 'postgres') return planPostgresRelay(queue, queues, project, settings);
+    if (queue.kind === 'canary') return planCanary(queue);
+    // The only other worker that is not in the config is the consumer for `eventBus`.
+    const worker = project.workers.find(({ name }) => name === queue.name);
+    return worker ? planWorker(queue, worker, project) : planBusConsumer(queue);
   });
-  const builtIns = { ...engine, doctor };
-  return {
-    jobs,
-    deployedJobs,
-    catalog,
-    tables: project.tables,
-    postgres,
-    topics,
-    workers,
-    builtIns,
-  };
+  const engine = hasJobs ? planEngine(project, topology) : {};
+  const doctor = planDoctor({ workers, topics, relay: engine.relay }, settings);
+  return { ...topology, workers, builtIns: { ...engine, doctor } };
 }
 
 /** Names a worker in errors. */
@@ -135,36 +99,24 @@ export function formatWorker({ kind, name }: Pick<PlannedWorker, 'kind' | 'name'
   return kind === 'canary' ? 'the canary' : `${kind} "${name}"`;
 }
 
-const formatId = { job: targets.commands, queue: targets.queue, consumer: targets.consumer };
-
 function planWorker(
+  queue: WorkerQueue,
   worker: WorkerDescription,
   { jobs, entries, handWritten }: Project,
 ): PlannedWorker {
-  const { kind, name, runOn, fifo, memorySize, usedTables } = worker;
-  const id = formatId[kind](name);
+  const { kind, name, memorySize, usedTables } = worker;
+  const { id } = queue;
   const access = kind === 'job' ? findJobAccess(worker, jobs) : findHandlerAccess(worker, jobs);
   const sendsTo = {
     ...access.targets,
     ...(worker.usesPostgres && wakeUpTargets),
   };
-  const limits =
-    runOn === 'container'
-      ? containerLimits
-      : buildFunctionLimits(seconds(Math.ceil(worker.timeout / 1_000)));
   return {
-    id,
-    kind,
-    name,
-    runOn,
-    fifo,
+    ...queue,
     memorySize,
-    limits,
     entry: String(entries[name]),
     hasHandWrittenEntry: handWritten.includes(name),
-    timeout: runOn === 'container' ? worker.timeout : limits.timeout,
     allowsRecursion: kind === 'job',
-    ...(kind === 'consumer' && { topic: targets.events }),
     tables: [...access.tables, ...Object.keys(usedTables)],
     targets: sendsTo,
     statements: [

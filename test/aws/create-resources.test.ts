@@ -1,7 +1,7 @@
 import { DescribeTimeToLiveCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { describe, expect, it } from 'vitest';
 import { checkQueueName, createResources } from '../../lib/aws/emulator/create-resources.ts';
-import { minutes } from '../../lib/core/time.ts';
+import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
 import { uniqueName } from './support/queues.ts';
 
 const commandQueueName = (length: number): string => `commands-${'a'.repeat(length)}.fifo`;
@@ -9,7 +9,13 @@ const commandQueueName = (length: number): string => `commands-${'a'.repeat(leng
 describe('the resources in an emulator', () => {
   it('include a standard queue for wake-ups and a time to live for jobs, also on a second start', async () => {
     const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
-    const plan = { endpoint, prefix: uniqueName(), tables: [], queues: [] };
+    const plan = {
+      endpoint,
+      prefix: uniqueName(),
+      tables: [],
+      queues: [planWakeUpQueue()],
+      topics: [],
+    };
     await createResources(plan);
 
     const { tables, targets, queues } = await createResources(plan);
@@ -65,19 +71,10 @@ describe('the name of a queue', () => {
       prefix: 'dev',
       tables: [],
       queues: [
-        {
-          name: 'short.fifo',
-          kind: 'queue',
-          visibilityTimeout: minutes(6),
-          maxReceiveCount: 1_000,
-        },
-        {
-          name: commandQueueName(64),
-          kind: 'job',
-          visibilityTimeout: minutes(6),
-          maxReceiveCount: 1_000,
-        },
+        planQueue({ kind: 'queue', name: 'short' }),
+        planQueue({ kind: 'job', name: 'a'.repeat(64) }),
       ],
+      topics: [],
     });
 
     await expect(creation).rejects.toMatchObject({ code: 'queue-name-too-long' });

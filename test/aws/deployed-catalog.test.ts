@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { formatCatalogJobs, readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
 import { onAws } from '../../lib/aws/index.ts';
+import { formatCatalogJobs, readDeployedCatalog } from '../../lib/plan/deployed-catalog.ts';
 
 const url = (name: string) => `https://sqs.eu-west-1.amazonaws.com/123456789012/${name}`;
 const LANEKEEPER_TARGETS = JSON.stringify({

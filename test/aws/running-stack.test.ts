@@ -39,8 +39,8 @@ it('shows the dead letter of a standard queue in the overview and in "queues lis
 
   expect(splitLines(list.stdout)).toEqual([
     expect.stringMatching(/^QUEUE +KIND +WAITING +IN FLIGHT +DEAD LETTERS +STATE$/),
-    expect.stringMatching(/^mails +queue +0 +\d +1 +0 +no mapping$/),
-    expect.stringMatching(/^greet +job +\d +\d +0 +0 +no mapping$/),
+    expect.stringMatching(/^greet +job +\d +\d +0 +no mapping$/),
+    expect.stringMatching(/^mails +queue +0 +\d +1 +no mapping$/),
   ]);
   expect(redrive.stderr).toBe('sent back 1 dead letter\n');
 });

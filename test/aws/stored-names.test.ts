@@ -6,6 +6,7 @@ import { findResources } from '../../lib/aws/emulator/find-resources.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
 import { handler } from '../../lib/infra/functions/settings.ts';
+import { planQueue } from '../../lib/plan/topology.ts';
 import { deploymentEnv, runCli } from '../support/cli.ts';
 import { createDeployment } from './support/deployment.ts';
 import { startProxy } from './support/proxy.ts';
@@ -135,7 +136,9 @@ describe('targets that are stored in the bucket', () => {
     const url = await createFifoQueue();
     const env = deploymentEnv({ ...settings, targets: await store({ 'commands-mail': url }) });
 
-    const { queues } = await findResources(proxy.url, env, ['commands-mail.fifo']);
+    const { queues } = await findResources(proxy.url, env, [
+      planQueue({ kind: 'job', name: 'mail' }),
+    ]);
 
     expect(queues).toMatchObject({ 'commands-mail.fifo': { url } });
   });

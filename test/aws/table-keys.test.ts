@@ -18,7 +18,7 @@ const orders = defineTable({
 
 /** Creates the tables as `lanekeeper dev` does. */
 async function createBackend(tables: readonly TableReference[], prefix = uniqueName()) {
-  const resources = await createResources({ endpoint, prefix, tables, queues: [] });
+  const resources = await createResources({ endpoint, prefix, tables, queues: [], topics: [] });
   return onAws({ tables: resources.tables });
 }
 

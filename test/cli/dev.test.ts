@@ -80,7 +80,7 @@ describe('lanekeeper dev refuses to start', () => {
     const env = deploymentEnv({
       tables: { jobs: name, messages: 'no-messages' },
       bucket: 'no-bucket',
-      targets: { own: QueueUrl },
+      targets: { 'queue-own': QueueUrl },
     });
 
     const { code, stdout, stderr } = await runCli(['dev', '--endpoint', emulatorEndpoint], {

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
-import { createDevPlan } from '../../lib/dev/plan.ts';
 import {
   type Config,
   defineConsumer,
@@ -141,7 +140,6 @@ describe('a config is refused', () => {
   ])('by every tool if it has %s', async (_, config, message) => {
     await expect(startLocal(config)).rejects.toThrow(message);
     await expect(simulate({ ...config, seeds: 1, async scenario() {} })).rejects.toThrow(message);
-    expect(() => createDevPlan(config)).toThrow(message);
     expect(() => describeConfig(config)).toThrow(message);
   });
 
@@ -160,7 +158,6 @@ it('accepts a name of 64 characters in every tool', async () => {
 
   await using _ = await startLocal(config);
 
-  expect(createDevPlan(config).catalog.queues).toMatchObject([{ name }]);
   expect(describeConfig(config).workers).toMatchObject([{ name }]);
 });
 

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll } from 'vitest';
 import { sizeLimits } from '../../lib/core/resources.ts';
+import { planQueue } from '../../lib/plan/topology.ts';
 import { bucketContract } from '../contract/bucket.contract.ts';
 import { limitsContract } from '../contract/limits.contract.ts';
 import { queryContract } from '../contract/query.contract.ts';
@@ -18,9 +19,9 @@ afterAll(() => served[Symbol.asyncDispose]());
 const name = 'lanekeeper dev over HTTP';
 
 async function createQueue() {
-  const spec = { kind: 'queue', name: 'own', address: `${randomUUID()}.fifo`, jobs: [] } as const;
+  const spec = planQueue({ kind: 'queue', name: randomUUID() });
   const { resources } = await served.deploy({ tables: ['own'], queues: [spec] });
-  return served.services.findQueue(resources.queues[spec.address]?.arn ?? '');
+  return served.services.findQueue(resources.queues[spec.localName]?.arn ?? '');
 }
 
 storeContract(name, async () => ({ prefix: 'store', store }));

@@ -10,6 +10,7 @@ import { addDuration, minutes } from '../../lib/core/time.ts';
 import { encode, readVersion } from '../../lib/dev-client/encoding.ts';
 import { createJobs, defineJob } from '../../lib/index.ts';
 import { systemClock } from '../../lib/invocation/system-clock.ts';
+import { planQueue } from '../../lib/plan/topology.ts';
 import { collect } from '../contract/store.contract.ts';
 import { drainQueue } from '../local/queues.ts';
 import { createSqsClient, openBackend, serveServices } from './services.ts';
@@ -18,12 +19,10 @@ const served = await serveServices();
 const { services, backend } = served;
 const { resources } = await served.deploy({
   tables: ['own'],
-  queues: ['orders.fifo', 'mails'].map((name) => ({
-    kind: 'queue',
-    name,
-    address: name,
-    jobs: [],
-  })),
+  queues: [
+    planQueue({ kind: 'queue', name: 'orders' }),
+    planQueue({ kind: 'queue', name: 'mails', fifo: false }),
+  ],
 });
 afterAll(() => served[Symbol.asyncDispose]());
 

@@ -6,14 +6,12 @@ import { onAws } from '../../lib/aws/index.ts';
 import type { DevEvent } from '../../lib/dev/events.ts';
 import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
 import { createServiceRoutes } from '../../lib/dev/memory/routes.ts';
-import type { DevPlan } from '../../lib/dev/plan.ts';
+import { describeDefinitions } from '../../lib/plan/describe-config.ts';
+import { createTopology, type PlannedQueue } from '../../lib/plan/topology.ts';
 import type { Backend } from '../../lib/ports/backend.ts';
+import { resolveTable, type TableReference } from '../../lib/ports/table.ts';
 
-export const emptyPlan: DevPlan = {
-  catalog: { jobs: [], queues: [] },
-  deployedJobs: {},
-  tables: [],
-};
+export const emptyPlan = createTopology(describeDefinitions({}), { engine: true });
 
 /** Serves the services of `lanekeeper dev` without workers, so that all messages stay in their queues. */
 export async function serveServices() {
@@ -29,8 +27,18 @@ export async function serveServices() {
     services,
     events,
     backend: openBackend(services.url),
-    deploy: ({ queues = [], tables = [] }: Partial<Pick<DevPlan, 'tables'> & DevPlan['catalog']>) =>
-      services.deploy({ ...emptyPlan, catalog: { jobs: [], queues }, tables }),
+    deploy: ({
+      queues = [],
+      tables = [],
+    }: {
+      queues?: PlannedQueue[];
+      tables?: TableReference[];
+    }) =>
+      services.deploy({
+        ...emptyPlan,
+        queues: [...queues, ...emptyPlan.queues],
+        tables: tables.map((table) => ({ ...resolveTable(table), hasExpiringRows: false })),
+      }),
     async [Symbol.asyncDispose]() {
       services[Symbol.dispose]();
       await server[Symbol.asyncDispose]();

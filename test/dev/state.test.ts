@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobs, defineJob } from '../../lib/index.ts';
+import { planQueue } from '../../lib/plan/topology.ts';
 import { startProject, waitUntil } from './project.ts';
 import { serveServices } from './services.ts';
 
@@ -64,7 +65,7 @@ describe('a dev server in memory', () => {
 });
 
 describe('the services in memory', () => {
-  const audit = { kind: 'consumer', name: 'audit', address: 'audit.fifo', jobs: [] } as const;
+  const audit = planQueue({ kind: 'consumer', name: 'audit' });
   const table = { name: 'notes', partitionKey: { name: 'id', type: 'string' } } as const;
   const put = { kind: 'put', table: 'notes', key: { id: 'a' }, fields: {}, when: [] } as const;
 
@@ -91,9 +92,7 @@ describe('the services in memory', () => {
     for (const key of ['a', 'b']) await jobs.submit(approve, { key, input: { cents: 1 } });
 
     const name = 'commands-approve.fifo';
-    await served.deploy({
-      queues: [{ kind: 'job', name: 'approve', address: name, jobs: ['approve'] }],
-    });
+    await served.deploy({ queues: [planQueue({ kind: 'job', name: 'approve' })] });
 
     expect(served.services.listQueues()[0]?.messages()).toHaveLength(2);
     expect(served.events).toEqual([{ kind: 'job-unlisted', name, job: 'approve' }]);

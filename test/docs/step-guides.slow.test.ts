@@ -5,8 +5,10 @@ import { formatSchedules } from '../../lib/cli/schedules.ts';
 import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { listSchedules } from '../../lib/operations/schedules.ts';
+import { createCatalog } from '../../lib/plan/catalog.ts';
+import { describeConfig } from '../../lib/plan/describe-config.ts';
+import { createTopology } from '../../lib/plan/topology.ts';
 import { startProject } from '../operations/project.ts';
 import {
   connectionRefused,
@@ -369,7 +371,7 @@ describe('"Run a job every night"', () => {
     expect(requests.map(({ id }) => id)).toEqual(
       [1, 2, 2].map((day) => `2026-01-0${day}T01:30:00.000Z`),
     );
-    const catalog = describeCatalog({ jobs: [settlement] });
+    const catalog = createCatalog(createTopology(describeConfig({ jobs: [settlement] })));
     const schedules = await listSchedules({
       kind: 'dev',
       name: '',

@@ -132,7 +132,9 @@ describe('a deployment', () => {
     await local.clock.advance(hours(3));
     expect(await local.jobs.list(call, { status: 'waiting' }).toArray()).toHaveLength(4);
 
-    Object.assign(Object(local.parts.deployed['call']?.limit), { interval: minutes(1) });
+    Object.assign(Object(local.parts.topology.deployedJobs['call']?.limit), {
+      interval: minutes(1),
+    });
     await local.clock.advance(hours(1.1));
 
     expect(await local.jobs.list(call, { status: 'succeeded' }).toArray()).toHaveLength(5);
@@ -141,7 +143,7 @@ describe('a deployment', () => {
   it('that removes the kind of a child raises an alarm for its parent’s sake', async () => {
     await using local = await startParent(1);
 
-    Reflect.deleteProperty(local.parts.deployed, 'slow');
+    Reflect.deleteProperty(local.parts.topology.deployedJobs, 'slow');
     await local.clock.advance(hours(2.1));
 
     expect(local.telemetry('job-stuck')).toContainEqual(

@@ -1,9 +1,9 @@
 import { Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { readDeployedCatalog } from '../../lib/aws/deployed-catalog.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import { mapValues } from '../../lib/core/json.ts';
 import { minutes } from '../../lib/index.ts';
+import { readDeployedCatalog } from '../../lib/plan/deployed-catalog.ts';
 import { formatValue, listDataAccess } from './permissions.ts';
 import { copyJob, createLanekeeper, defineEmptyJob, memoize, toTemplate } from './stacks.ts';
 

@@ -9,10 +9,11 @@ import type { Context } from 'aws-lambda';
 import { exportJob } from '../../functions/export/job.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import { createEmulatorServices } from '../../lib/dev/emulator/emulator-services.ts';
-import { createDevPlan } from '../../lib/dev/plan.ts';
 import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
+import { describeConfig } from '../../lib/plan/describe-config.ts';
+import { createTopology } from '../../lib/plan/topology.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { showProgress } from '../../scripts/process.ts';
@@ -78,7 +79,7 @@ async function deploy() {
   const audit = defineConsumer({ name: 'audit', events: exportJob, async handle() {} });
   const services = createEmulatorServices({ endpoint, prefix: `kill-${process.pid}`, env: {} });
   const deployment = await services.deploy(
-    createDevPlan({ jobs: [exportJob], consumers: [audit] }),
+    createTopology(describeConfig({ jobs: [exportJob], consumers: [audit] })),
   );
   const { tables, bucket, targets, queues } = deployment.resources;
   const backend = overrideBackend(deployment.backend, { observe: () => {} });

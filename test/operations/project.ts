@@ -14,7 +14,6 @@ import { createJobId } from '../../lib/jobs/job-row.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../lib/operations/job-checks.ts';
 import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
@@ -23,6 +22,7 @@ import { readGroup } from '../../lib/operations/lines/groups.ts';
 import type { Section } from '../../lib/operations/section.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import { formatText, type Text } from '../../lib/operations/text.ts';
+import { createCatalog } from '../../lib/plan/catalog.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import type { Store, Write } from '../../lib/ports/store.ts';
 
@@ -95,7 +95,7 @@ export function startProject(settings: LocalSettings<never, 'manual'> = {}) {
     commandOptions: ['--stack', 'shop'],
     backend: local.backend,
     queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
-    catalog: describeCatalog(config),
+    catalog: createCatalog(parts.topology),
     checks: createJobChecks(config.jobs),
   };
   const settle = () => local.clock.advance(seconds(2));

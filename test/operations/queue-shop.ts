@@ -4,10 +4,10 @@ import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { startEnvironment } from '../../lib/local/start-local.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
 import type { Findings } from '../../lib/operations/findings.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import { formatText } from '../../lib/operations/text.ts';
+import { createCatalog } from '../../lib/plan/catalog.ts';
 
 export const report = defineJob({
   name: 'report',
@@ -40,7 +40,7 @@ export function startShop() {
     name: 'shop',
     backend: local.backend,
     queues: createMemoryQueueAdmin(() => parts.queueWorkers.values()),
-    catalog: describeCatalog(config),
+    catalog: createCatalog(parts.topology),
     commandOptions: ['--stack', 'shop'],
   };
   const work = () => local.clock.advance(seconds(1));

@@ -45,7 +45,7 @@ describe('the name of a queue', () => {
   it('gets an error with the known names if it is wrong', async () => {
     await using shop = startShop();
 
-    await expect(findQueue(shop.source, 'mail')).rejects.toThrow('one of webhooks, mails, report');
+    await expect(findQueue(shop.source, 'mail')).rejects.toThrow('one of report, webhooks, mails');
   });
 });
 

@@ -162,11 +162,12 @@ describe('the bundle', () => {
   });
 
   it('of startLocal contains lib/local, which shows that the other tests would detect it', async () => {
-    const { folders, packages } = await createBundle(
+    const { folders, packages, imports } = await createBundle(
       "export { startLocal } from 'lanekeeper/local';",
     );
 
     expect(folders).toContain('local');
     expect(packages).toEqual(['canonicalize', 'croner', 'pure-rand', 'ulid']);
+    expect(imports.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 });

@@ -1,4 +1,5 @@
 // The shop on real PostgreSQL, with its queues in `lanekeeper dev` or in MiniStack.
+
 import { randomUUID } from 'node:crypto';
 import type { SQSEvent } from 'aws-lambda';
 import type { Pool } from 'pg';
@@ -6,7 +7,8 @@ import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { createHandler, onAws } from '../../lib/aws/index.ts';
-import { type Backend, defineQueue, minutes } from '../../lib/index.ts';
+import { type Backend, defineQueue } from '../../lib/index.ts';
+import { planQueue } from '../../lib/plan/topology.ts';
 import { overrideBackend } from '../../lib/ports/backend.ts';
 import {
   createPostgres,
@@ -47,15 +49,15 @@ it('takes effect once for each Prisma transaction, although the FIFO queue deliv
   const { url, pool } = await createDatabase(postgresSchema + prismaTables);
   const prisma = openPrisma(url);
   onTestFinished(() => prisma.$disconnect());
-  const queue = { kind: 'queue', visibilityTimeout: minutes(1), maxReceiveCount: 1_000 } as const;
   const { queues, ...names } = await createResources({
     endpoint,
     prefix: createPrefix(),
     tables: [],
     queues: [
-      { ...queue, name: 'postgres.fifo', target: 'postgres' },
-      { ...queue, name: 'orders.fifo', target: 'outbox-orders' },
+      planQueue({ kind: 'postgres', name: 'postgres' }),
+      { ...planQueue({ kind: 'queue', name: 'orders' }), targetNames: ['outbox-orders'] },
     ],
+    topics: [],
   });
   const { 'postgres.fifo': wakeUps, 'orders.fifo': ordersQueue } = queues;
   const backend = onAws({

@@ -3,9 +3,9 @@ import type { ConsoleSource } from '../../lib/console/source.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../lib/operations/job-checks.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import { createCatalog } from '../../lib/plan/catalog.ts';
 
 /**
  * Starts what `startLocal` starts, and presents it to the console as `lanekeeper dev` would, but on a manual clock.
@@ -21,7 +21,7 @@ export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
     name: 'payouts',
     backend: local.backend,
     queues: createMemoryQueueAdmin(() => queueWorkers.values()),
-    catalog: describeCatalog(settings),
+    catalog: createCatalog(parts.topology),
     checks: createJobChecks(settings.jobs ?? []),
     commandOptions: [],
   };

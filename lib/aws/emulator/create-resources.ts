@@ -12,9 +12,9 @@ import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { permanent } from '../../core/failure.ts';
-import { durations, jobIndexes, tables, targets } from '../../core/resources.ts';
+import type { FunctionLimits } from '../../core/queue-limits.ts';
+import { jobIndexes, tables } from '../../core/resources.ts';
 import { formatKeys } from '../../core/table-rules.ts';
-import { type Duration, days } from '../../core/time.ts';
 import {
   defaultKeySchema,
   type KeySchema,
@@ -35,37 +35,35 @@ interface ResourcePlan {
   /** Tables to create in addition to `jobs` and `messages`. */
   readonly tables: readonly TableReference[];
   readonly queues: readonly QueuePlan[];
+  readonly topics: readonly string[];
 }
 
+/** The fields of a `PlannedQueue` that SQS needs. */
 interface QueuePlan {
-  /** The queue is a FIFO queue if this ends in `.fifo`. */
-  readonly name: string;
-  readonly visibilityTimeout: Duration;
-  readonly maxReceiveCount: number;
-  readonly kind: 'job' | 'consumer' | 'queue';
-  /** The names of the jobs whose commands it receives. */
-  readonly jobs?: readonly string[];
-  /** A further name for it in the targets. */
-  readonly target?: string | undefined;
+  readonly localName: string;
+  readonly targetNames: readonly string[];
+  readonly limits: FunctionLimits;
+  readonly hasDeadLetters: boolean;
+  readonly topic?: string;
 }
 
 export interface Resources {
   readonly tables: NameMap;
   readonly bucket: string;
   readonly targets: NameMap;
-  /** The keys are the names in the plan, and `wake-ups` for the timer's queue. */
+  /** By the `localName` of each queue. */
   readonly queues: Readonly<Record<string, QueueAddress>>;
 }
 
 /**
- * Creates the bucket, tables, topic and queues of a plan, and the wake-up queue, unless they exist already.
+ * Creates the bucket, tables, topics and queues of a plan, unless they exist already.
  * Use it only with emulators: it sets up no encryption, backups or permissions.
  *
  * @throws Failure `queue-name-too-long` before anything is created, or `table-keys-wrong`
  */
 export async function createResources(plan: ResourcePlan): Promise<Resources> {
   const { prefix, endpoint } = plan;
-  for (const { name } of plan.queues) checkQueueName(prefix, name);
+  for (const { localName } of plan.queues) checkQueueName(prefix, localName);
 
   const config = createClientConfig({ endpoint });
   const bucket = `${prefix}-results`;
@@ -74,33 +72,19 @@ export async function createResources(plan: ResourcePlan): Promise<Resources> {
 
   const sqs = new SQSClient(config);
   const sns = new SNSClient(config);
-  const topicArn = await createTopic(sns, `${prefix}-${targets.events}.fifo`);
-  const wakeUps = await createQueue(sqs, `${prefix}-${targets.wakeUps}`, {
-    VisibilityTimeout: String(durations.timerTimeout / 1_000),
-  });
-  const addresses: Record<string, string> = {
-    [targets.events]: topicArn,
-    [targets.wakeUps]: wakeUps.url,
-  };
-  const queues: Record<string, QueueAddress> = { [targets.wakeUps]: wakeUps };
+  const addresses: Record<string, string> = {};
+  for (const name of plan.topics)
+    addresses[name] = await createTopic(sns, `${prefix}-${name}.fifo`);
+  const queues: Record<string, QueueAddress> = {};
   for (const queuePlan of plan.queues) {
-    const { name, kind, jobs = [], target } = queuePlan;
-    const queue = await createQueueWithDeadLetters(sqs, prefix, queuePlan);
-    queues[name] = queue;
-    addresses[getTargetName(queuePlan)] = queue.url;
-    if (target !== undefined) addresses[target] = queue.url;
-    for (const job of jobs) addresses[targets.commands(job)] = queue.url;
-    if (kind === 'consumer') await subscribeQueue(sns, topicArn, queue.arn);
+    const { localName, targetNames, topic } = queuePlan;
+    const queue = await createPlannedQueue(sqs, prefix, queuePlan);
+    queues[localName] = queue;
+    for (const name of targetNames) addresses[name] = queue.url;
+    if (topic !== undefined) await subscribeQueue(sns, String(addresses[topic]), queue.arn);
   }
   config.requestHandler.destroy();
   return { tables: tableNames, bucket, queues, targets: addresses };
-}
-
-/** Returns the name that a deployed stack gives the queue in its targets. */
-function getTargetName({ name, kind }: QueuePlan): string {
-  const ownName = name.replace(/\.fifo$/, '');
-  if (kind === 'job') return ownName;
-  return kind === 'consumer' ? targets.consumer(ownName) : targets.queue(ownName);
 }
 
 /** Includes the suffix `.fifo` (API reference of CreateQueue). */
@@ -226,15 +210,17 @@ async function createTopic(sns: SNSClient, Name: string): Promise<string> {
   return (await sns.send(command)).TopicArn ?? '';
 }
 
-async function createQueueWithDeadLetters(
+async function createPlannedQueue(
   sqs: SQSClient,
   prefix: string,
-  { name, visibilityTimeout, maxReceiveCount }: QueuePlan,
+  { localName: name, limits, hasDeadLetters }: QueuePlan,
 ): Promise<QueueAddress> {
+  const { visibility, retention, maxReceiveCount } = limits;
   const attributes = {
-    VisibilityTimeout: String(Math.ceil(visibilityTimeout / 1_000)),
-    MessageRetentionPeriod: String(days(14) / 1_000),
+    VisibilityTimeout: String(Math.ceil(visibility / 1_000)),
+    MessageRetentionPeriod: String(Math.ceil(retention / 1_000)),
   };
+  if (!hasDeadLetters) return createQueue(sqs, `${prefix}-${name}`, attributes);
   const deadLetters = await createQueue(sqs, formatDeadLetterQueueName(prefix, name), attributes);
   const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: deadLetters.arn, maxReceiveCount });
   const queue = await createQueue(sqs, `${prefix}-${name}`, { ...attributes, RedrivePolicy });

@@ -16,14 +16,14 @@ import { parseTargets } from '../targets/targets.ts';
 import type { Resources } from './create-resources.ts';
 
 /**
- * Finds existing resources by the environment variables. Each queue must be a target, under its name without `.fifo`.
+ * Finds existing resources by the environment variables. Each queue must be a target, under its `id`.
  *
  * @throws Failure `setting-missing`, `setting-malformed` or `target-unknown`
  */
 export async function findResources(
   endpoint: string,
   env: EnvironmentVariables,
-  queueNames: readonly string[],
+  wanted: readonly { readonly id: string; readonly localName: string }[],
 ): Promise<Resources> {
   const bucket = resolveBucket({}, env);
   const targets = await loadNames(
@@ -32,14 +32,13 @@ export async function findResources(
   );
   const sqs = new SQSClient(createClientConfig({ endpoint }));
   const queues: Record<string, QueueAddress> = {};
-  for (const queueName of queueNames) {
-    const targetName = queueName.replace(/\.fifo$/, '');
-    const target = parseTargets(targets).get(targetName);
+  for (const { id, localName } of wanted) {
+    const target = parseTargets(targets).get(id);
     if (target?.kind !== 'queue') {
-      const message = `${environmentVariables.targets} names no queue "${targetName}", but a function reads from it. Add the queue's URL or ARN`;
-      throw permanent('target-unknown', message, { facts: { target: targetName } });
+      const message = `${environmentVariables.targets} names no queue "${id}", but a function reads from it. Add the queue's URL or ARN`;
+      throw permanent('target-unknown', message, { facts: { target: id } });
     }
-    queues[queueName] = await describeQueue(sqs, await resolveQueueUrl(sqs, target.address));
+    queues[localName] = await describeQueue(sqs, await resolveQueueUrl(sqs, target.address));
   }
   sqs.destroy();
   return { tables: resolveTables({}, env), bucket, targets, queues };

@@ -1,4 +1,3 @@
-import { formatCatalogJobs } from '../../aws/deployed-catalog.ts';
 import { formatDeployedJobs } from '../../aws/deployed-jobs.ts';
 import { StreamSource } from '../../aws/emulator/stream-source.ts';
 import { onAws } from '../../aws/on-aws.ts';
@@ -7,8 +6,9 @@ import { createReceiverClient, openReceiver } from '../../aws/receiver.ts';
 import { environmentVariables, tables, targets } from '../../core/resources.ts';
 import { systemClock } from '../../invocation/system-clock.ts';
 import { needsRelay } from '../../outbox/relay.ts';
+import { formatCatalogJobs } from '../../plan/deployed-catalog.ts';
+import type { Topology } from '../../plan/topology.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
-import type { DevPlan } from '../plan.ts';
 import type { Deployment, Services } from '../services.ts';
 import { prepareResources, type ResourceSettings } from './resources.ts';
 import { pollStream } from './stream-poller.ts';
@@ -26,7 +26,7 @@ export function createEmulatorServices(settings: ResourceSettings): Services {
 async function deploy(
   settings: ResourceSettings,
   admin: QueueAdmin,
-  plan: DevPlan,
+  plan: Topology,
 ): Promise<Deployment> {
   const { endpoint } = settings;
   const resources = await prepareResources(plan, settings);
@@ -40,7 +40,7 @@ async function deploy(
       [environmentVariables.bucket]: names.bucket,
       [environmentVariables.targets]: JSON.stringify(names.targets),
       [environmentVariables.jobs]: JSON.stringify(jobs),
-      [environmentVariables.catalog]: formatCatalogJobs(plan.catalog.jobs),
+      [environmentVariables.catalog]: formatCatalogJobs(plan.catalog),
     },
     backend: onAws({ ...names, jobs, endpoint }),
     queues: admin,

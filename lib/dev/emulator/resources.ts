@@ -3,8 +3,9 @@ import { createResources, type Resources } from '../../aws/emulator/create-resou
 import { findResources } from '../../aws/emulator/find-resources.ts';
 import { resolveTargets } from '../../aws/settings.ts';
 import type { Failure } from '../../core/failure.ts';
-import { environmentVariables, needsFifo, targets } from '../../core/resources.ts';
-import { type DevPlan, hasHandler, workerTimes } from '../plan.ts';
+import { environmentVariables, needsFifo } from '../../core/resources.ts';
+import type { PlannedQueue, Topology } from '../../plan/topology.ts';
+import { hasWorker } from '../../plan/topology.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */
@@ -14,16 +15,13 @@ export interface ResourceSettings {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** The redrive policy is only a last resort, because the handlers count failures themselves. */
-const maxReceiveCount = 1_000;
-
 /**
  * Finds the resources that the environment variables name, or else creates them. Then it checks them.
  *
  * @throws AggregateError with one Failure for each problem
  */
 export async function prepareResources(
-  plan: DevPlan,
+  plan: Topology,
   settings: ResourceSettings,
 ): Promise<Resources> {
   const { endpoint } = settings;
@@ -34,36 +32,29 @@ export async function prepareResources(
 }
 
 async function findOrCreateResources(
-  plan: DevPlan,
+  plan: Topology,
   settings: ResourceSettings,
 ): Promise<Resources> {
   const { endpoint, prefix, env } = settings;
-  const visibilityTimeout = workerTimes.leaseDuration;
-  const queues = plan.catalog.queues.map((queue) => ({
-    ...queue,
-    name: queue.address,
-    visibilityTimeout,
-    maxReceiveCount,
-  }));
   if (env[environmentVariables.tables] !== undefined) {
-    const queueNames = plan.catalog.queues.filter(hasHandler).map(({ address }) => address);
-    const failures = await checkResources({ endpoint });
-    throwIfAny([...failures, ...checkOwnQueues(queueNames, env)]);
-    const timerQueues = plan.catalog.jobs.length > 0 ? [targets.wakeUps] : [];
-    return findResources(endpoint, env, [...queueNames, ...timerQueues]);
+    const queues = plan.queues.filter(
+      (queue) => hasWorker(queue) || (queue.kind === 'timer' && plan.jobs.length > 0),
+    );
+    throwIfAny([...(await checkResources({ endpoint })), ...checkOwnQueues(queues, env)]);
+    return findResources(endpoint, env, queues);
   }
   // Checking the bucket first gives a clear error if the emulator is not running.
   const bucket = `${prefix}-results`;
   const failures = await checkResources({ endpoint, bucket, tables: {}, targets: {} });
   throwIfAny(failures.filter(({ code }) => code !== 'bucket-missing'));
-  return createResources({ endpoint, prefix, tables: plan.tables, queues });
+  return createResources({ ...plan, endpoint, prefix });
 }
 
 /** `checkResources` accepts a standard queue for a user's handler. Only the config says which of them expect order. */
-function checkOwnQueues(queueNames: readonly string[], env: ResourceSettings['env']): Failure[] {
+function checkOwnQueues(queues: readonly PlannedQueue[], env: ResourceSettings['env']): Failure[] {
   if (env[environmentVariables.targets] === undefined) return [];
   return Object.entries(resolveTargets({}, env))
-    .filter(([name]) => !needsFifo(name) && queueNames.includes(`${name}.fifo`))
+    .filter(([name]) => !needsFifo(name) && queues.some(({ id, fifo }) => id === name && fifo))
     .filter(([, address]) => !address.endsWith('.fifo'))
     .map(([name, id]) => notFifoFailure({ kind: 'queue', id, names: [name] }));
 }

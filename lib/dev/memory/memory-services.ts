@@ -3,34 +3,27 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Resources } from '../../aws/emulator/create-resources.ts';
 import { createSystemRandom } from '../../aws/on-aws.ts';
 import { permanent } from '../../core/failure.ts';
-import { durations, environmentVariables, tables, targets } from '../../core/resources.ts';
+import { environmentVariables, tables, targets } from '../../core/resources.ts';
 import { minutes, subtractDuration } from '../../core/time.ts';
 import { systemClock } from '../../invocation/system-clock.ts';
 import { StreamMapping } from '../../local/compute/stream-mapping.ts';
 import { ChangeStream } from '../../local/dynamodb/change-stream.ts';
 import { createMemoryStore, type MemoryStore } from '../../local/dynamodb/memory-store.ts';
-import { createQueuePair } from '../../local/queue-definitions.ts';
-import { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
+import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
 import { createMemoryQueueAdmin } from '../../local/sqs/memory-queue-admin.ts';
-import {
-  createMemorySender,
-  createMemoryVisibility,
-  MemoryTopic,
-  type SendTarget,
-} from '../../local/sqs/sender.ts';
+import { MemoryQueues } from '../../local/sqs/memory-queues.ts';
+import { createMemorySender, createMemoryVisibility } from '../../local/sqs/sender.ts';
 import { formatError } from '../../operations/format.ts';
 import { needsRelay } from '../../outbox/relay.ts';
+import { planQueue, planWakeUpQueue, type Topology } from '../../plan/topology.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
 import { type ResolvedTable, resolveTable } from '../../ports/table.ts';
 import { consoleObserver } from '../../telemetry/log-lines.ts';
 import type { DevEvent } from '../events.ts';
-import { type DevPlan, workerTimes } from '../plan.ts';
 import type { Deployment, Services, StreamReader, Variables } from '../services.ts';
 import { DownloadBucket } from './downloads.ts';
 import { createWaitingReceiver } from './waiting-receiver.ts';
-
-type QueuePair = ReturnType<typeof createQueuePair>;
 
 /** The relay reads a change within seconds, and the timer does whatever it has missed. */
 const streamRetention = minutes(5);
@@ -50,27 +43,18 @@ export class MemoryServices implements Services, Disposable {
 
   readonly #stream = new ChangeStream(tables.jobs, systemClock);
   readonly #tables = new Map<string, ResolvedTable>();
-  /** By name. It also has the queues of earlier plans. */
-  readonly #pairs = new Map<string, QueuePair>();
-  readonly #wakeUps: MemoryQueue;
-  // The sender, the visibility and the topic keep these three collections, and `deploy` changes their contents.
-  readonly #sendTargets = new Map<string, SendTarget>();
-  readonly #allQueues: MemoryQueue[] = [];
-  readonly #subscribers: MemoryQueue[] = [];
-  readonly #topic = new MemoryTopic(systemClock, this.#subscribers, { keepsMessages: false });
+  readonly #sqs: MemoryQueues;
   readonly #shutdown = new AbortController();
   readonly #emit: (event: DevEvent) => void;
-  #plan: DevPlan | undefined;
+  #plan: Topology | undefined;
 
   constructor(emit: (event: DevEvent) => void) {
     this.#emit = emit;
     const [clock, random] = [systemClock, createSystemRandom()];
-    const visibilityTimeout = durations.timerTimeout;
-    this.#wakeUps = new MemoryQueue({ clock, random, name: targets.wakeUps, visibilityTimeout });
-    this.#allQueues.push(this.#wakeUps);
+    this.#sqs = new MemoryQueues({ clock, random }, { keepsEvents: false });
     this.store = createMemoryStore(this.#stream, []);
     this.bucket = new DownloadBucket(() => this.url);
-    const sender = createMemorySender(this.#sendTargets);
+    const sender = createMemorySender(this.#sqs.sendTargets);
     this.backend = {
       clock,
       random,
@@ -83,7 +67,7 @@ export class MemoryServices implements Services, Disposable {
           return sender.send(target, ...args);
         },
       },
-      visibility: createMemoryVisibility(this.#allQueues),
+      visibility: createMemoryVisibility(this.#sqs.all),
       observe: consoleObserver,
       readDeployedJobs: async () => this.#plan?.deployedJobs ?? {},
     };
@@ -95,17 +79,18 @@ export class MemoryServices implements Services, Disposable {
   }
 
   /** @throws Failure `table-keys-wrong` */
-  async deploy(plan: DevPlan): Promise<Deployment> {
+  async deploy(plan: Topology): Promise<Deployment> {
     for (const table of plan.tables) this.#createTable(resolveTable(table));
     this.#plan = plan;
-    this.#connectQueues(plan);
+    this.#sqs.connect(plan);
     return {
       resources: this.#describeResources(),
       environment: this.environment,
       backend: this.backend,
       queues: this.queues,
       readStream: (reader) => this.#readStream(reader),
-      openWakeUps: async (signal) => createWaitingReceiver(this.#wakeUps, signal),
+      openWakeUps: async (signal) =>
+        createWaitingReceiver(this.#sqs.open(planWakeUpQueue()), signal),
     };
   }
 
@@ -120,14 +105,14 @@ export class MemoryServices implements Services, Disposable {
 
   /** Also finds a queue that has left the config, because the old workers still read it during a reload. */
   findQueue(arn: string): MemoryQueue {
-    const queue = this.#allQueues.find((candidate) => candidate.arn === arn);
+    const queue = this.#sqs.all.find((candidate) => candidate.arn === arn);
     if (queue !== undefined) return queue;
     throw permanent('queue-unknown', `lanekeeper dev has no queue ${arn}`);
   }
 
   [Symbol.dispose](): void {
     this.#shutdown.abort();
-    for (const queue of this.#allQueues) queue.close();
+    this.#sqs.close();
   }
 
   #createTable(table: ResolvedTable): void {
@@ -145,39 +130,19 @@ export class MemoryServices implements Services, Disposable {
     this.store.createPlainTable(table);
   }
 
-  #connectQueues(plan: DevPlan): void {
-    this.#subscribers.length = 0;
-    this.#sendTargets.clear();
-    this.#sendTargets.set(targets.events, this.#topic).set(targets.wakeUps, this.#wakeUps);
-    for (const { address, kind, jobs, target } of plan.catalog.queues) {
-      const { queue } = this.#getPair(address);
-      if (kind === 'consumer') this.#subscribers.push(queue);
-      if (target !== undefined) this.#sendTargets.set(target, queue);
-      for (const job of jobs) this.#sendTargets.set(targets.commands(job), queue);
-    }
-    for (const queue of this.#allQueues) this.#sendTargets.set(queue.arn, queue);
-  }
-
   /** Lets the commands of a job that the config lacks wait in its queue, so that it runs as soon as it is listed. */
   #connectUnlistedJob(target: string): void {
     const prefix = targets.commands('');
-    if (this.#sendTargets.has(target) || !target.startsWith(prefix)) return;
-    const { queue } = this.#getPair(`${target}.fifo`);
-    this.#sendTargets.set(target, queue);
-    this.#emit({ kind: 'job-unlisted', name: queue.name, job: target.slice(prefix.length) });
+    if (this.#sqs.sendTargets.has(target) || !target.startsWith(prefix)) return;
+    const job = target.slice(prefix.length);
+    const queue = this.#sqs.open(planQueue({ kind: 'job', name: job }));
+    this.#sqs.sendTargets.set(target, queue);
+    this.#emit({ kind: 'job-unlisted', name: queue.name, job });
   }
 
-  #getPair(name: string): QueuePair {
-    const known = this.#pairs.get(name);
-    if (known !== undefined) return known;
-    const pair = createQueuePair(this.backend, name, workerTimes.leaseDuration);
-    this.#pairs.set(name, pair);
-    this.#allQueues.push(pair.queue, pair.deadLetters);
-    return pair;
-  }
-
-  #listPairs(): readonly QueuePair[] {
-    return (this.#plan?.catalog.queues ?? []).map(({ address }) => this.#getPair(address));
+  #listPairs() {
+    const queues = this.#plan?.queues.filter(({ hasDeadLetters }) => hasDeadLetters) ?? [];
+    return queues.map((planned) => this.#sqs.openPair(planned));
   }
 
   #describeResources(): Resources {

@@ -1,9 +1,9 @@
 import type { aws_iam as iam } from 'aws-cdk-lib';
 import type { NameMap } from '../../aws/settings.ts';
 import { mapValues } from '../../core/json.ts';
-import { targets } from '../../core/resources.ts';
 import type { Plan } from '../../plan/plan.ts';
 import type { Targets } from '../../plan/statements.ts';
+import { listQueueTargets } from '../../plan/topology.ts';
 import { findResource, getAddress, type Resources } from '../access/resources.ts';
 import { maxEntries, type Settings } from './settings.ts';
 
@@ -16,9 +16,7 @@ export class Addresses {
   readonly #settings: Settings;
 
   constructor(plan: Plan, resources: Resources, settings: Settings) {
-    const names = plan.jobs.flatMap(({ name, worker }) => [worker, name]).map(targets.commands);
-    const allTargets = Object.entries(plan.builtIns.relay?.targets ?? {});
-    this.#commands = Object.fromEntries(allTargets.filter(([name]) => names.includes(name)));
+    this.#commands = listQueueTargets(plan.queues.filter(({ kind }) => kind === 'job'));
     this.#resources = resources;
     this.#settings = settings;
     this.ofCommands = settings.store('Targets', this.list(this.#commands));

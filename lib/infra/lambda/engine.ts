@@ -1,9 +1,10 @@
 import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { assertRules } from '../../core/queue-limits.ts';
-import { durations, relayStreamFilter } from '../../core/resources.ts';
+import { relayStreamFilter } from '../../core/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
+import { planWakeUpQueue } from '../../plan/topology.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { rangeRule } from '../queues/queue-limits.ts';
@@ -61,10 +62,11 @@ export function createTimer(
 
 function createWakeUpQueue(scope: Construct, props: LanekeeperProps): sqs.IQueue {
   const { encryptionKey, functions } = props;
+  const { visibility, retention } = planWakeUpQueue().limits;
   const queue = new sqs.Queue(scope, 'WakeUps', {
     // Lambda refuses a mapping whose queue hides messages for less than the function's timeout.
-    visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(durations.timerTimeout),
-    retentionPeriod: Duration.millis(durations.wakeUpRetention),
+    visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(visibility),
+    retentionPeriod: Duration.millis(retention),
     enforceSSL: true,
     encryption: encryptionKey ? sqs.QueueEncryption.KMS : sqs.QueueEncryption.SQS_MANAGED,
     ...(encryptionKey && { encryptionMasterKey: encryptionKey }),

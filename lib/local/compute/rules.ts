@@ -3,13 +3,12 @@
  * that would find nothing to do, so that days without work pass at almost no cost.
  */
 
-import { canaryJobName, dueIndex, durations, tables } from '../../core/resources.ts';
+import { dueIndex, durations, tables } from '../../core/resources.ts';
 import { type Duration, hours, type Instant, minutes } from '../../core/time.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Schedule } from '../../timer/schedule.ts';
 import { decideScheduleStep, parseScheduleRow, scheduleRowKey } from '../../timer/submit-ticks.ts';
 import type { LocalParts } from '../assemble.ts';
-import { commandQueueName } from '../queue-definitions.ts';
 import { AlarmSet } from '../time/virtual-clock.ts';
 import { LambdaFunction } from './lambda-function.ts';
 
@@ -33,7 +32,9 @@ export function startRules(parts: LocalParts): AlarmSet {
   }
   alarms.repeat(hours(6), () => store.deleteExpired(clock.now() / 1_000));
   // One function both sends the canary and receives it from the queue.
-  const canary = parts.queueWorkers.get(commandQueueName(canaryJobName))?.lambda;
+  const canary = [...parts.queueWorkers.values()].find(
+    ({ planned }) => planned.kind === 'canary',
+  )?.lambda;
   if (canary instanceof LambdaFunction)
     alarms.repeat(durations.canaryInterval, () => invoke(canary));
   return alarms;
@@ -77,11 +78,11 @@ function createSweeperRule(parts: LocalParts): Rule {
 }
 
 function createTimerRule(parts: LocalParts): Rule {
-  const { clock, deployed } = parts;
+  const { clock, topology } = parts;
   let lastRun = Number.NEGATIVE_INFINITY;
 
   const isRead = ({ partition, name }: DueRow) =>
-    partition !== 'clean' && (name === undefined || Object.hasOwn(deployed, name));
+    partition !== 'clean' && (name === undefined || Object.hasOwn(topology.deployedJobs, name));
 
   function findTime({ partition, dueAt }: DueRow): number {
     if (partition === 'wake') return dueAt - durations.timerLookAhead;

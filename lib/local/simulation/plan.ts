@@ -1,12 +1,10 @@
 import { sha256 } from '../../core/ids.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
-import { toQueueName } from '../../definitions/definition.ts';
-import { groupByQueue } from '../../jobs/define/shared-queues.ts';
 import type { Random } from '../../ports/clock.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { Faults } from '../faults/faults.ts';
-import { commandQueueName } from '../queue-definitions.ts';
+import { createLocalTopology } from '../local-topology.ts';
 import type { Effect } from '../recorder.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { LocalEnvironment, LocalSettings } from '../start-local.ts';
@@ -125,10 +123,8 @@ export function createRandom(seed: number): SeededRandom {
 }
 
 function listQueueNames<Action>(scenario: Scenario<Action>): readonly string[] {
-  const { jobs = [], consumers = [], queues = [], handlers = {} } = scenario.getSettings([]);
-  return [
-    ...[...groupByQueue(jobs).keys()].map(commandQueueName),
-    ...[...consumers, ...queues].map(toQueueName),
-    ...Object.keys(handlers),
-  ];
+  const { queues } = createLocalTopology(scenario.getSettings([]));
+  return ['job', 'consumer', 'queue'].flatMap((kind) =>
+    queues.filter((queue) => queue.kind === kind).map(({ localName }) => localName),
+  );
 }

@@ -19,7 +19,7 @@ import {
   faultPoints,
 } from '../faults/fault-points.ts';
 import type { Faults, FaultTarget, Service } from '../faults/faults.ts';
-import { toFunctionName } from '../queue-definitions.ts';
+import { toFunctionName } from '../local-topology.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 
 /** A call to {@link Faults}, as data. `start` and `thawAt` count from the beginning of the run. */

@@ -76,14 +76,15 @@ function sendMessage(name: string, target: SendTarget, message: OutgoingMessage)
 
 /** An SNS FIFO topic in memory. It drops duplicates, and forwards all other messages to each subscriber in order. */
 export class MemoryTopic {
-  readonly #subscribers: readonly MemoryQueue[];
+  /** A reload of `lanekeeper dev` replaces them. */
+  subscribers: readonly MemoryQueue[];
   readonly #deduplication: DeduplicationWindow;
   readonly #published: MessageInput[] | undefined;
 
   /** Tests read all messages later. A process that runs for days turns off `keepsMessages`. */
   constructor(clock: Clock, subscribers: readonly MemoryQueue[], { keepsMessages = true } = {}) {
     this.#published = keepsMessages ? [] : undefined;
-    this.#subscribers = subscribers;
+    this.subscribers = subscribers;
     this.#deduplication = new DeduplicationWindow(clock);
   }
 
@@ -93,7 +94,7 @@ export class MemoryTopic {
     this.#published?.push(message);
     if (this.#deduplication.findOriginal(message) !== undefined) return;
     this.#deduplication.add(message, message.dedupId);
-    for (const queue of this.#subscribers) queue.send(message);
+    for (const queue of this.subscribers) queue.send(message);
   }
 
   /** Returns all accepted messages in order, including duplicates. */

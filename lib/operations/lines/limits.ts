@@ -1,10 +1,11 @@
 import { formatLine } from '../../jobs/lines/settings.ts';
+import type { CatalogLimit } from '../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueEntry, readDue } from '../jobs/indexes.ts';
 import { getLineName } from '../jobs/phrases.ts';
 import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
-import type { CatalogLimit, JobSource } from '../source.ts';
+import type { JobSource } from '../source.ts';
 import { listLines } from './group-lines.ts';
 import { describeLineFront, readLineFront } from './line-front.ts';
 

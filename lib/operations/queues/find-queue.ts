@@ -1,6 +1,7 @@
 import { isFailure, permanent } from '../../core/failure.ts';
-import { targets } from '../../core/resources.ts';
-import type { CatalogQueue, Source } from '../source.ts';
+import type { CatalogQueue } from '../../plan/catalog.ts';
+import { formatQueueId } from '../../plan/topology.ts';
+import type { Source } from '../source.ts';
 
 export type QueueSource = Pick<Source, 'queues' | 'catalog'>;
 
@@ -28,8 +29,7 @@ export async function findQueue(
 }
 
 function listNames({ name, kind, jobs }: CatalogQueue): readonly string[] {
-  const formatTarget = kind === 'job' ? targets.commands : targets[kind];
-  return [name, ...jobs].flatMap((each) => [each, formatTarget(each)]);
+  return [name, ...jobs].flatMap((each) => [each, formatQueueId[kind](each)]);
 }
 
 /** A queue's URL and its ARN both end in its name. */

@@ -1,8 +1,9 @@
+import type { CatalogQueue } from '../../plan/catalog.ts';
 import type { QueueDescription } from '../../ports/queue-admin.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatCount } from '../format.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
-import type { CatalogQueue, Source } from '../source.ts';
+import type { Source } from '../source.ts';
 import { say } from '../text.ts';
 import { findQueue } from './find-queue.ts';
 import type { QueueView } from './views.ts';

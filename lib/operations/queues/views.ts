@@ -1,8 +1,8 @@
 // What the pages for queues show, and what an operator can ask for there.
 
 import type { Instant } from '../../core/time.ts';
+import type { CatalogQueue } from '../../plan/catalog.ts';
 import type { Section } from '../section.ts';
-import type { CatalogQueue } from '../source.ts';
 
 /** A queue with its counts, which SQS only estimates. */
 export interface QueueView extends CatalogQueue {

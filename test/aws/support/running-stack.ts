@@ -1,21 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readDeployedCatalog } from '../../../lib/aws/deployed-catalog.ts';
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { createResources } from '../../../lib/aws/emulator/create-resources.ts';
 import { StreamSource } from '../../../lib/aws/emulator/stream-source.ts';
 import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
 import { SqsQueueAdmin } from '../../../lib/aws/queue-admin.ts';
 import { createReceiverClient, openReceiver } from '../../../lib/aws/receiver.ts';
-import { listDefinitions, listTables } from '../../../lib/config/check-config.ts';
 import type { Config } from '../../../lib/config/config.ts';
-import { type Duration, minutes, zero } from '../../../lib/core/time.ts';
+import { type Duration, zero } from '../../../lib/core/time.ts';
 import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
-import { describeCatalog } from '../../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../../lib/operations/job-checks.ts';
-import type { CatalogQueue, Source } from '../../../lib/operations/source.ts';
+import type { Source } from '../../../lib/operations/source.ts';
 import { needsRelay, relayHandler } from '../../../lib/outbox/relay.ts';
+import { readDeployedCatalog } from '../../../lib/plan/deployed-catalog.ts';
+import { describeConfig, findDefinition } from '../../../lib/plan/describe-config.ts';
+import { createTopology, hasWorker, type PlannedQueue } from '../../../lib/plan/topology.ts';
 import type { Receiver } from '../../../lib/ports/receiver.ts';
 import { timerHandler } from '../../../lib/timer/timer-handler.ts';
 import { Worker } from '../../../lib/worker/worker.ts';
@@ -34,30 +33,19 @@ export async function startRunningStack(
   { leaseDuration }: { readonly leaseDuration?: Duration } = {},
 ) {
   const { jobs = [] } = config;
-  const catalog = describeCatalog(config);
+  const topology = createTopology(describeConfig(config), { engine: true });
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   const prefix = uniqueName();
-  const { queues, ...resources } = await createResources({
-    endpoint,
-    prefix,
-    tables: listTables(listDefinitions(config)),
-    queues: catalog.queues.map(({ address, kind, jobs: jobNames }) => ({
-      name: address,
-      kind,
-      jobs: jobNames,
-      visibilityTimeout: minutes(1),
-      maxReceiveCount: 1_000,
-    })),
-  });
-  const settings = { ...resources, jobs: formatDeployedJobs(describeJobs(jobs)), observe() {} };
+  const { queues, ...resources } = await createResources({ ...topology, endpoint, prefix });
+  const settings = { ...resources, jobs: formatDeployedJobs(topology.deployedJobs), observe() {} };
   const backend = onAws(settings);
 
   const sqs = createReceiverClient();
   const open = async (name: string) =>
     withShortPolls(await openReceiver(sqs, queues[name]?.url ?? ''));
-  const readers = catalog.queues.map(async (queue) => ({
-    receiver: await open(queue.address),
-    handler: createOwnHandler(config, queue, settings, queues[queue.address]?.deadLetters ?? ''),
+  const readers = topology.queues.filter(hasWorker).map(async (queue) => ({
+    receiver: await open(queue.localName),
+    handler: createOwnHandler(config, queue, settings, queues[queue.localName]?.deadLetters ?? ''),
   }));
   const wakeUps = { receiver: await open('wake-ups'), handler: timerHandler(backend) };
   const worker = new Worker(backend, { leaseDuration, shutdownTimeout: zero });
@@ -78,7 +66,7 @@ export async function startRunningStack(
     ...deploymentEnv(resources),
     AWS_ENDPOINT_URL: endpoint,
     LANEKEEPER_JOBS: JSON.stringify(settings.jobs),
-    LANEKEEPER_CATALOG: JSON.stringify(catalog.jobs),
+    LANEKEEPER_CATALOG: JSON.stringify(topology.catalog),
   };
   const source: Source = {
     kind: 'deployment',
@@ -102,15 +90,13 @@ export async function startRunningStack(
 }
 
 function createOwnHandler(
-  { jobs = [], queues = [], consumers = [] }: Config,
-  queue: CatalogQueue,
+  config: Config,
+  queue: PlannedQueue,
   settings: AwsSettings,
   deadLetters: string,
 ) {
   const targets = { ...settings.targets, 'dead-letters': deadLetters };
-  const definition = [...queues, ...consumers].find(({ name }) => name === queue.name);
-  const ownJobs = jobs.filter(({ name }) => queue.jobs.includes(name));
-  return createHandler(definition ?? ownJobs, onAws({ ...settings, targets }));
+  return createHandler(findDefinition(config, queue), onAws({ ...settings, targets }));
 }
 
 /** A worker that stops waits for its last receive, which would add 5 seconds to every test. */

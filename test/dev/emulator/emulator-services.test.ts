@@ -34,7 +34,8 @@ it('a dev server on an emulator wakes and runs a job that a reload has added, wi
 
   await waitUntil(() => project.readLog().includes('late.succeeded'));
   expect(await backend.store.read('notes', { id: 'one' })).toEqual({ id: 'one' });
-  expect(await queues.describe(catalog.queues[0]?.address ?? '')).toMatchObject({
+  const audit = catalog.queues.find(({ name }) => name === 'audit');
+  expect(await queues.describe(audit?.address ?? '')).toMatchObject({
     deadLetterQueue: expect.stringContaining(`${prefix}-audit-dead.fifo`),
   });
 });

@@ -13,7 +13,7 @@ export async function checkEndState(
   expectsLastSweep: boolean,
 ): Promise<readonly string[]> {
   const jobs = readJobs(parts);
-  const published = parts.topic.published().map(({ body }) => parseEnvelope(body));
+  const published = parts.sqs.events.published().map(({ body }) => parseEnvelope(body));
   const unswept = expectsLastSweep ? jobs.filter(isSweepPending) : [];
   return [
     ...checkAllEnded(jobs),

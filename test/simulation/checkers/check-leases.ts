@@ -1,7 +1,6 @@
 import { elapsed, type Instant } from '../../../lib/core/time.ts';
 import type { JobRow } from '../../../lib/jobs/job-row.ts';
 import type { LocalParts } from '../../../lib/local/assemble.ts';
-import { runsInContainer } from '../../../lib/local/queue-definitions.ts';
 import { type Checker, hadFault, isClaim, isJobWorker, type JobChange } from './checker.ts';
 
 const toAttemptKey = (job: JobRow) => `${job.id}:${job.incarnation} ${job.generation}`;
@@ -74,6 +73,7 @@ export function createOutageChecker(parts: LocalParts): Checker {
   };
 }
 
-function findContainerJob({ settings }: LocalParts, { name }: JobRow) {
-  return settings.jobs?.find((job) => job.name === name && runsInContainer(job, settings));
+function findContainerJob({ settings, topology }: LocalParts, { name }: JobRow) {
+  const queue = topology.queues.find(({ jobs }) => jobs.includes(name));
+  return settings.jobs?.find((job) => job.name === name && queue?.runOn === 'container');
 }

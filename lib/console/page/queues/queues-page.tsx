@@ -8,7 +8,13 @@ import { Title } from '../components/title.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 
-const contents = { job: 'Commands of jobs', queue: 'Your messages', consumer: 'Events' } as const;
+const contents = {
+  job: 'Commands of jobs',
+  queue: 'Your messages',
+  consumer: 'Events',
+  postgres: 'Signals for the relay of PostgreSQL',
+  outside: 'Your messages for a target outside the config',
+} as const;
 
 const columns: readonly Column<QueueView>[] = [
   {

@@ -1,14 +1,15 @@
-import { tryParseJson } from '../core/json.ts';
-import { canaryJobName, environmentVariables, targets } from '../core/resources.ts';
-import type { Duration } from '../core/time.ts';
-import type { Catalog, CatalogJob, CatalogQueue } from '../operations/source.ts';
-import type { Backend, DeployedJob } from '../ports/backend.ts';
 import {
   type EnvironmentVariables,
   malformedVariableFailure,
   type NameMap,
   resolveTargets,
-} from './settings.ts';
+} from '../aws/settings.ts';
+import { tryParseJson } from '../core/json.ts';
+import { canaryJobName, environmentVariables, targets } from '../core/resources.ts';
+import type { Duration } from '../core/time.ts';
+import type { Backend, DeployedJob } from '../ports/backend.ts';
+import type { Catalog, CatalogJob, CatalogQueue } from './catalog.ts';
+import { formatQueueId } from './topology.ts';
 
 /**
  * Builds the catalog of a deployment from its variables. The queues follow from the targets, and the jobs from
@@ -70,8 +71,7 @@ function listQueues(addresses: NameMap, jobs: readonly CatalogJob[]): readonly C
     const { kind, name } = parseTargetName(target);
     const isJob = kind === 'job' && jobs.some((job) => job.name === name);
     const known = byAddress.get(address) ?? { name, kind, address, jobs: [] };
-    const named = { ...known, name, ...(target === targets.postgres && { target }) };
-    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : named);
+    byAddress.set(address, isJob ? { ...known, jobs: [...known.jobs, name] } : { ...known, name });
   }
   return [...byAddress.values()];
 }
@@ -83,13 +83,14 @@ function isReadQueue(target: string, address: string): boolean {
   return /^(https?:|arn:[\w-]+:sqs:)/.test(address);
 }
 
-/** The target of a `QueueFunction` has the construct's id, without a prefix. */
+/** Undoes `formatQueueId`. The target of a `QueueFunction` has the construct's id, without a prefix. */
 function parseTargetName(target: string): Pick<CatalogQueue, 'kind' | 'name'> {
-  const job = removePrefix(target, targets.commands(''));
-  if (job !== undefined) return { kind: 'job', name: job };
-  const consumer = removePrefix(target, targets.consumer(''));
-  if (consumer !== undefined) return { kind: 'consumer', name: consumer };
-  return { kind: 'queue', name: removePrefix(target, targets.queue('')) ?? target };
+  if (target === targets.postgres) return { kind: 'postgres', name: target };
+  for (const kind of ['job', 'consumer', 'queue'] as const) {
+    const name = removePrefix(target, formatQueueId[kind](''));
+    if (name !== undefined) return { kind, name };
+  }
+  return { kind: 'queue', name: target };
 }
 
 const removePrefix = (text: string, prefix: string) =>

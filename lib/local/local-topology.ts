@@ -1,0 +1,79 @@
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { permanent } from '../core/failure.ts';
+import { resolveFunctionSettings } from '../core/function-settings.ts';
+import { fifoHandlerReceiveCount, sqsMaximum } from '../core/queue-limits.ts';
+import type { Queue } from '../definitions/definition.ts';
+import { describeDefinitions } from '../plan/describe-config.ts';
+import { createTopology, type PlannedQueue, type Topology } from '../plan/topology.ts';
+import type { SharedParts } from './assemble.ts';
+
+export const toFunctionName = (queueName: string): string => queueName.replace(/\.fifo$/, '');
+
+type Settings = SharedParts['settings'];
+
+/** Returns the topology that a deployment would have, with the changes that the settings of `startLocal` ask for. */
+export function createLocalTopology(settings: Settings): Topology {
+  const { timeout, runOn, canary, handlers = {} } = settings;
+  if (timeout !== undefined && !(timeout >= 0))
+    throw permanent(
+      'mapping-invalid',
+      `timeout must be a duration such as minutes(1), got ${timeout}`,
+    );
+  checkMaxReceiveCount(settings.maxReceiveCount);
+
+  const queues = [...(settings.queues ?? []), ...Object.entries(handlers).map(toQueue)];
+  const description = describeDefinitions({ ...settings, queues });
+  const workers = description.workers.map((worker) => ({
+    ...worker,
+    timeout: timeout ?? worker.timeout,
+    runOn: runOn === 'container' ? runOn : worker.runOn,
+  }));
+  const topology = createTopology({ ...description, workers }, { engine: true, canary });
+  checkUniqueNames(topology.queues.map(({ localName }) => toFunctionName(localName)));
+  return {
+    ...topology,
+    queues: topology.queues.map((queue) => setMaxReceiveCount(queue, settings)),
+  };
+}
+
+function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
+  if (Number.isInteger(count) && count >= 1 && count <= sqsMaximum.receiveCount) return;
+  throw permanent(
+    'mapping-invalid',
+    `maxReceiveCount must be an integer from 1 to ${sqsMaximum.receiveCount}, got ${count}`,
+  );
+}
+
+/** Each of the `handlers` counts as one more queue of the config, so a target of `postgres` can lead to it too. */
+function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
+  if (typeof handler !== 'function')
+    throw permanent(
+      'setting-invalid',
+      `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. List a definition in queues`,
+    );
+  return {
+    ...resolveFunctionSettings(`queue "${name}"`, {}),
+    kind: 'queue',
+    name: toFunctionName(name),
+    fifo: name.endsWith('.fifo'),
+    uses: [],
+    '~createHandler': () => handler,
+  };
+}
+
+function checkUniqueNames(names: readonly string[]): void {
+  const duplicate = names.find((name, index) => names.indexOf(name) < index);
+  if (duplicate !== undefined)
+    throw permanent('queue-name-twice', `two queues are named "${duplicate}": rename one of them`);
+}
+
+/** By default, the queue of one of the `handlers` allows as many receives as that of a `QueueFunction`. */
+function setMaxReceiveCount(queue: PlannedQueue, settings: Settings): PlannedQueue {
+  if (queue.kind !== 'queue') return queue;
+  const isPlain = Object.hasOwn(settings.handlers ?? {}, queue.localName);
+  const usual = isPlain ? fifoHandlerReceiveCount : queue.limits.maxReceiveCount;
+  return {
+    ...queue,
+    limits: { ...queue.limits, maxReceiveCount: settings.maxReceiveCount ?? usual },
+  };
+}

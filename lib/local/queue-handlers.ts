@@ -1,0 +1,72 @@
+import type { SQSEvent } from 'aws-lambda';
+import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { assertNever } from '../core/assert-never.ts';
+import { createHandler } from '../definitions/create-handler.ts';
+import { type Job, wrapRun } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { canaryHandler } from '../outbox/canary.ts';
+import { findDefinition } from '../plan/describe-config.ts';
+import type { WorkerQueue } from '../plan/topology.ts';
+import type { Backend } from '../ports/backend.ts';
+import type { PostgresDefinition } from '../postgres/create-postgres.ts';
+import { postgresRelayHandler } from '../postgres/relay.ts';
+import type { SharedParts } from './assemble.ts';
+import type { CreateHandler } from './compute/lambda-function.ts';
+import type { FaultGate } from './faults/fault-gate.ts';
+import { recordSteps } from './recorder.ts';
+
+/** Returns the function with which each worker of a queue creates its handler. */
+export function chooseHandler(shared: SharedParts, queue: WorkerQueue): CreateHandler<SQSEvent> {
+  const { settings, topology } = shared;
+  const plainHandler = new Map(Object.entries(settings.handlers ?? {})).get(queue.localName);
+  if (plainHandler !== undefined) return () => plainHandler;
+  switch (queue.kind) {
+    case 'job': {
+      const jobs = settings.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
+      return (backend, gate) =>
+        createHandler(
+          jobs.map((job) => addFaultPoint(job, shared, backend, gate)),
+          backend,
+        );
+    }
+    case 'queue':
+    case 'consumer': {
+      const definition = findDefinition(settings, queue);
+      const functionLimits = describeLimits(queue, settings);
+      return (backend) => createHandler(definition, { ...backend, functionLimits });
+    }
+    case 'postgres': {
+      const postgres = settings.postgres as PostgresDefinition;
+      const readDeployedJobs = async () => topology.deployedJobs;
+      return (backend) => postgresRelayHandler(postgres, { ...backend, readDeployedJobs });
+    }
+    case 'canary':
+      // The cast is safe: for messages from a queue, the handler always returns a batch response.
+      return (backend) => canaryHandler(backend) as SqsHandler;
+    default:
+      return assertNever(queue.kind);
+  }
+}
+
+/** Makes the job's own code the fault point `handle`. */
+function addFaultPoint(job: Job, shared: SharedParts, backend: Backend, gate: FaultGate) {
+  const { clock, faults, hooks } = shared;
+  return wrapRun(getDefinition(job), async (attempt, run) => {
+    await gate.pass(['handle'], 'before');
+    const delay = faults.trigger('slow', ['handle'], gate.name)?.delay ?? hooks.jobDelay?.();
+    if (delay !== undefined) await backend.clock.sleep(delay);
+    // The job's argument carries the gate, so that `crashWorker(job)` can kill this worker.
+    const result = await run(Object.assign(recordSteps(attempt, clock, hooks.onEffect), { gate }));
+    await gate.pass(['handle'], 'after');
+    return result;
+  });
+}
+
+/** A function learns its queue's limits from its construct. A container reads them from the queue. */
+function describeLimits(
+  { kind, runOn, limits }: WorkerQueue,
+  { maxReceiveCount, batchSize = limits.batchSize }: SharedParts['settings'],
+) {
+  const isKnown = kind === 'queue' && runOn === 'lambda' && maxReceiveCount !== undefined;
+  return isKnown ? { ...limits, batchSize } : undefined;
+}

@@ -1,0 +1,64 @@
+import { targets } from '../../core/resources.ts';
+import type { PlannedQueue, Topology } from '../../plan/topology.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { MemoryQueue, type MemoryQueueSettings } from './fifo-queue.ts';
+import { MemoryTopic, type SendTarget } from './sender.ts';
+
+/** The queues and topics of a topology in memory, for `startLocal` and `lanekeeper dev`. */
+export class MemoryQueues {
+  /** It also has the queues of earlier topologies, with their messages. */
+  readonly all: MemoryQueue[] = [];
+  /** The queue or topic for each name that a handler can send to, including the ARNs of all queues. */
+  readonly sendTargets = new Map<string, SendTarget>();
+  readonly events: MemoryTopic;
+  readonly #ports: Pick<Backend, 'clock' | 'random'>;
+
+  constructor({ clock, random }: Pick<Backend, 'clock' | 'random'>, { keepsEvents = true } = {}) {
+    this.#ports = { clock, random };
+    this.events = new MemoryTopic(clock, [], { keepsMessages: keepsEvents });
+  }
+
+  /** Creates the queues that are missing, and replaces all targets and subscriptions. */
+  connect({ queues, topics }: Topology): void {
+    this.sendTargets.clear();
+    for (const planned of queues)
+      for (const name of planned.targetNames) this.sendTargets.set(name, this.open(planned));
+    for (const name of topics) {
+      const topic = name === targets.events ? this.events : new MemoryTopic(this.#ports.clock, []);
+      const subscribers = queues.filter((planned) => planned.topic === name);
+      topic.subscribers = subscribers.map((planned) => this.open(planned));
+      this.sendTargets.set(name, topic);
+    }
+    for (const queue of this.all) this.sendTargets.set(queue.arn, queue);
+  }
+
+  open(planned: PlannedQueue): MemoryQueue {
+    const { localName: name, limits, hasDeadLetters } = planned;
+    const settings = { name, visibilityTimeout: limits.visibility };
+    if (!hasDeadLetters) return this.#findOrCreate(settings);
+    const deadLetters = this.#openDeadLetters(planned);
+    const { maxReceiveCount } = limits;
+    return this.#findOrCreate({ ...settings, redrive: { deadLetters, maxReceiveCount } });
+  }
+
+  openPair(planned: PlannedQueue) {
+    return { queue: this.open(planned), deadLetters: this.#openDeadLetters(planned) };
+  }
+
+  close(): void {
+    for (const queue of this.all) queue.close();
+  }
+
+  #openDeadLetters({ localName, limits }: PlannedQueue): MemoryQueue {
+    const name = localName.replace(/(\.fifo)?$/, '-dead$1');
+    return this.#findOrCreate({ name, visibilityTimeout: limits.visibility });
+  }
+
+  #findOrCreate(settings: Omit<MemoryQueueSettings, 'clock' | 'random'>): MemoryQueue {
+    const known = this.all.find(({ name }) => name === settings.name);
+    if (known !== undefined) return known;
+    const queue = new MemoryQueue({ ...this.#ports, ...settings });
+    this.all.push(queue);
+    return queue;
+  }
+}

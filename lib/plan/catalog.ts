@@ -1,0 +1,57 @@
+import type { Duration } from '../core/time.ts';
+import type { PlannedQueue, Topology } from './topology.ts';
+
+/** The jobs and queues of a project, as plain data. The indexes are queried by these names, which only a scan could find otherwise. */
+export interface Catalog {
+  readonly jobs: readonly CatalogJob[];
+  readonly queues: readonly CatalogQueue[];
+}
+
+export interface CatalogQueue extends Pick<PlannedQueue, 'name' | 'jobs'> {
+  readonly kind: Exclude<PlannedQueue['kind'], 'timer' | 'canary'>;
+  /** Its URL, ARN or name in SQS. */
+  readonly address: string;
+}
+
+export interface CatalogJob {
+  readonly name: string;
+  /** The name of its group. */
+  readonly group?: string | undefined;
+  readonly limit?: CatalogLimit | undefined;
+  /** The names of the notifications that it accepts. */
+  readonly notifications: readonly string[];
+  /** @default unknown, so all that have a row in the table `messages` are shown */
+  readonly schedules?: readonly CatalogSchedule[] | undefined;
+}
+
+interface CatalogSchedule {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+}
+
+export interface CatalogLimit {
+  readonly name: string;
+  readonly concurrency: number;
+  /** The time between two starts, if it has a rate. */
+  readonly interval?: Duration | undefined;
+  /** Whether each key has its own slots. */
+  readonly hasKey: boolean;
+}
+
+/**
+ * Lists the jobs, and the queues that carry the user's work.
+ *
+ * @param getAddress - by default the queue's name in memory
+ */
+export function createCatalog(
+  { catalog, queues }: Topology,
+  getAddress = ({ localName }: PlannedQueue) => localName,
+): Catalog {
+  const describe = (queue: PlannedQueue): CatalogQueue[] => {
+    const { kind, name, id, jobs } = queue;
+    if (kind === 'timer' || kind === 'canary') return [];
+    return [{ name: kind === 'outside' ? id : name, kind, address: getAddress(queue), jobs }];
+  };
+  return { jobs: catalog, queues: queues.flatMap(describe) };
+}

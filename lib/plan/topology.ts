@@ -1,0 +1,180 @@
+// Which queues and topics a config has, and under which names functions send to them. The stack, the manifest,
+// `startLocal` and `dev` all create what is listed here, so this is the place to add a kind of queue.
+
+import type { FunctionLimits } from '../core/queue-limits.ts';
+import {
+  busConsumerName,
+  canaryJobName,
+  durations,
+  postgresRelayLimits,
+  targets,
+} from '../core/resources.ts';
+import { add, type Duration, seconds } from '../core/time.ts';
+import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
+import { buildFunctionLimits, containerLimits } from './queue-access.ts';
+import type { Targets } from './statements.ts';
+
+/** The part of a plan that is the same on AWS, in an emulator and in memory. It survives JSON. */
+export interface Topology extends Omit<ConfigDescription, 'workers'> {
+  readonly queues: readonly PlannedQueue[];
+  /** The target names of the FIFO topics. */
+  readonly topics: readonly string[];
+}
+
+/** A queue, and how the function or the containers run that read it. */
+export interface PlannedQueue extends Pick<WorkerDescription, 'runOn' | 'fifo'> {
+  /**
+   * `outside` is a target of `postgres` that the config has no queue for. On AWS, the user provides it. Elsewhere a queue
+   * that nobody reads stands in for it.
+   */
+  readonly kind: WorkerQueue['kind'] | 'timer' | 'outside';
+  /** The name of its definition, or the `sharedQueue`. */
+  readonly name: string;
+  /** Its own target name, such as `commands-payout` or `queue-orders`. */
+  readonly id: string;
+  /** All target names that lead to it: its `id`, that of each of its jobs, and that of a target of `postgres`. */
+  readonly targetNames: readonly string[];
+  /** Its name in memory, and after the prefix in an emulator, such as `orders.fifo`. On AWS, CloudFormation names it. */
+  readonly localName: string;
+  /** The names of the jobs whose commands it carries. */
+  readonly jobs: readonly string[];
+  /** The timeout of the Lambda function, or of one attempt in a container. */
+  readonly timeout: Duration;
+  /** Its settings in SQS, and the value of `LANEKEEPER_FUNCTION`. */
+  readonly limits: FunctionLimits;
+  readonly hasDeadLetters: boolean;
+  /** The topic to which it subscribes, with raw delivery. @default none */
+  readonly topic?: string;
+  /** How often a schedule sends a message to it. @default never */
+  readonly wakeUpInterval?: Duration;
+}
+
+/** A queue with a function or containers of its own. */
+export interface WorkerQueue extends PlannedQueue {
+  readonly kind: WorkerDescription['kind'] | 'postgres' | 'canary';
+}
+
+/** What a deployment can have beyond its config. */
+export interface TopologySettings {
+  /**
+   * Whether the relay and the timer run, which need the topic `events` and the queue `wake-ups`. `startLocal` always
+   * starts them, and `dev` keeps them running after a reload has removed the last job.
+   *
+   * @default whether the config has jobs
+   */
+  readonly engine?: boolean;
+  /** @default false */
+  readonly canary?: boolean | undefined;
+  /** Whether a built-in consumer forwards the events to a bus. @default false */
+  readonly eventBus?: boolean;
+}
+
+export function createTopology(
+  { workers, ...description }: ConfigDescription,
+  { engine = description.jobs.length > 0, canary, eventBus }: TopologySettings = {},
+): Topology {
+  const { postgres, deployedJobs } = description;
+  const queues = [
+    ...workers.map((worker) => addOutboxTarget(planQueue(worker), postgres)),
+    ...(postgres ? planPostgresQueues(postgres) : []),
+    ...(eventBus ? [planQueue({ kind: 'consumer', name: busConsumerName })] : []),
+    ...(canary ? [planCanaryQueue()] : []),
+    ...(engine ? [planWakeUpQueue()] : []),
+  ];
+  const subscribed = queues.flatMap(({ topic }) => topic ?? []);
+  const canaryJob = { [canaryJobName]: { retention: undefined, limit: undefined } };
+  return {
+    ...description,
+    queues,
+    topics: [...new Set([...(engine ? [targets.events] : []), ...subscribed])],
+    deployedJobs: { ...(canary && canaryJob), ...deployedJobs },
+  };
+}
+
+/** Turns the name of a queue into its `id`. */
+export const formatQueueId: Readonly<Record<PlannedQueue['kind'], (name: string) => string>> = {
+  job: targets.commands,
+  queue: targets.queue,
+  consumer: targets.consumer,
+  postgres: () => targets.postgres,
+  canary: targets.commands,
+  timer: () => targets.wakeUps,
+  outside: targets.outbox,
+};
+
+type QueueSettings = Pick<PlannedQueue, 'kind' | 'name'> &
+  Partial<Pick<WorkerDescription, 'definitions' | 'runOn' | 'fifo' | 'timeout'>>;
+
+/** By default it is a FIFO queue, which a Lambda function with a timeout of one minute reads. */
+export function planQueue(settings: QueueSettings): PlannedQueue {
+  const { kind, name, definitions = [name], runOn = 'lambda', fifo = true } = settings;
+  const { timeout = durations.defaultTimeout } = settings;
+  const id = formatQueueId[kind](name);
+  const jobs = kind === 'job' ? definitions : [];
+  const limits =
+    runOn === 'container'
+      ? containerLimits
+      : buildFunctionLimits(seconds(Math.ceil(timeout / 1_000)));
+  return {
+    kind,
+    name,
+    id,
+    targetNames: [...new Set([id, ...jobs.map(targets.commands)])],
+    localName: `${kind === 'queue' || kind === 'consumer' ? name : id}${fifo ? '.fifo' : ''}`,
+    jobs,
+    runOn,
+    fifo,
+    timeout: runOn === 'container' ? timeout : limits.timeout,
+    limits,
+    hasDeadLetters: true,
+    ...(kind === 'consumer' && { topic: targets.events }),
+  };
+}
+
+function addOutboxTarget(queue: PlannedQueue, postgres?: PostgresDescription): PlannedQueue {
+  if (queue.kind !== 'queue' || !postgres?.queueTargets.includes(queue.name)) return queue;
+  return { ...queue, targetNames: [...queue.targetNames, targets.outbox(queue.name)] };
+}
+
+/** Plans the queue that wakes the relay, and the targets outside the config. */
+function planPostgresQueues({ interval, runOn, outsideTargets }: PostgresDescription) {
+  const { timeout, visibility } = postgresRelayLimits;
+  const queue = planQueue({ kind: 'postgres', name: targets.postgres, runOn, timeout });
+  // By the time a wake-up is this old, the schedule has sent a newer one.
+  const retention = add(interval, durations.wakeUpRetention);
+  const limits = { ...queue.limits, ...(runOn === 'lambda' && { visibility }), retention };
+  return [
+    { ...queue, limits, wakeUpInterval: interval },
+    ...outsideTargets.map((name) => planQueue({ kind: 'outside', name })),
+  ];
+}
+
+/** It receives both the canary's command and its event. */
+function planCanaryQueue(): PlannedQueue {
+  // After a crash the message stays invisible for six times this, which must fit into the canary's own timeout.
+  const timeout = seconds(30);
+  return { ...planQueue({ kind: 'canary', name: canaryJobName, timeout }), topic: targets.canary };
+}
+
+/** It needs no dead-letter queue, because the timer also finds each job in the table. */
+export function planWakeUpQueue(): PlannedQueue {
+  const { timerTimeout: timeout, wakeUpRetention: retention } = durations;
+  const queue = planQueue({ kind: 'timer', name: targets.wakeUps, fifo: false, timeout });
+  const limits = { ...queue.limits, visibility: timeout, retention };
+  return { ...queue, limits, hasDeadLetters: false };
+}
+
+export function hasWorker(queue: PlannedQueue): queue is WorkerQueue {
+  return queue.kind !== 'timer' && queue.kind !== 'outside';
+}
+
+/** Returns where each target name of these queues leads. */
+export function listQueueTargets(queues: readonly PlannedQueue[]): Targets {
+  const entries = queues.flatMap(({ kind, name, id, targetNames }) =>
+    targetNames.map((each) => [
+      each,
+      kind === 'outside' ? { kind, name } : { kind: 'queue', name: id },
+    ]),
+  );
+  return Object.fromEntries(entries);
+}
