@@ -35,7 +35,7 @@ const lowest = {
   },
   timeout: Duration.seconds(1),
   queue: { margin: Duration.millis(6), batchSize: 1, maxConcurrency: 2, reservedConcurrency: 2 },
-  relay: { batchSize: 1, parallelizationFactor: 1 },
+  relay: { parallelizationFactor: 1 },
   canary: { timeout: Duration.seconds(10) },
   timerTimeout: Duration.seconds(90),
   standardQueue: { batchSize: 1, maxReceiveCount: 1 },
@@ -56,10 +56,10 @@ const highest = {
     maxConcurrency: 1_000,
     reservedConcurrency: 5_000,
   },
-  relay: { batchSize: 1_000, parallelizationFactor: 10 },
+  relay: { parallelizationFactor: 10 },
   canary: { timeout: Duration.minutes(15) },
   timerTimeout: Duration.minutes(30),
-  standardQueue: { batchSize: 10_000, maxReceiveCount: 1_000, messageState: true },
+  standardQueue: { batchSize: 10_000, maxReceiveCount: 100 },
   removalPolicy: RemovalPolicy.RETAIN,
 } as const;
 
@@ -80,7 +80,8 @@ it.each([
       alarmTopic: new sns.Topic(stack, 'Alarms', { enforceSSL: true, masterKey: encryptionKey }),
       tracing: true,
     };
-    const worker = { entry, timeout, ...limit.function, ...limit.queue };
+    const { margin: _margin, ...reader } = limit.queue;
+    const worker = { entry, timeout, ...limit.function, ...reader };
     const { memorySize, ...options } = { ...limit.function, ...limit.queue };
     const size = { timeout: seconds(Math.max(timeout.toSeconds(), 3)), memorySize };
     const consumer = 'b'.repeat(name.length);

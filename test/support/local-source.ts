@@ -1,10 +1,11 @@
+import { listDefinitions, listTables } from '../../lib/config/check-config.ts';
 import type { ConsoleSource } from '../../lib/console/source.ts';
-import { assembleParts, listUserTables } from '../../lib/local/assemble.ts';
+import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
-import { describeCatalog } from '../../lib/operations/catalog.ts';
 import { createJobChecks } from '../../lib/operations/job-checks.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import { createCatalog } from '../../lib/plan/catalog.ts';
 
 /**
  * Starts what `startLocal` starts, and presents it to the console as `lanekeeper dev` would, but on a manual clock.
@@ -20,13 +21,13 @@ export function startLocalSource(settings: LocalSettings<string, 'manual'>) {
     name: 'payouts',
     backend: local.backend,
     queues: createMemoryQueueAdmin(() => queueWorkers.values()),
-    catalog: describeCatalog(settings),
+    catalog: createCatalog(parts.topology),
     checks: createJobChecks(settings.jobs ?? []),
     commandOptions: [],
   };
   const memory = {
     store,
-    listTables: () => listUserTables(settings),
+    listTables: () => listTables(listDefinitions(settings)),
     listQueues: () => [...queueWorkers.values()].map(({ queue }) => queue),
   };
   const dev = { getSource: () => source, canWrite: true, memory } satisfies ConsoleSource;

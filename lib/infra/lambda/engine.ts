@@ -1,11 +1,12 @@
 import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { assertRules } from '../../core/queue-limits.ts';
-import { durations, relayStreamFilter } from '../../core/resources.ts';
+import { relayStreamFilter } from '../../core/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
+import { planWakeUpQueue } from '../../plan/topology.ts';
 import { acknowledgeRule } from '../access/grants.ts';
-import type { LanekeeperProps, RelayProps } from '../props.ts';
+import type { LanekeeperProps } from '../props.ts';
 import { rangeRule } from '../queues/queue-limits.ts';
 import { createBuiltInFunction } from './node-function.ts';
 
@@ -22,6 +23,8 @@ export function createRelay(
   streamArn: string,
   props: LanekeeperProps,
 ): Reader {
+  const { parallelizationFactor = relayMapping.parallelizationFactor } = props.relay ?? {};
+  assertRules([rangeRule('parallelizationFactor', parallelizationFactor, 1, 10)], 'the relay');
   const scope = new Construct(parent, 'Relay');
   const handler = createBuiltInFunction(scope, planned, props);
   const mapping = new lambda.EventSourceMapping(scope, 'Mapping', {
@@ -29,23 +32,11 @@ export function createRelay(
     eventSourceArn: streamArn,
     filters: [lambda.FilterCriteria.filter(relayStreamFilter)],
     startingPosition: lambda.StartingPosition[relayMapping.startingPosition],
-    ...resolveBatching(props.relay),
+    batchSize: relayMapping.batchSize,
+    parallelizationFactor,
     retryAttempts: relayMapping.maximumRetryAttempts,
   });
   return { function: handler, mapping };
-}
-
-function resolveBatching({
-  batchSize = relayMapping.batchSize,
-  parallelizationFactor = relayMapping.parallelizationFactor,
-}: RelayProps = {}): Required<RelayProps> {
-  const rules = [
-    // Lambda allows 10,000, but the work of that many jobs could outlast the function's timeout.
-    rangeRule('batchSize', batchSize, 1, 1_000),
-    rangeRule('parallelizationFactor', parallelizationFactor, 1, 10),
-  ];
-  assertRules(rules, 'the relay');
-  return { batchSize, parallelizationFactor };
 }
 
 /**
@@ -71,10 +62,11 @@ export function createTimer(
 
 function createWakeUpQueue(scope: Construct, props: LanekeeperProps): sqs.IQueue {
   const { encryptionKey, functions } = props;
+  const { visibility, retention } = planWakeUpQueue().limits;
   const queue = new sqs.Queue(scope, 'WakeUps', {
     // Lambda refuses a mapping whose queue hides messages for less than the function's timeout.
-    visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(durations.timerTimeout),
-    retentionPeriod: Duration.millis(durations.wakeUpRetention),
+    visibilityTimeout: functions?.['timer']?.timeout ?? Duration.millis(visibility),
+    retentionPeriod: Duration.millis(retention),
     enforceSSL: true,
     encryption: encryptionKey ? sqs.QueueEncryption.KMS : sqs.QueueEncryption.SQS_MANAGED,
     ...(encryptionKey && { encryptionMasterKey: encryptionKey }),

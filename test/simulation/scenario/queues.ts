@@ -1,5 +1,5 @@
 import type { MessageAnswer, OrNothing } from '../../../lib/batch/answers.ts';
-import type { HandlerFactory } from '../../../lib/batch/sqs-handler.ts';
+import type { MessageCode } from '../../../lib/batch/message-handler.ts';
 import {
   addDuration,
   type Duration,
@@ -12,7 +12,6 @@ import {
 } from '../../../lib/core/time.ts';
 import {
   type Backend,
-  fifoHandler,
   type Message,
   permanent,
   type QueueContext,
@@ -20,8 +19,9 @@ import {
 } from '../../../lib/index.ts';
 import { crashWorker } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
+import type { Row } from '../../../lib/ports/store.ts';
 import type { PoisonPolicy } from '../../../lib/queue/options.ts';
-import type { MessageCode } from '../../../lib/queue/queue-context.ts';
+import { createQueueHandler, type HandlerFactory } from '../../support/queues.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
 export type QueueName = 'blocking.fifo' | 'dead-lettering.fifo';
@@ -60,7 +60,7 @@ export function createQueues(
       : {
           handleBatch: (messages, context) => handleBatch({ backend, queue, context }, messages),
         };
-    return fifoHandler({ parse, poison, uses: [appTable], ...code }, backend);
+    return createQueueHandler({ parse, poison, uses: [appTable], ...code }, backend);
   };
   return {
     'blocking.fifo': createFactory('blocking.fifo', 'block'),
@@ -106,8 +106,7 @@ async function handleMessage(
     time: clock.now(),
     previous,
   });
-  if (bug?.['status'] === 'fixed' || hasBlockedLong(queue, elapsed(sentAt, clock.now())))
-    return done({ writes: [logWrite] });
+  if (isFixed(bug, queue, elapsed(sentAt, clock.now()))) return done({ writes: [logWrite] });
   if (attempt <= body.failures) throw new Error('the first attempts fail');
   if (body.poison === 'throws') throw permanent('bug', 'this message fails until the bug is fixed');
   if (body.poison === 'crashes') return crashWorker(backend);
@@ -115,9 +114,11 @@ async function handleMessage(
   return done({ writes: [logWrite] });
 }
 
-/** A blocked group keeps its queue busy, so a run would never get to the operator's fix at its end. */
-const hasBlockedLong = (queue: QueueName, age: Duration): boolean =>
-  queue === 'blocking.fifo' && age > hours(2);
+function isFixed(bug: Row | undefined, queue: QueueName, messageAge: Duration): boolean {
+  // A blocked group keeps its queue busy, so a run would never get to the operator's fix at its end.
+  if (queue === 'blocking.fifo' && messageAge > hours(2)) return true;
+  return bug?.['status'] === 'fixed';
+}
 
 function buildLogWrite(queue: QueueName, group: string, entry: LogEntry) {
   const key = logKey(queue, group);
