@@ -19,7 +19,8 @@ export const changeOptions = {
 
 export const jobsCancel = defineCommand({
   arguments: jobArguments,
-  notes: 'A failed job that blocks its group stays failed, and lets the group go on.',
+  notes:
+    'A failed job can be cancelled too. No retry runs it then, and a group that it blocks goes on.',
   options: {
     force: {
       type: 'boolean',

@@ -51,12 +51,13 @@ const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJo
   v.maxLength(1000),
 );
 const retryOrCancel = v.picklist(['retry', 'cancel'] as const);
+const change = { job, force: v.optional(v.boolean()), from: optionalText, reason: optionalText };
 
 export const jobAction = v.variant('kind', [
   v.object({ kind: v.literal('submit'), name: text, key: text, input: v.unknown() }),
   v.object({ kind: v.literal('notify'), job, name: text, id: text, data: v.unknown() }),
-  v.object({ kind: retryOrCancel, job, force: v.optional(v.boolean()), reason: optionalText }),
-  v.object({ kind: v.literal('correct'), job, input: v.unknown(), reason: optionalText }),
+  v.object({ kind: retryOrCancel, ...change }),
+  v.object({ kind: v.literal('correct'), ...change, input: v.unknown() }),
   v.object({ kind: v.literal('skip'), job }),
 ] as const);
 

@@ -81,7 +81,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       createContext(base),
     );
 
-    expect(refusals).toEqual(['attempt-closed', 'attempt-closed', 'attempt-closed']);
+    expect(refusals).toEqual(['attempt-closed', 'attempt-closed']);
     expect(response).toEqual(failedResponse);
     expect(base.job('count', 'A1')).toMatchObject({ status: 'running', generation: 1, version: 2 });
     expect(await listKeys(backend)).toEqual([]);

@@ -68,6 +68,19 @@ describe('on a deployment with --write', () => {
     await expectAfter(seconds(30), 'It succeeded');
   });
 
+  it('lists the steps that run again before it retries a job from one', async () => {
+    const { page } = await open(`job?id=${createJobId('payout', 'po-21340')}`, untilRefundsEnd);
+    const dialog = page.getByRole('dialog');
+
+    await page.getByRole('button', { name: 'Retry from a step…' }).click();
+    await dialog.getByText('Choose the first step that must run again.').waitFor();
+    await dialog.getByLabel('Run again from').selectOption('reserve');
+    await dialog.getByText('It forgets reserve').waitFor();
+    await dialog.locator('[type=submit][aria-disabled=false]').click();
+
+    await page.getByText('The job runs again.').waitFor();
+  });
+
   it('cancels a job by force whose worker has not stopped', async () => {
     const { page, press } = await open(`job?id=${createJobId('refund', 'rf-0420')}`);
 

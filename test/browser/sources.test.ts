@@ -192,7 +192,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
       .getByRole('link', { name: 'Open group' })
       .click();
     await page.getByText('payout holder has failed with iban-rejected').waitFor();
-    await press(page, 'Let the group go on');
+    await press(page, 'Cancel holder');
 
     await payouts.waitForJob('next', { status: 'succeeded' });
   });

@@ -96,6 +96,44 @@ describe('lanekeeper jobs retry with filters', () => {
   });
 });
 
+describe('lanekeeper jobs retry of a job that has saved an error', () => {
+  async function setUpRefund() {
+    const { backend, old, update, ...rest } = await setUp();
+    const step = (rank: number) => ({ time: backend.clock.now(), generation: 1, rank });
+    await update(old, {
+      'step#charge': step(1),
+      'step#ship': { ...step(2), failure: { code: 'bad', message: 'no' } },
+      'step#refund': step(3),
+      replaysFailure: true,
+    });
+    return { old, ...rest };
+  }
+
+  it('asks for --from, lists the steps that run again, and acts only with --yes', async () => {
+    const { old, retry, readStatuses } = await setUpRefund();
+
+    const plain = await retry(old);
+    const listing = await retry(`${old} --from charge`);
+
+    expect([plain.code, listing.code]).toEqual([1, 1]);
+    expect(plain.stderr).toMatch(/^retry-needs-step: /);
+    expect(listing.stdout).toContain('It forgets "charge", "ship", "refund"');
+    expect(listing.stderr).toContain('add --yes');
+    expect(await readStatuses()).toEqual(['failed', 'failed']);
+    expect((await retry(`${old} --from charge --yes`)).code).toBe(0);
+    expect(await readStatuses()).toEqual(['queued', 'failed']);
+  });
+
+  it('leaves it out of a retry by name, says so, and exits with 1', async () => {
+    const { retry, readStatuses } = await setUpRefund();
+
+    const { code, stderr } = await retry('--name count');
+
+    expect(stderr).toContain('This leaves out 1 job that would only replay');
+    expect([code, await readStatuses()]).toEqual([1, ['failed', 'queued']]);
+  });
+});
+
 describe('lanekeeper jobs retry --input', () => {
   it('replaces the input, unless it is invalid or this is a dry run', async () => {
     const { backend, old, retry } = await setUp();

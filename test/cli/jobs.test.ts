@@ -229,7 +229,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued', generation: 2 });
   });
 
-  it('lets the group of a failed job go on with cancel, and says that the job stays failed', async () => {
+  it('lets the group of a failed job go on with cancel', async () => {
     const job = defineJob({
       name: 'blocking',
       input: v.null(),
@@ -250,7 +250,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
 
     const { stdout } = await lanekeeper('jobs', 'cancel', id);
 
-    expect(stdout).toBe(`${id}: The job stays failed, and its group goes on.\n`);
+    expect(stdout).toBe(`${id}: The job is cancelled.\n`);
     expect(await readJobRow(backend, id)).not.toHaveProperty('turn');
   });
 

@@ -246,6 +246,30 @@ describe('"Wait for a person"', () => {
     expect(listPaths(requests)).toBe(paths);
   });
 
+  it('refunds a payment that arrives while the seat is released, with one key however often the job ends', async () => {
+    const { booking, latePayments } = loadExample<{ booking: Job; latePayments: Consumer }>(
+      'late-payments.ts',
+    );
+    const requests = fakePartner(200, 200, 200);
+    await using local = await startLocal({ jobs: [booking], consumers: [latePayments] });
+    const worker = local.faults.freeze({ at: 'save', when: 'after' });
+    await local.jobs.submit(booking, { key: 'a', input: { seat: '7A' } });
+    await local.clock.advance(seconds(902));
+
+    await local.jobs.notify(booking, 'a', {
+      name: 'payment',
+      id: 'p-1',
+      data: { cents: 5 },
+    } as never);
+    worker.thaw();
+    await local.clock.advance(minutes(10));
+    await local.jobs.cancel(booking, 'a');
+    await local.runUntilIdle();
+
+    expect(listPaths(requests)).toBe('releases refunds refunds');
+    expect(requests.slice(1).map(({ key }) => key)).toEqual(['refund-p-1', 'refund-p-1']);
+  });
+
   it('has the real output of jobs show', async () => {
     fakePartner(200);
     const { local, source } = startProject({ jobs: [refund] });

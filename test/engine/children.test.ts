@@ -274,7 +274,7 @@ describe('a parent', () => {
     await local.jobs.cancel(parent, 'ada-0');
     await local.runUntilIdle();
 
-    expect(await describeJob(local, parent, 'ada-0')).toBe('failed');
+    expect(await describeJob(local, parent, 'ada-0')).toBe('cancelled');
     expect(await describeJob(local, double, 'slow-1')).toBe('cancelled');
   });
 

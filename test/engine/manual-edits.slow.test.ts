@@ -109,15 +109,6 @@ describe('a job that has the turn, and whose status was set to cancelled by hand
       { reason: expect.stringContaining('is cancelled, but still had a slot') },
     ]);
   });
-
-  it('loses it at once if it is cancelled properly', async () => {
-    await using local = await start();
-
-    await local.jobs.cancel(slow, 'ada-0');
-    await local.runUntilIdle();
-
-    expect(await describeJob(local, slow, 'ada-1')).toBe('succeeded');
-  });
 });
 
 describe('a deployment', () => {

@@ -1,4 +1,4 @@
-import { hours } from 'lanekeeper';
+import { createJobs, hours } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import { defineOrdered, failFirstAttemptOfFirst } from '../support/ordered-job.ts';
@@ -33,6 +33,27 @@ describe('the jobs of a group', () => {
   });
 
   it.each([
+    ['continue', 'block', []],
+    ['block', 'continue', [1]],
+  ] as const)(
+    'follow an onFailure that changes from %s to %s while they wait',
+    async (before, after, order) => {
+      const old = defineOrdered(failFirstAttemptOfFirst, { onFailure: before });
+      const { payout, ended } = defineOrdered(failFirstAttemptOfFirst, { onFailure: after });
+      await using local = await startLocal({ jobs: [payout] });
+
+      await createJobs(local.backend).submitMany(old.payout, [
+        request('ada', 0),
+        request('ada', 1),
+      ]);
+      await local.clock.advance(hours(3));
+
+      expect(ended).toEqual(order);
+      expect(local.telemetry('line-repaired')).toEqual([]);
+    },
+  );
+
+  it.each([
     ['retry', [0, 1, 2]],
     ['cancel', [1, 2]],
   ] as const)('are blocked by a failure until a %s', async (action, order) => {
@@ -45,7 +66,7 @@ describe('the jobs of a group', () => {
     expect(local.telemetry('group-blocked')[0]).toMatchObject({ job: failed?.id });
 
     expect(await local.jobs[action](payout, 'ada-0')).toMatchObject({
-      status: action === 'retry' ? 'queued' : 'failed',
+      status: action === 'retry' ? 'queued' : 'cancelled',
     });
     await local.runUntilIdle();
 

@@ -140,7 +140,7 @@ describe('job.writeFile', () => {
     expect(row).toMatchObject(unconfirmed);
   });
 
-  it('starts no upload after the handler has returned', async () => {
+  it('starts no upload after the handler has returned, and drops a progress note without an error', async () => {
     const backend = createTestBackend();
     const seen: unknown[] = [];
     const commit = backend.store.commit.bind(backend.store);
@@ -157,7 +157,8 @@ describe('job.writeFile', () => {
     });
 
     expect(row).toMatchObject({ status: 'succeeded' });
-    expect(seen).toEqual(['attempt-closed', 'attempt-closed']);
+    expect(row).not.toHaveProperty('progress');
+    expect(seen).toEqual(['attempt-closed']);
     expect(await listKeys(backend.bucket)).toEqual([]);
   });
 
@@ -269,12 +270,12 @@ describe('an attempt that no longer owns its job', () => {
         () => job.commit('next', []),
       ])
         await send().then(
-          () => seen.push('sent'),
+          () => seen.push('returned'),
           (error) => seen.push(error.code),
         );
     });
 
-    expect(seen).toEqual(['superseded', 'superseded', 'superseded']);
+    expect(seen).toEqual(['superseded', 'returned', 'superseded']);
     expect(backend.job('count', 'a')).toMatchObject({ status: 'waiting', generation: 2 });
     expect(backend.telemetry.filter(({ kind }) => kind === 'write-refused')).toMatchObject([
       { action: 'progress', currentGeneration: 2 },

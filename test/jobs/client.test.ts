@@ -288,7 +288,7 @@ describe('an operator', () => {
     ['cancels', 'a queued job at once', 'cancel', 'queued', 'cancelled'],
     ['finds', 'a cancelled job cancelled already', 'cancel', 'cancelled', 'cancelled'],
     ['can’t cancel', 'a job that succeeded', 'cancel', 'succeeded', 'job-ended'],
-    ['leaves', 'a failed job failed in a cancel', 'cancel', 'failed', 'failed'],
+    ['cancels', 'a failed job', 'cancel', 'failed', 'cancelled'],
     ['queues', 'a failed job again', 'retry', 'failed', 'queued'],
     ['can’t queue', 'a succeeded job again', 'retry', 'succeeded', 'job-ended'],
     ['can’t queue', 'a cancelled job again', 'retry', 'cancelled', 'job-ended'],

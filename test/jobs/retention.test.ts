@@ -55,7 +55,7 @@ describe('a job with a retention', () => {
     await using local = await startLocal({ jobs: [report] });
     await local.jobs.submit(report, { key: 'a', input });
     await local.runUntilIdle();
-    if (status !== 'succeeded') await local.jobs.cancel(report, 'a');
+    if (status === 'cancelled') await local.jobs.cancel(report, 'a');
 
     await local.clock.advance(hours(71));
     expect(await local.jobs.get(report, 'a')).toMatchObject({ status });

@@ -54,6 +54,7 @@ describe('every state of the job model', () => {
       'operator: finished',
       'operator: job-unfinished',
       'operator: requested',
+      'operator: step-missing',
       'operator: woken',
       'relay: idle',
       'relay: marks',

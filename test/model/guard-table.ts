@@ -109,6 +109,9 @@ export const guardTable: readonly GuardEntry[] = [
   ['an operator’s cancel of a waiting job', 'incarnation', sameIncarnation, 'reusedKeys'],
   ['an operator’s cancel of a waiting job', 'version', appendOnly, 'wakeUps'],
 
+  ['an operator’s cancel of a failed job', 'incarnation', sameIncarnation, 'resubmits'],
+  ['an operator’s cancel of a failed job', 'version', finalStatus, 'resubmits'],
+
   ['an operator’s request to cancel', 'incarnation', sameIncarnation, 'resubmits'],
   ['an operator’s request to cancel', 'version', versionChanges, 'resubmits'],
 

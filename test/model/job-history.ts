@@ -332,8 +332,8 @@ export class JobHistory {
 
   #checkChange(before: JobRow, after: JobRow, writer: Writer): void {
     this.violations.push(...findViolatedRules({ before, after, writer }));
-    if (!hasEnded(after)) this.#winner = undefined;
-    else if (!hasEnded(before) && after.status !== 'cancelled') this.#winner = after.attemptId;
+    if (!hasEnded(after) || after.status === 'cancelled') this.#winner = undefined;
+    else if (!hasEnded(before)) this.#winner = after.attemptId;
     if (after.status === 'succeeded' && before.status !== 'succeeded') this.#completions += 1;
     this.#check('a job is completed at most once', this.#completions <= 1);
     for (const key of this.#bucket) if (isOrphan(key, after)) this.#orphans.add(key);

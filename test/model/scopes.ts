@@ -30,6 +30,12 @@ const cancel: OperatorAction = { kind: 'cancel', force: false, reason: undefined
 const force: OperatorAction = { kind: 'cancel', force: true, reason: undefined };
 const retry: OperatorAction = { kind: 'retry', force: false, reason: undefined };
 const forceRetry: OperatorAction = { kind: 'retry', force: true, reason: undefined };
+const retryFromStep: OperatorAction = {
+  kind: 'retry',
+  force: false,
+  reason: undefined,
+  from: 'work',
+};
 const erase: OperatorAction = { kind: 'erase', reason: 'requested' };
 
 const approval = (id: string, json = 'true'): Notification => ({ name: 'approval', id, json });
@@ -107,6 +113,13 @@ export const scopes = {
     hasMarks: true,
   },
   steps: { ...base, workerActions: ['step', 'retry'] },
+  repeatedSteps: {
+    ...base,
+    attempts: 2,
+    clockHours: [0],
+    workerActions: ['upload', 'step', 'fail'],
+    operatorActions: [retryFromStep, cancel],
+  },
   files: {
     ...base,
     attempts: 2,

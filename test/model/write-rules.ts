@@ -1,6 +1,6 @@
 import { durations } from '../../lib/core/resources.ts';
 import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
-import { isSave, rowRules } from '../simulation/checkers/check-rows.ts';
+import { isCancelOfFailure, isSave, rowRules } from '../simulation/checkers/check-rows.ts';
 import type { RowTransition } from '../simulation/checkers/checker.ts';
 
 /** The role of the sender of a write. */
@@ -68,8 +68,10 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
   ...rowRules,
 
   // These two replace the simulation's weaker rules of the same names.
-  'an ended job stays as it is, unless an operator retries it after a failure': (write) =>
-    !hasEnded(write.before) || isOperatorRetry(write) || isMark(write),
+  'an ended job stays as it is, unless an operator retries it or cancels it after a failure': (
+    write,
+  ) =>
+    !hasEnded(write.before) || isOperatorRetry(write) || isOperatorCancel(write) || isMark(write),
 
   'failures, crashes and interruptions are counted correctly': (write) =>
     isOperatorRetry(write) || isSave(write) ? hasZeroCounts(write.after) : hasExactCounts(write),
@@ -78,6 +80,10 @@ const rules: Readonly<Record<string, (write: CommittedWrite) => boolean>> = {
 function isOperatorRetry(write: CommittedWrite): boolean {
   const { before, after, writer } = write;
   return writer.kind === 'operator' && before.status === 'failed' && after.status === 'queued';
+}
+
+function isOperatorCancel(write: CommittedWrite): boolean {
+  return write.writer.kind === 'operator' && isCancelOfFailure(write);
 }
 
 function isMark({ before, after, writer }: CommittedWrite): boolean {

@@ -18,7 +18,7 @@ describe('the page of a group', () => {
     ['confirm', 'waits for the notification "confirmation"', 'Skip the wait'],
     ['retry', 'waits for a retry, after "bank-busy" in the step "pay"', 'Cancel first'],
     ['fail', 'has failed with "iban-rejected" in the step "pay"', 'Correct the input'],
-    ['fail', 'has failed with "iban-rejected" in the step "pay"', 'Let the group go on'],
+    ['fail', 'has failed with "iban-rejected" in the step "pay"', 'Cancel first'],
   ] as const)(
     'for the plan %s, says that the holder %s, and "%s" starts the next job',
     async (plan, cause, label) => {

@@ -16,10 +16,11 @@ const actions = [
   ['retry', 'fail', { kind: 'retry' }],
   ['retry now', 'retry', { kind: 'retry' }],
   ['retry by force', 'work', { kind: 'retry', force: true }],
+  ['retry from a step', 'fail', { kind: 'retry', from: 'reserve' }],
   ['correct the input', 'fail', { kind: 'correct', input }],
   ['cancel', 'sleep', { kind: 'cancel' }],
   ['cancel by force', 'work', { kind: 'cancel', force: true }],
-  ['let the group go on', 'fail', { kind: 'cancel' }],
+  ['cancel after a failure', 'fail', { kind: 'cancel' }],
   ['notify', 'confirm', { kind: 'notify', name: 'confirmation', id: '1', data: 'ok' }],
   ['skip a wait', 'sleep', { kind: 'skip' }],
 ] as const;
@@ -115,7 +116,7 @@ describe('an action on a job', () => {
     expect(effects.map(toWords)).toEqual([
       "The job ends as cancelled, and can't run again.",
       'Its step "reserve" is saved. Nothing is undone.',
-      'Its child is cancelled too, unless that has ended.',
+      'Its child is cancelled too, unless that has succeeded.',
       'Next in the group ada is payout b.',
     ]);
     expect(command).toBe(`lanekeeper jobs cancel ${id} --reason 'it'\\''s a copy' --stack shop`);
@@ -127,7 +128,7 @@ describe('an action on a job', () => {
   });
 
   it('says before a retry whether the job keeps its turn', async () => {
-    const { local, source, submit, see } = startProject();
+    const { source, submit, see } = startProject();
     await submit('a', 'fail');
     const foresee = async () =>
       (await previewJobAction(source, { kind: 'retry', job: await see('a') })).effects.map(toWords);
@@ -137,8 +138,12 @@ describe('an action on a job', () => {
       'It keeps its turn in the group ada.',
       'Its step "reserve" is saved, and won\'t run again.',
     ]);
-    await local.jobs.cancel(payout, 'a');
-    expect(await foresee()).toContain('It goes to the end of the group ada.');
+    await submit('b', 'fail', { job: transfer });
+    const { effects } = await previewJobAction(source, {
+      kind: 'retry',
+      job: await see('b', transfer),
+    });
+    expect(effects.map(toWords)).toContain('It goes to the end of the group ada.');
   });
 
   it('asks for the name of a deployment before force, and skips no wait there', async () => {

@@ -176,7 +176,7 @@ describe('the sentence on a job', () => {
 
     const { offers } = await readJob({ ...source, catalog }, id);
 
-    expect(offers.map(({ label }) => label)).toEqual(['Let the group go on']);
+    expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
   });
 
   it('says on the page of its group too that the config no longer has it', async () => {
@@ -328,11 +328,13 @@ describe('a job without its data', () => {
   it('is shown after it was erased, without the names of its steps and without buttons', async () => {
     const { local, source, submit, read } = startProject();
     const id = await submit('a', 'fail');
+    await local.jobs.cancel(payout, 'a');
+    await local.runUntilIdle();
     await eraseJob(local.backend, id, { reason: 'request 7' });
 
     const [details, data] = [await read('a'), await readJobData(source, id)];
 
-    expect(toWords(details.sentence)).toBe('It has failed, and its data was erased 0 s ago.');
+    expect(toWords(details.sentence)).toBe('It was cancelled, and its data was erased 0 s ago.');
     expect([outline(details), details.offers]).toEqual([['Attempt 1 (iban-rejected): failed'], []]);
     expect(data).toMatchObject({ input: undefined, reasons: { erase: 'request 7' } });
     expect(JSON.stringify(data)).not.toContain(secret);

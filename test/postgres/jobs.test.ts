@@ -246,3 +246,29 @@ describe('step', () => {
     expect(await readEffects()).toEqual(['booked', 'booked']);
   });
 });
+
+describe('a retry from a step', () => {
+  it('runs the SQL of that step again', async () => {
+    const shop = createShop(adapter);
+    const { postgres } = shop;
+    const order = defineJob({
+      name: 'order',
+      input: z.null(),
+      uses: [postgres],
+      async run(job) {
+        await postgres.step(job, 'book', (tx) => writeEffect(tx, 'book'));
+        if (job.generation > 1) return;
+        await postgres.step(job, 'undo', (tx) => writeEffect(tx, 'undo'));
+        throw permanent('bug', 'there is a bug');
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [order] });
+    await local.jobs.submit(order, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    await local.jobs.retry(order, 'a', { from: 'book' });
+    await local.runUntilIdle();
+
+    expect(await shop.readEffects()).toEqual(['book', 'undo', 'book']);
+  });
+});

@@ -75,10 +75,6 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
   ],
-  'result jobs/client/correct-input retry': [
-    'test/jobs/correct-input.test.ts',
-    'confirms only one of two corrections in the same millisecond',
-  ],
   'result streams/stream-handler not-started': [
     'test/streams/deadline.test.ts',
     'does not start a handler if parsing the body used up the time',

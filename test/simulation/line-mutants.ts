@@ -60,7 +60,7 @@ export const lineMutants: Mutants = {
   'cancel-skips-children': [
     {
       file: 'lib/jobs/children/cancel-children.ts',
-      find: '!isCancelled(parent)',
+      find: "parent.status !== 'cancelled'",
       replace: 'true',
     },
   ],

@@ -53,6 +53,20 @@ export const stepMutants: Mutants = {
     },
   ],
 
+  // A charge that a retry repeats has its old idempotency key.
+  'repeated-step-keeps-key': [
+    { file: 'lib/jobs/steps/forget-steps.ts', find: '[...kept, ...newKeys]', replace: 'kept' },
+  ],
+
+  // A retry from a step forgets only that one, and keeps the refund after it.
+  'retry-keeps-later-steps': [
+    {
+      file: 'lib/jobs/steps/forget-steps.ts',
+      find: 'rank >= first.rank',
+      replace: 'rank === first.rank',
+    },
+  ],
+
   // A saved step does not keep its files from the sweeper.
   'file-of-step-swept': [
     {
@@ -64,7 +78,7 @@ export const stepMutants: Mutants = {
 
   // Two waits take the same notification.
   'notification-taken-twice': [
-    { file: 'lib/jobs/steps/waits.ts', find: ' && !takenIds.has(id)', replace: '' },
+    { file: 'lib/jobs/steps/waits.ts', find: '!takenIds.has(id)', replace: 'true' },
   ],
 
   // A wait times out although a notification has just arrived.

@@ -29,7 +29,7 @@ export type EraseResult =
  *
  * If a request fails or the process crashes in between, erasing the job again deletes the rest.
  *
- * @throws Failure `job-unfinished` if the job has not ended, and the other errors of {@link changeJob}
+ * @throws Failure `job-unfinished` if the job must be cancelled first, and the other errors of {@link changeJob}
  */
 export async function eraseJob(
   backend: Backend,

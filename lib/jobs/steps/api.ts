@@ -28,8 +28,8 @@ export interface Steps<Notifications = unknown> {
    *
    * @throws Failure with the code, message and facts of the function's error, if that is `permanent(…)` or the last one
    * that `retry.maxAttempts` allows. A function that ran out of time too often gives `timed-out` or `interrupted-too-often`.
-   * If `run` catches the error and goes on to another step or wait, every later run gets it too, even after
-   * `jobs.retry`. A step in `finally` has the same effect. If `run` never awaits the error, the job fails.
+   * If `run` catches the error and goes on to another step or wait, every later run gets it too, until
+   * `jobs.retry` with `from` forgets it. A step in `finally` has the same effect. If `run` never awaits the error, the job fails.
    */
   step<T>(
     name: string,
@@ -66,7 +66,10 @@ type NotificationName<Notifications> = [keyof Notifications] extends [never]
 
 /** The argument of a step's function. */
 export interface StepContext {
-  /** 32 hex digits that are the same in every run of this step, and differ between steps and between jobs. */
+  /**
+   * 32 hex digits that are the same in every run of this step, and differ between steps and between jobs.
+   * They change only if `jobs.retry` with `from` repeats the step after it has succeeded.
+   */
   readonly idempotencyKey: string;
   /** The abort signal of the attempt. */
   readonly signal: AbortSignal;
@@ -80,7 +83,7 @@ export interface StepContext {
  * - `saved`: the step has returned this value.
  * - `failed`: the job has caught this error of the step.
  * - `unsaved`: the step has not begun, or it has no saved result. It may have taken effect all the same.
- * - `missing`: no job has this key, or it was erased. Or the job has succeeded or was cancelled, and the value was in S3.
+ * - `missing`: no job has this key, or it was erased. Or the job can't run again, and the value was in S3.
  */
 export type StepView =
   | { readonly kind: 'saved'; readonly idempotencyKey: string; readonly value: unknown }

@@ -320,16 +320,21 @@ export class StepRunner {
       emitFailedStep(this.#attempt.backend, job, name, final);
       return this.#failStep(step, createFailureText(final));
     }
-    this.#endStep(name, (rank) => this.#saveStep(step, rank, value));
+    this.#endStep(name, (rank) =>
+      this.#saveStep(step, rank, value).catch((error) => {
+        this.#attempt.failedStep = name;
+        throw error;
+      }),
+    );
   }
 
   async #saveStep(step: StepCall, rank: number, value: unknown): Promise<Settle> {
     const { name, isCommit } = step;
     if (!isCommit) return resolveWith(step, await this.#store.saveValue(name, rank, value));
     const failure = await this.#store.commitWrites(name, rank, value as PreparedWrite[]);
-    return failure
-      ? this.#failedSteps.add({ ...step, rank, failure })
-      : resolveWith(step, undefined);
+    if (failure === undefined) return resolveWith(step, undefined);
+    this.#attempt.failedStep = name;
+    return this.#failedSteps.add({ ...step, rank, failure });
   }
 
   #failStep(step: StepCall, failure: FailureText): void {

@@ -71,8 +71,11 @@ async function change(
   switch (action.kind) {
     case 'retry':
     case 'cancel': {
-      const { kind, force = false, reason } = action;
-      return describeChange(kind, await changeJob(engine, id, { kind, force, reason }, check));
+      const { kind, force = false, reason, from } = action;
+      return describeChange(
+        kind,
+        await changeJob(engine, id, { kind, force, reason, from }, check),
+      );
     }
     case 'correct': {
       const { backend } = source;
@@ -114,7 +117,7 @@ export function checkNotification(source: JobSource, { job, name, id, data }: Ac
 
 export async function checkCorrection(
   source: JobSource,
-  { job: { id }, input, reason }: ActionOf<'correct'>,
+  { job: { id }, input, force = false, from, reason }: ActionOf<'correct'>,
   job: JobRow | undefined,
 ) {
   // The key doesn't matter for the check, and a missing job is reported afterwards.
@@ -124,7 +127,7 @@ export async function checkCorrection(
     request,
   );
   const keys = { group: group && groupId, limit: limit?.key || undefined };
-  return createCorrection(id, job, { json, keys, reason });
+  return createCorrection(id, job, { json, keys, retry: { kind: 'retry', force, from, reason } });
 }
 
 export const missingSchemas =

@@ -2,6 +2,15 @@
 
 import type { CheckedRequest } from '../../jobs/client/job-request.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import {
+  forgetCalls,
+  hasStartedJobs,
+  listCallsFrom,
+  listSavedCalls,
+  nameCalls,
+  nameStartStep,
+  type SavedCall,
+} from '../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import { formatCount, formatError } from '../format.ts';
 import { readWaiting } from '../lines/line-front.ts';
@@ -25,13 +34,23 @@ export function listSubmissionEffects({ group, groupId, limit }: CheckedRequest)
   );
 }
 
-export function listRetryEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
+export function listRetryEffects(
+  job: JobRow,
+  { hasNewInput, from }: { readonly hasNewInput: boolean; readonly from: string | undefined },
+): readonly Text[] {
   if (job.reason === 'turn')
     return [say`It no longer waits for its start time, but still for its turn.`];
-  const saved = describeSavedSteps(job);
+  const forgotten = from === undefined ? [] : listCallsFrom(job, from);
+  const rest = forgetCalls(job, forgotten, true);
+  const saved = describeSavedSteps(rest);
+  const failed = listSavedCalls(rest).filter(({ hasFailed }) => hasFailed);
   return listPresent(
     ...(hasEnded(job) ? listNewRunEffects(job, hasNewInput) : listEarlyStartEffects(job)),
+    ...listRepeatEffects(job, forgotten),
     saved && say`${saved}, and won't run again.`,
+    hasEnded(job) &&
+      failed.length > 0 &&
+      say`Its code gets the saved error or timeout of ${listNames(failed)} again.`,
     job.limit && say`It needs a slot of the limit ${linkLimit(job)} first.`,
   );
 }
@@ -41,9 +60,34 @@ function listNewRunEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
   return listPresent(
     say`It runs again with ${hasNewInput ? 'the new' : 'the same'} input, and its failures count from zero.`,
     hasNewInput &&
-      say`Its idempotency keys stay, so a partner that has seen one may repeat its old answer.`,
+      say`The new input changes no idempotency key, so a partner that has seen one may repeat its old answer.`,
     job.group !== undefined && say`It ${place} the group ${linkGroup(job)}.`,
   );
+}
+
+function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly Text[] {
+  const starters = calls.filter(({ name }) => hasStartedJobs(job, name));
+  const hidden = starters.map(({ name }) => nameStartStep(name));
+  const succeeded = calls.filter(
+    (call) =>
+      call.kind === 'step' &&
+      !call.hasFailed &&
+      !starters.includes(call) &&
+      !hidden.includes(call.name),
+  );
+  return listPresent(
+    calls.length > 0 &&
+      say`It forgets ${listNames(calls)}, and runs each again if its code gets there.`,
+    succeeded.length > 0 &&
+      say`The work of ${listNames(succeeded)} was done before. It gets a new idempotency key, so a partner does it a second time.`,
+    starters.length > 0 &&
+      say`The jobs of ${listNames(starters)} are not started again. It goes on with them as they are now.`,
+  );
+}
+
+/** Unlike `listParts`, it leaves out none, because the operator must see each step that runs again. */
+function listNames(calls: readonly SavedCall[]): Text {
+  return nameCalls(calls).flatMap((name, i) => (i === 0 ? [code(name)] : [', ', code(name)]));
 }
 
 function listEarlyStartEffects({ status, reason }: JobRow): readonly Text[] {
@@ -60,12 +104,11 @@ export async function listCancelEffects(
 ): Promise<readonly Text[]> {
   const saved = describeSavedSteps(job);
   const children = listRecords(job, 'children').reduce(
-    (sum, [, { isAwaited, endedAt, count }]) =>
-      sum + (isAwaited && endedAt === undefined ? count : 0),
+    (sum, [, { isAwaited, count }]) => sum + (isAwaited ? count : 0),
     0,
   );
-  const ending = hasEnded(job)
-    ? say`The job stays failed, and can still be retried.`
+  const ending = job.parent
+    ? say`The job ends as cancelled. Only a retry by force runs it again.`
     : say`The job ends as cancelled, and can't run again.`;
   return listPresent(
     isRequest
@@ -73,9 +116,9 @@ export async function listCancelEffects(
       : ending,
     !isRequest && job.status === 'running' && takenFromWorker,
     saved && say`${saved}. Nothing is undone.`,
-    children === 1 && say`Its child is cancelled too, unless that has ended.`,
+    children === 1 && say`Its child is cancelled too, unless that has succeeded.`,
     children > 1 &&
-      say`Those of its ${formatCount(children, 'child', 'children')} that have not ended are cancelled too.`,
+      say`Those of its ${formatCount(children, 'child', 'children')} that have not succeeded are cancelled too.`,
     job.parent && !hasEnded(job) && say`For its parent, it counts as a child that has failed.`,
     job.turn && (await describeNextInLine(source, job.turn.line, say`the group ${linkGroup(job)}`)),
     job.slot && (await describeNextInLine(source, job.slot.line, say`the limit ${linkLimit(job)}`)),

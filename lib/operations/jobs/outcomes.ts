@@ -1,7 +1,7 @@
 // Says how an action on a job has ended. A preview uses the same words if the action would change nothing.
 
 import type { ChangeResult } from '../../jobs/client/operator-actions.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
+import { canRunAgain, type JobRow } from '../../jobs/job-row.ts';
 import type { NotifyResult } from '../../jobs/steps/api.ts';
 import type { Outcome } from '../action.ts';
 import type { JobSource } from '../source.ts';
@@ -32,11 +32,17 @@ export function describeChange(action: 'retry' | 'cancel', { kind, job }: Change
   return action === 'retry' ? describeRetry(kind, job) : describeCancel(kind, job);
 }
 
-function describeRetry(kind: ChangeResult['kind'], { status }: JobRow): Outcome {
+function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
+  const { status } = job;
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
   if (kind === 'woken') return createOutcome('done', 'Its delay is over.');
   if (kind === 'finished')
-    return createOutcome('refused', 'Only a failed job that still has its input can be retried.');
+    return createOutcome(
+      'refused',
+      canRunAgain(job)
+        ? 'The job is cancelled. If its parent needs it, retry it by force.'
+        : 'Only a failed job that still has its input can be retried. Submit it with a new key.',
+    );
   const advice = {
     running: 'The job is running. Only a retry by force takes it from its worker.',
     waiting:
@@ -48,7 +54,7 @@ function describeRetry(kind: ChangeResult['kind'], { status }: JobRow): Outcome 
   );
 }
 
-function describeCancel(kind: ChangeResult['kind'], { status, group }: JobRow): Outcome {
+function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): Outcome {
   const force = 'Only a cancel by force ends the job without its worker.';
   if (kind === 'requested') return createOutcome('done', `Its worker is asked to stop. ${force}`);
   if (kind === 'finished') return createOutcome('refused', 'The job has already ended.');
@@ -59,11 +65,7 @@ function describeCancel(kind: ChangeResult['kind'], { status, group }: JobRow): 
         ? `Its worker was already asked to stop. ${force}`
         : 'The job is already cancelled.',
     );
-  if (status !== 'failed') return createOutcome('done', 'The job is cancelled.');
-  return createOutcome(
-    'done',
-    `The job stays failed, and ${group ? 'its group goes on' : 'its children are cancelled'}.`,
-  );
+  return createOutcome('done', 'The job is cancelled.');
 }
 
 export function describeNotification(kind: NotifyResult['kind']): Outcome {

@@ -3,6 +3,7 @@
 import type { JobId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow, JobState } from '../../jobs/job-row.ts';
+import { nameStartStep } from '../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
 import { formatDistance } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
@@ -70,6 +71,3 @@ function listSavedSteps(job: JobRow): readonly string[] {
   const starts = listRecords(job, 'wait').map(([name]) => nameStartStep(name));
   return listRecords(job, 'step').flatMap(([name]) => (starts.includes(name) ? [] : name));
 }
-
-/** `job.all` and `job.call` create their children in a step of their own, which has this name. */
-export const nameStartStep = (name: string): string => `${name} (start)`;

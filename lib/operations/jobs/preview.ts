@@ -1,7 +1,7 @@
 import { assertNever } from '../../core/assert-never.ts';
 import type { JobId } from '../../core/ids.ts';
 import { checkReason, decideOperatorAction } from '../../jobs/client/operator-actions.ts';
-import { createJobId, hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { createJobId, type JobRow } from '../../jobs/job-row.ts';
 import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
 import { decideNotification } from '../../jobs/steps/notifications.ts';
 import { requireSameJob } from '../../store/submissions.ts';
@@ -111,12 +111,12 @@ async function forecastChange(
   action: ActionOf<'retry' | 'cancel' | 'correct'>,
   job: JobRow | undefined,
 ): Promise<Forecast> {
-  const { reason } = action;
+  const { reason, from } = action;
   checkReason(reason);
   const change =
     action.kind === 'correct'
       ? (await checkCorrection(source, action, job)).action
-      : { kind: action.kind, force: action.force ?? false, reason };
+      : { kind: action.kind, force: action.force ?? false, from, reason };
   const { result } = decideOperatorAction(change, job, source.backend.clock.now());
   const outcome = describeChange(action.kind === 'cancel' ? 'cancel' : 'retry', {
     kind: result,
@@ -128,7 +128,7 @@ async function forecastChange(
     action.kind === 'cancel' || (job.status === 'running' && job.cancelRequestedAt !== undefined);
   const effects = cancels
     ? await listCancelEffects(source, job, result === 'requested')
-    : listRetryEffects(job, action.kind === 'correct');
+    : listRetryEffects(job, { hasNewInput: action.kind === 'correct', from });
   return { outcome, effects };
 }
 
@@ -145,9 +145,13 @@ function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, '
     case 'skip':
       return { title: `Skip the wait of ${name}?`, button: 'Skip' };
     case 'retry':
-      return nameRetry(name, job, byForce);
+      return nameRetry(
+        action.from === undefined ? name : `${name} from ${action.from}`,
+        job,
+        byForce,
+      );
     case 'cancel':
-      return nameCancel(name, job, byForce);
+      return { title: `Cancel ${name}${byForce}?`, button: `Cancel the job${byForce}` };
     default:
       return assertNever(action);
   }
@@ -157,12 +161,6 @@ function nameRetry(name: string, job: JobRow | undefined, byForce: string) {
   const verb = job?.reason === 'time' ? 'Start' : 'Retry';
   const how = job?.status === 'waiting' ? ' now' : byForce;
   return { title: `${verb} ${name}${how}?`, button: verb + how };
-}
-
-function nameCancel(name: string, job: JobRow | undefined, byForce: string) {
-  return job?.turn && hasEnded(job)
-    ? { title: `Let ${job.groupId} go on without ${name}?`, button: 'Let it go on' }
-    : { title: `Cancel ${name}${byForce}?`, button: `Cancel the job${byForce}` };
 }
 
 function formatJobCommand(source: JobSource, action: JobAction, id: JobId): string | undefined {
@@ -178,12 +176,12 @@ function formatJobCommand(source: JobSource, action: JobAction, id: JobId): stri
     }
     case 'retry':
     case 'cancel': {
-      const { kind, force, reason } = action;
-      return formatCommand(source, `jobs ${kind}`, [id], { force, reason });
+      const { kind, force, from, reason } = action;
+      return formatCommand(source, `jobs ${kind}`, [id], { from, force, reason });
     }
     case 'correct': {
-      const { input, reason } = action;
-      return formatCommand(source, 'jobs retry', [id], { input: json(input), reason });
+      const { input, force, from, reason } = action;
+      return formatCommand(source, 'jobs retry', [id], { input: json(input), from, force, reason });
     }
     case 'skip':
       return undefined;

@@ -36,6 +36,8 @@ export type JobAction =
       readonly kind: 'retry' | 'cancel';
       readonly job: JobReference;
       readonly force?: boolean | undefined;
+      /** For a retry: the first step or wait that runs again. */
+      readonly from?: string | undefined;
       readonly reason?: string | undefined;
     }
   /** Retries a failed job with another input. */
@@ -43,6 +45,8 @@ export type JobAction =
       readonly kind: 'correct';
       readonly job: JobReference;
       readonly input: unknown;
+      readonly force?: boolean | undefined;
+      readonly from?: string | undefined;
       readonly reason?: string | undefined;
     }
   /** Ends a sleep, or lets the wait for a notification time out. A deployment refuses it. */
@@ -57,7 +61,10 @@ export interface JobOutcome extends Outcome {
 /** An action that the page offers for a job, as a button. The page adds what the operator types, and makes a {@link JobAction} of it. */
 export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'retry' | 'cancel'; readonly force: boolean }
-  | { readonly kind: 'correct' | 'skip' }
+  /** `steps` has the saved steps and waits from which the job can run again, in their order. */
+  | { readonly kind: 'retry-from'; readonly steps: readonly string[]; readonly force: boolean }
+  | { readonly kind: 'correct'; readonly steps: readonly string[] }
+  | { readonly kind: 'skip' }
   /** `names` has the notifications that the job waits for first. */
   | { readonly kind: 'notify'; readonly names: readonly string[] }
   | { readonly kind: 'copy'; readonly name: string }

@@ -3,11 +3,12 @@
 
 import type { Instant } from '../../core/time.ts';
 import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
+import { nameStartStep } from '../../jobs/steps/forget-steps.ts';
 import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
 import { formatCount, formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
-import { nameLineWaits, nameStartStep } from './phrases.ts';
+import { nameLineWaits } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;

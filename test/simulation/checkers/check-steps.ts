@@ -6,15 +6,26 @@ import { hasOutcome } from '../../../lib/jobs/steps/waits.ts';
 import type { LocalParts } from '../../../lib/local/assemble.ts';
 import type { EffectOf } from '../../../lib/local/recorder.ts';
 import { type Checker, readJob } from './checker.ts';
+import { listForgotten } from './step-rules.ts';
 
-/** Checks that no saved step runs again, that each step has its own key, and that all runs get the same saved results. */
+/**
+ * Checks that no saved step runs again, that each step has its own key, and that all runs get the same saved results.
+ * After a retry has forgotten a step or wait, that counts as another one, except that a step that failed keeps its key.
+ */
 export function createStepChecker(parts: LocalParts): Checker {
   const keysByStep = new Map<string, string>();
   const stepsByKey = new Map<string, string>();
   const resultsByCall = new Map<string, string>();
+  const forgotten: { label: string; generation: number; keepsKey: boolean }[] = [];
+
+  const listRetries = (label: string) => forgotten.filter((each) => each.label === label);
 
   function checkStart(job: JobRow, { name, attempt, idempotencyKey }: EffectOf<'step-started'>) {
-    const step = `step "${name}" of job ${attempt.idempotencyKey}`;
+    const label = `step "${name}" of job ${attempt.idempotencyKey}`;
+    const repeats = listRetries(label).filter(
+      ({ generation, keepsKey }) => generation < attempt.generation && !keepsKey,
+    );
+    const step = `${label} (run ${repeats.length + 1})`;
     const saved = findRecord(job, 'step', name);
     // A worker that has lost its job can't know what later ones have saved.
     if (saved !== undefined && saved.generation <= attempt.generation)
@@ -31,6 +42,9 @@ export function createStepChecker(parts: LocalParts): Checker {
     { call, name, attempt, json, time }: EffectOf<'call-returned'>,
   ) {
     const label = `${call} "${name}" of job ${attempt.idempotencyKey}`;
+    // A worker that has lost its job may still return what a retry has forgotten since.
+    if (listRetries(label).some(({ generation }) => generation >= attempt.generation))
+      return undefined;
     const wait = call === 'wait' ? findRecord(job, call, name) : undefined;
     if (!isSaved(job, call, name)) return `${label} returned before it was saved`;
     if (isEarly(wait, time)) return `${label} ended before its time`;
@@ -40,6 +54,15 @@ export function createStepChecker(parts: LocalParts): Checker {
   }
 
   return {
+    checkJobChange({ before, after }) {
+      for (const { kind, name } of listForgotten({ before, after })) {
+        const label = `${kind} "${name}" of job ${before.id}:${before.incarnation}`;
+        const keepsKey = findRecord(before, 'step', name)?.failure !== undefined;
+        forgotten.push({ label, generation: before.generation, keepsKey });
+        resultsByCall.delete(label);
+      }
+      return undefined;
+    },
     checkEffect(effect) {
       if (effect.kind !== 'step-started' && effect.kind !== 'call-returned') return undefined;
       const { id, idempotencyKey } = effect.attempt;

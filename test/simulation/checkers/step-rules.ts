@@ -21,8 +21,19 @@ export const stepRules: RowRules = {
     after.erasedAt !== undefined ||
     listRecords(before, 'wait').every(([name, wait]) => {
       const next = findRecord(after, 'wait', name);
+      if (next === undefined) return runsAgain({ before, after });
       return isOpen(wait) ? next?.until === wait.until : isDeepStrictEqual(next, wait);
     }),
+
+  'a retry that forgets a step or wait forgets all later ones, and the open waits': (
+    transition,
+  ) => {
+    const first = Math.min(...listForgotten(transition).map(({ rank }) => rank));
+    return (
+      listForgotten(transition).length === 0 ||
+      listCalls(transition.after).every(({ rank }) => rank < first)
+    );
+  },
 
   'a wait takes only a notification of its name that no other wait took': (transition) =>
     listNewOutcomes(transition).every(
@@ -59,7 +70,10 @@ export const stepRules: RowRules = {
   'an ended job gets no step, wait or notification, and an erased job has none': ({
     before,
     after,
-  }) => !hasEnded(before) || countRecords(after) === (keepsData(after) ? countRecords(before) : 0),
+  }) => {
+    const kept = countRecords(before) - listForgotten({ before, after }).length;
+    return !hasEnded(before) || countRecords(after) === (keepsData(after) ? kept : 0);
+  },
 
   'notifications stay within their limit': ({ after }) =>
     (after.receivedBytes ?? 0) <= sizeLimits.notifications,
@@ -71,9 +85,25 @@ export const stepRules: RowRules = {
 function keepsRecords({ before, after }: RowTransition, kind: 'step' | 'notification'): boolean {
   return (
     after.erasedAt !== undefined ||
-    listRecords(before, kind).every(([name, record]) =>
-      isDeepStrictEqual(findRecord(after, kind, name), record),
-    )
+    listRecords(before, kind).every(([name, record]) => {
+      const next = findRecord(after, kind, name);
+      if (kind === 'step' && next === undefined) return runsAgain({ before, after });
+      return isDeepStrictEqual(next, record);
+    })
+  );
+}
+
+const runsAgain = ({ before, after }: RowTransition) => hasEnded(before) && !hasEnded(after);
+
+/** Returns the steps and waits that a retry with `from` has removed. */
+export function listForgotten(transition: RowTransition) {
+  const calls = runsAgain(transition) ? listCalls(transition.before) : [];
+  return calls.filter(({ kind, name }) => findRecord(transition.after, kind, name) === undefined);
+}
+
+function listCalls(job: JobRow) {
+  return (['step', 'wait'] as const).flatMap((kind) =>
+    listRecords(job, kind).map(([name, { rank = Infinity }]) => ({ kind, name, rank })),
   );
 }
 

@@ -60,6 +60,7 @@ export type JobAction = JobReference &
   (
     | { readonly kind: 'notify'; readonly name: 'approval' | 'comment'; readonly id: string }
     | { readonly kind: 'cancel'; readonly force: boolean }
+    | { readonly kind: 'retry-from'; readonly from: string }
     | { readonly kind: 'retry' | 'force-retry' | 'claim' | 'read' | 'erase' | 'expire' }
   );
 

@@ -30,6 +30,8 @@ export async function performJobAction(
       return local.jobs.cancel(job, key, { force: action.force });
     case 'retry':
       return local.jobs.retry(job, key);
+    case 'retry-from':
+      return local.jobs.retry(job, key, { from: action.from });
     case 'force-retry':
       return local.jobs.retry(job, key, { force: true });
     case 'erase':

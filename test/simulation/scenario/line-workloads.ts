@@ -61,18 +61,19 @@ function submitList(key: string, wait: Action['wait']): Action {
   return { kind: 'submit-many', job: 'ordered', key, group: 'A', count: 4, wait };
 }
 
-/** A job fails and blocks its group, until an operator retries, cancels or erases it. */
+/** A job fails and blocks its group, until an operator retries or cancels it. */
 export function generateBlockedGroup(pick: Picker): Workload {
   const submit = (key: string, wait = seconds(1)) =>
     ({ ...pick.submitAction(key, wait), job: 'held', group: 'A' }) as const;
   const failed = { job: 'held', key: 'a', wait: minutes(pick.oneOf([1, 70])) } as const;
+  const retry = { ...failed, kind: 'retry' } as const;
   return {
     actions: [
       { ...submit('a'), behaviour: pick.oneOf(['fail', 'with-writes']) },
       submit('b'),
       submit('c', failed.wait),
       ...(pick.boolean(0.5) ? [{ kind: 'fix-bug', wait: zero } as const] : []),
-      { ...failed, kind: pick.oneOf(['retry', 'retry', 'erase']) },
+      pick.oneOf<Action>([retry, retry, { ...failed, kind: 'cancel', force: false }]),
       pick.jobAction(failed),
     ],
     faults: pickFaults(pick, 'held'),
@@ -166,7 +167,7 @@ export function generateFamily(pick: Picker): Workload {
     actions: [
       parent,
       pick.oneOf<Action>([cancel, pick.jobAction(parent), { ...cancel, ...child }]),
-      { kind: 'retry', ...child, wait: minutes(1) },
+      { kind: 'force-retry', ...child, wait: minutes(1) },
       pick.jobAction(parent),
     ],
     faults: pickFaults(pick, parent.job),

@@ -1,7 +1,7 @@
 import { add, type Duration, hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
 import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
 import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
-import type { Action, JobReference, Picker } from './actions.ts';
+import { type Action, type JobReference, type Picker, repeatCommits } from './actions.ts';
 import { approvalTimeout } from './step-jobs.ts';
 import type { Workload } from './workloads.ts';
 
@@ -136,6 +136,31 @@ export function generateLateSave(pick: Picker): Workload {
   return {
     actions: [submit, ...interventions],
     faults: [{ kind: 'freeze', target, thawAt: seconds(pick.oneOf([55, 363, 480, 1_200])) }],
+  };
+}
+
+/** A job has refunded and failed. Operators retry it from a step and cancel it, while their writes are lost or repeated. */
+export function generateRetryFromStep(pick: Picker): Workload {
+  const wait = add(approvalTimeout, minutes(5));
+  const submit = { ...pick.submitAction('a', wait), behaviour: 'approval' } as const;
+  const common = { job: submit.job, key: 'a' };
+  const retry = (from: string): Action => ({ kind: 'retry-from', ...common, from, wait });
+  const lostResponse = { kind: 'loseResponse', point: 'commit', start: wait } as const;
+  return {
+    actions: [
+      submit,
+      retry(pick.oneOf(['charge', 'charge', 'approval'])),
+      pick.oneOf<Action>([
+        retry('charge'),
+        retry('refund'),
+        { kind: 'cancel', force: false, ...common, wait: zero },
+      ]),
+      { kind: 'force-retry', ...common, wait: zero },
+      pick.jobAction(submit),
+    ],
+    faults: pick.boolean(0.5)
+      ? repeatCommits(wait, seconds(pick.oneOf([1, 1_000])))
+      : [lostResponse],
   };
 }
 

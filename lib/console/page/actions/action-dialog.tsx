@@ -22,10 +22,11 @@ export function ActionDialog({ action }: { action: Action }) {
   );
   const [reason, setReason] = useState('');
   const [typed, setTyped] = useState('');
-  const { preview, error } = usePreview(action, values);
+  const { preview, error, previewed } = usePreview(action, values);
   const applying = useApply(() => action.apply(values, reason.trim() || undefined));
   const isOffered = canWrite && preview?.isPossible !== false;
-  const isReady = canWrite && isConfirmed(preview, typed);
+  // What runs again depends on the step, so the user must have seen the preview for this one.
+  const isReady = canWrite && isConfirmed(preview, typed) && previewed?.['from'] === values['from'];
 
   return (
     <Dialog title={preview?.title ?? action.label} onSubmit={() => isReady && applying.start()}>
@@ -59,16 +60,20 @@ export function ActionDialog({ action }: { action: Action }) {
 
 /** Asks again after the user has stopped typing. The last good preview stays while the values are wrong. */
 function usePreview(action: Action, values: Values) {
-  const [state, setState] = useState<{ preview?: Preview | undefined; error?: Error }>({});
+  const [state, setState] = useState<{
+    preview?: Preview | undefined;
+    previewed?: Values;
+    error?: Error;
+  }>({});
   const [initialValues] = useState(values);
   useEffect(() => {
     let isCurrent = true;
     async function ask() {
       try {
         const preview = await action.preview(values);
-        if (isCurrent) setState({ preview });
+        if (isCurrent) setState({ preview, previewed: values });
       } catch (error) {
-        if (isCurrent) setState(({ preview }) => ({ preview, error: error as Error }));
+        if (isCurrent) setState((last) => ({ ...last, error: error as Error }));
       }
     }
     const timer = setTimeout(() => void ask(), values === initialValues ? 0 : 300);

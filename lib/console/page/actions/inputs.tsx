@@ -13,7 +13,9 @@ export function FieldInput({ field, value, onInput }: InputProps & { field: Fiel
         {field.label}
         <select value={value} onChange={(event) => onInput(event.currentTarget.value)}>
           {field.choices.map((choice) => (
-            <option key={choice}>{choice}</option>
+            <option key={choice} value={choice}>
+              {choice}
+            </option>
           ))}
         </select>
       </label>

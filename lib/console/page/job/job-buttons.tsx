@@ -44,10 +44,11 @@ export function OfferButtons({ offers, hasPrimary }: OfferButtonsProps) {
         <ActionButton
           key={`${offer.job.id} ${offer.label}`}
           label={offer.label}
-          Icon={offer.kind === 'retry' ? RotateCw : undefined}
+          Icon={['retry', 'retry-from'].includes(offer.kind) ? RotateCw : undefined}
           isPrimary={hasPrimary && index === 0 && !['cancel', 'copy'].includes(offer.kind)}
           alwaysOpensDialog={
-            ['notify', 'correct', 'copy'].includes(offer.kind) || ('force' in offer && offer.force)
+            ['notify', 'retry-from', 'correct', 'copy'].includes(offer.kind) ||
+            ('force' in offer && offer.force)
           }
           createAction={() => acceptOffer(offer)}
         />
@@ -64,17 +65,20 @@ async function acceptOffer(offer: Offer): Promise<Action> {
       const { kind, force } = offer;
       return { label, takesReason: true, ...send((_, reason) => ({ kind, job, force, reason })) };
     }
+    case 'retry-from':
+      return createRetryFromStep(offer);
     case 'skip':
       return { label, ...send(() => ({ kind: 'skip', job })) };
     case 'correct':
       return {
         label,
         takesReason: true,
-        fields: [createInputField(await readInput(job.id))],
-        ...send(({ input }, reason) => ({
+        fields: [createInputField(await readInput(job.id)), ...listStepFields(offer.steps)],
+        ...send(({ input, from }, reason) => ({
           kind: 'correct',
           job,
           input: parseJsonField(input),
+          from: from || undefined,
           reason,
         })),
       };
@@ -85,6 +89,32 @@ async function acceptOffer(offer: Offer): Promise<Action> {
     default:
       return assertNever(offer);
   }
+}
+
+function createRetryFromStep({ label, job, steps, force }: Offer & { kind: 'retry-from' }): Action {
+  const { preview, apply } = send(({ from }, reason) => ({
+    kind: 'retry',
+    job,
+    force,
+    from,
+    reason,
+  }));
+  const advice = 'Choose the first step that must run again. Include any whose work was undone.';
+  const unchosen = { title: label, button: 'Retry', effects: [[advice]], isPossible: false };
+  return {
+    label,
+    takesReason: true,
+    fields: listStepFields(steps),
+    preview: async (values) => (values['from'] ? preview(values) : unchosen),
+    apply,
+  };
+}
+
+/** No step is chosen at first. One too early would charge twice, and one too late would ship an order that was refunded. */
+function listStepFields(steps: readonly string[]): readonly Field[] {
+  const choices = ['', ...steps];
+  if (steps.length === 0) return [];
+  return [{ kind: 'choice', name: 'from', label: 'Run again from', choices, initial: '' }];
 }
 
 function createNotification({ label, job, names }: Offer & { kind: 'notify' }): Action {

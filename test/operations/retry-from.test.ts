@@ -1,0 +1,107 @@
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { defineJob, permanent } from '../../lib/index.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
+import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
+import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
+import { payout, startProject, toWords } from './project.ts';
+
+const order = defineJob({
+  name: 'order',
+  input: v.boolean(),
+  async run(job) {
+    for (const name of ['check', 'charge', 'pack', 'label']) await job.step(name, () => {});
+    try {
+      await job.step('ship', () => Promise.reject(permanent('bug', 'there is a bug')));
+    } catch (error) {
+      if (job.input) await job.step('refund', () => {});
+      throw error;
+    }
+  },
+});
+
+async function failOrders() {
+  const project = startProject({ jobs: [order] });
+  await project.local.jobs.submit(order, { key: 'refunded', input: true });
+  await project.local.jobs.submit(order, { key: 'plain', input: false });
+  await project.settle();
+  return { ...project, job: { id: createJobId('order', 'refunded') } };
+}
+
+describe('a job that would only replay its error', () => {
+  it('says so, and offers a retry from a step first', async () => {
+    const { read } = await failOrders();
+
+    const { sentence, offers } = await read('refunded', order);
+
+    expect(toWords(sentence)).toContain('retry it from a step');
+    expect(offers.slice(0, 2)).toMatchObject([
+      { label: 'Retry from a step', steps: ['check', 'charge', 'pack', 'label', 'ship', 'refund'] },
+      { label: 'Force a retry', force: true },
+    ]);
+  });
+
+  it('lists every step that runs again', async () => {
+    const { source, job } = await failOrders();
+
+    const preview = await previewJobAction(source, { kind: 'retry', job, from: 'charge' });
+
+    expect(preview.effects.slice(1).map(toWords)).toEqual([
+      'It forgets "charge", "pack", "label", "ship", "refund", and runs each again if its code gets there.',
+      'The work of "charge", "pack", "label", "refund" was done before. It gets a new idempotency key, so a partner does it a second time.',
+      'Its step "check" is saved, and won\'t run again.',
+    ]);
+    expect(preview.command).toBe(`lanekeeper jobs retry ${job.id} --from charge --stack shop`);
+  });
+
+  it.each([{ from: 'refund' }, { force: true }])(
+    'warns that %j keeps the error',
+    async (options) => {
+      const { source, job } = await failOrders();
+
+      const { effects } = await previewJobAction(source, { kind: 'retry', job, ...options });
+
+      expect(effects.map(toWords)).toContain(
+        'Its code gets the saved error or timeout of "ship" again.',
+      );
+    },
+  );
+
+  it('is left out of a retry of all failed jobs, which counts it', async () => {
+    const { source } = await failOrders();
+
+    const of = { kind: 'tab', tab: 'failed' } as const;
+    const { examples, effects } = await previewBulkAction(source, { kind: 'retry', of });
+
+    expect(examples.map(({ key }) => key)).toEqual(['plain']);
+    expect(toWords(effects.at(-1))).toBe(
+      'This leaves out 1 job that would only replay a saved error or timeout. Retry it from a step.',
+    );
+  });
+
+  it('can be neither retried nor cancelled once it is erased', async () => {
+    const { local, job } = await failOrders();
+    await eraseJob(local.backend, job.id, { reason: 'asked' });
+
+    const retrying = local.jobs.retry(order, 'refunded', { from: 'charge', force: true });
+
+    await expect(retrying).rejects.toMatchObject({ code: 'job-ended' });
+    await expect(local.jobs.cancel(order, 'refunded')).rejects.toMatchObject({ code: 'job-ended' });
+  });
+});
+
+it('erases a failed job that blocks its group only after its cancel', async () => {
+  const { local, submit, settle } = startProject();
+  const id = await submit('a', 'fail');
+  const erase = () => eraseJob(local.backend, id, { reason: 'asked' });
+
+  await expect(erase()).rejects.toMatchObject({
+    code: 'job-unfinished',
+    message: expect.stringMatching(/blocks its group.*cancel it first/),
+  });
+  await local.jobs.cancel(payout, 'a');
+  await settle();
+
+  expect(await erase()).toMatchObject({ kind: 'changed' });
+});
