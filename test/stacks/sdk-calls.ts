@@ -1,5 +1,6 @@
 import { arn } from '../infra/company-stacks.ts';
 import type { AccessRequest } from '../judges/iam.ts';
+import { addJointRequests } from '../judges/port-requests.ts';
 
 /** A line that record-calls.ts wrote. */
 export interface SdkCall {
@@ -44,13 +45,6 @@ function splitTransaction(input: object): readonly AccessRequest[] {
   return addJointRequests(
     items.flatMap(Object.entries).map(([kind, item]) => toTableRequest(`${kind}Item`, item)),
   );
-}
-
-/** AWS doesn't document whether an item of a transaction is checked with its own key or with all keys of its table, so both must pass. */
-export function addJointRequests(requests: readonly AccessRequest[]): readonly AccessRequest[] {
-  const listKeys = (table: string) =>
-    requests.flatMap(({ resource, keys = [] }) => (resource === table ? keys : []));
-  return requests.flatMap((request) => [request, { ...request, keys: listKeys(request.resource) }]);
 }
 
 function toTableRequest(operation: string, input: object): AccessRequest {

@@ -1,8 +1,10 @@
+import type { Config } from '../../config/config.ts';
 import { sha256 } from '../../core/ids.ts';
 import type { TelemetryEvent } from '../../core/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Random } from '../../ports/clock.ts';
 import type { LocalParts } from '../assemble.ts';
+import type { WrapBackend } from '../compute/sandbox.ts';
 import type { Faults } from '../faults/faults.ts';
 import { createLocalTopology } from '../local-topology.ts';
 import type { Effect } from '../recorder.ts';
@@ -36,6 +38,8 @@ export interface Scenario<Action> {
   start(local: SimulatedEnvironment): ScenarioInstance<Action>;
   /** lanekeeper's own tests check its invariants with this. `count` adds to the counts of the run. @default none */
   readonly inspect?: ((parts: LocalParts, count: (name: string) => void) => Inspector) | undefined;
+  /** Lets those tests see each call of a function, and `fail` the run if its role wouldn't allow it. @default none */
+  watchCalls?(config: Config, fail: (violation: string) => void): WrapBackend;
 }
 
 /** Watches the inside of one run. Each method describes a violation if it finds one, which fails the run. */

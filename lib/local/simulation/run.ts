@@ -77,10 +77,9 @@ export async function runPlanTwice<Action>(
 export async function runPlan<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
-  wrapBackend?: SimulationHooks['wrapBackend'],
 ): Promise<SimulationRun> {
   const trace = new Trace();
-  const { parts, inspector } = assembleCheckedParts(scenario, plan, trace, wrapBackend);
+  const { parts, inspector } = assembleCheckedParts(scenario, plan, trace);
   await using environment = startEnvironment<string>(parts);
   const { clock } = environment;
   const local: SimulatedEnvironment = {
@@ -109,7 +108,6 @@ function assembleCheckedParts<Action>(
   scenario: Scenario<Action>,
   plan: Plan<Action>,
   trace: Trace,
-  wrapBackend: SimulationHooks['wrapBackend'],
 ) {
   const { seed, workers, clockSkews, batchSize } = plan;
   function observe(event: TelemetryEvent): void {
@@ -117,6 +115,7 @@ function assembleCheckedParts<Action>(
     const violation = inspector?.checkTelemetry(event);
     if (violation !== undefined) trace.fail(event.at, violation);
   }
+  const config = scenario.getSettings(plan.actions);
   const hooks: SimulationHooks = {
     latency: createDelaySource(plan.latency, seed ^ 0x5eed),
     jobDelay: createDelaySource(plan.jobDelay, seed ^ 0xc0de),
@@ -124,7 +123,9 @@ function assembleCheckedParts<Action>(
     // Sweeping less often than usual keeps runs of several days cheap.
     sweepInterval: hours(1),
     hasClientFaults: scenario.hasClientFaults ?? false,
-    wrapBackend,
+    wrapBackend: scenario.watchCalls?.(config, (violation) =>
+      trace.fail(parts.clock.now(), violation),
+    ),
     onFault: (fault) => trace.addFault(fault),
     onEffect(effect) {
       trace.addEffect(effect);
@@ -132,14 +133,7 @@ function assembleCheckedParts<Action>(
       if (violation !== undefined) trace.fail(effect.time, violation);
     },
   };
-  const settings = {
-    ...scenario.getSettings(plan.actions),
-    seed,
-    workers,
-    clockSkews,
-    batchSize,
-    observe,
-  };
+  const settings = { ...config, seed, workers, clockSkews, batchSize, observe };
   const parts = assembleParts(settings, hooks);
   const inspector: Inspector | undefined = scenario.inspect?.(parts, (name) => trace.count(name));
   return { parts, inspector };

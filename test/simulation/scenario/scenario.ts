@@ -9,10 +9,11 @@ import type {
 import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { isContentionFailure } from '../../../lib/ports/store.ts';
 import { commitWithRetry } from '../../../lib/store/commit.ts';
+import { enforceRoles, planRoles } from '../../judges/planned-roles.ts';
 import { defineQueues } from '../../support/queues.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';
-import { type BugStatus, buildBugStatusWrite } from './app-table.ts';
+import { appTable, type BugStatus, buildBugStatusWrite } from './app-table.ts';
 import { checkConsumers, consumers } from './consumers.ts';
 import { performJobAction } from './job-actions.ts';
 import { checkJobs, expiringJobs, jobs, scheduledTask } from './jobs.ts';
@@ -37,6 +38,7 @@ export const scenario: Scenario<Action> = {
     consumers,
     ...defineQueues(
       createQueues(actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle'),
+      [appTable],
     ),
     ...findReceiveLimit(actions),
   }),
@@ -46,6 +48,7 @@ export const scenario: Scenario<Action> = {
   formatAction,
   start: (local) => new ScenarioRun(local),
   inspect: createRunChecker,
+  watchCalls: (config, fail) => enforceRoles(planRoles(config), fail),
 };
 
 function findReceiveLimit(actions: readonly Action[]) {
