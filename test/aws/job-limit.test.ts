@@ -29,23 +29,24 @@ it('passes a slot through a group with two keys on DynamoDB', async () => {
   expect(runs).toEqual(['a', 'b', 'c']);
 });
 
-it('gives the jobs of a rate evenly spaced start times on DynamoDB', async () => {
+it('starts one job of a rate on DynamoDB, and lets the next wait for its time', async () => {
   const report = defineJob({
     name: 'report',
     input: v.null(),
     limit: { rate: { count: 1, per: hours(1) } },
     run: async () => {},
   });
-  const { backend, runTimer } = await createJobStack([report]);
+  const { backend, runCommands, runTimer } = await createJobStack([report]);
   const jobs = createJobs(stopClock(backend));
   for (const key of 'abc') await jobs.submit(report, { key, input: null });
-
   await runTimer(minutes(3));
+  const before = backend.clock.now();
 
-  const views = await Promise.all([...'abc'].map((key) => jobs.get(report, key)));
-  const [second = 0, third = 0] = views
-    .flatMap((view) => (view?.status === 'waiting' ? (view.wakeAt ?? []) : []))
-    .toSorted((a, b) => a - b);
-  expect(views.map((view) => view?.status).toSorted()).toEqual(['queued', 'waiting', 'waiting']);
-  expect(third - second).toBe(hours(1));
+  await runCommands();
+
+  expect(await Promise.all([...'abc'].map((key) => jobs.get(report, key)))).toMatchObject([
+    { status: 'succeeded' },
+    { reason: 'rate', wakeAt: expect.toSatisfy((time) => time >= before + hours(1)) },
+    { reason: 'slot' },
+  ]);
 });

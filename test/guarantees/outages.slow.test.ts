@@ -125,16 +125,19 @@ describe('a target that is broken for 3 hours', () => {
     expect(new Set(local.events(plain).map(({ id }) => id)).size).toBe(300);
   });
 
-  it('holds up no group if it is the topic, and gets all events within 6 minutes afterwards', async () => {
-    await using local = await startLocal({ jobs: [grouped] });
+  it('stops each group after one job if it is the topic, and gets all events in order within 6 minutes afterwards', async () => {
+    await using local = await startLocal({ jobs: [plain, grouped] });
     local.faults.outage('events', hours(3));
     await submitEach(local, grouped, 'ada', range(100));
+    await submitEach(local, plain, 'bob', range(10));
 
-    await local.clock.advance(minutes(1));
-    expect(local.telemetry('job-succeeded')).toHaveLength(100);
-    await local.clock.advance(minutes(179 + 6));
+    await local.clock.advance(hours(3));
+    expect(local.telemetry('job-succeeded')).toHaveLength(1 + 10);
+    await local.clock.advance(minutes(6));
 
-    expect(new Set(local.events(grouped).map(({ id }) => id)).size).toBe(100);
+    const keys = new Set(local.events(grouped).map(({ job }) => job.key));
+    expect([...keys]).toEqual(range(100).map((n) => `ada-${n}`));
+    expect(new Set(local.events(plain).map(({ id }) => id)).size).toBe(10);
     expect(local.telemetry('event-late').length).toBeGreaterThan(0);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { replayEvents } from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, days, hours, minutes, permanent } from '../../lib/index.ts';
+import { createJobs, days, minutes, permanent } from '../../lib/index.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import { countJob, findCommand } from '../support/count-job.ts';
 import {
@@ -78,9 +78,9 @@ describe('an event that its target rejects', () => {
 });
 
 describe.each([
-  ['is down', outage, minutes(5)],
-  ['rejects it', refused, hours(1)],
-])('an event whose target %s', (_, result, longestPause) => {
+  ['is down', outage],
+  ['rejects it', refused],
+])('an event whose target %s', (_, result) => {
   it('is reported as late from 10 minutes on', async () => {
     const backend = await createEndedJobs('a');
     respondWith(backend, () => result);
@@ -93,14 +93,14 @@ describe.each([
     expect(listTelemetry(backend, 'event-late')).toMatchObject([{ age: minutes(18) }]);
   });
 
-  it(`is tried every ${longestPause / minutes(1)} minutes, however old it is`, async () => {
+  it('is tried every 5 minutes, however old it is', async () => {
     const backend = await createEndedJobs('a');
     respondWith(backend, () => result);
     advanceTime(backend, days(40));
     await runRelay(backend);
     respondWith(backend, () => sent);
 
-    advanceTime(backend, minutes(longestPause / minutes(1) - 1));
+    advanceTime(backend, minutes(4));
     await runTimer(backend);
     expect(backend.sent).toEqual([]);
 

@@ -28,18 +28,20 @@ export const advanceTime = (backend: TestBackend, duration: Duration): void => {
   backend.clock.step(addDuration(backend.clock.now(), duration));
 };
 
-/** Returns the envelopes that were sent, with their targets and deduplication ids. */
+/** Returns the events and commands that were sent, with their targets and deduplication ids. */
 export const sentEvents = (backend: TestBackend) =>
-  backend.sent.map(({ target, entry }) => ({
-    target,
-    dedupId: entry.id,
-    ...(JSON.parse(entry.body) as {
-      readonly id: string;
-      readonly key: string;
-      readonly sequence: number;
-      readonly replay?: boolean;
-    }),
-  }));
+  backend.sent
+    .filter(({ target }) => target !== 'wake-ups')
+    .map(({ target, entry }) => ({
+      target,
+      dedupId: entry.id,
+      ...(JSON.parse(entry.body) as {
+        readonly id: string;
+        readonly key: string;
+        readonly sequence: number;
+        readonly replay?: boolean;
+      }),
+    }));
 
 export const sentJobKeys = (backend: TestBackend): readonly string[] =>
   sentEvents(backend).map(({ key }) => key);

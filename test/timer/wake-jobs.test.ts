@@ -14,6 +14,7 @@ import {
 } from '../support/backend.ts';
 import { advanceUntilSettled, runRelay, runTimer } from '../support/count-job.ts';
 import { testTime } from '../support/job-rows.ts';
+import { sentEvents } from '../support/relay.ts';
 
 const remind = defineJob({
   name: 'remind',
@@ -95,7 +96,7 @@ describe('the timer', () => {
     await timerHandler(backend)({}, createContext(backend));
 
     expect(backend.job('remind', 'a')).toMatchObject({ status: 'waiting' });
-    expect(backend.sent).toEqual([]);
+    expect(sentEvents(backend)).toEqual([]);
     expect(backend.kinds()).toEqual(['timer-ran']);
   });
 
@@ -121,7 +122,7 @@ describe('the timer', () => {
 
     expect(local.telemetry('timer-failed').map(({ subject }) => subject)).toEqual([
       'index due, blocked',
-      'index due, check#0 and 31 more',
+      expect.stringMatching(/^index due, \S+ and 31 more$/),
     ]);
   });
 
@@ -134,7 +135,7 @@ describe('the timer', () => {
       status: 'queued',
       version: 2,
     });
-    expect(backend.sent).toMatchObject([{ target: 'commands-remind' }]);
+    expect(sentEvents(backend)).toMatchObject([{ target: 'commands-remind' }]);
     expect(backend.kinds()).toEqual(['timer-ran', 'timer-ran']);
   });
 
@@ -263,16 +264,21 @@ describe('a wake-up message', () => {
   });
 
   it.each([{ events: 'none' }, { schema: 99 }])(
-    'reports a row with %j, and leaves it alone',
+    'leaves a row with %j to the timer’s next run, which reports it',
     async (set) => {
       const { backend, body } = await createWakeUp();
+      backend.deployed['remind'] = {};
       const key = jobRowKey(createJobId('remind', 'a'));
       await backend.store.commit([{ kind: 'update', table: 'jobs', key, when: [], set }]);
 
       await deliver(backend, 21_000, body);
+      await runTimer(backend);
 
       expect(backend.storedJob('remind', 'a')).toMatchObject({ status: 'waiting' });
-      expect(backend.telemetry).toMatchObject([{ kind: 'row-malformed', key: key.pk }]);
+      expect(backend.telemetry).toMatchObject([
+        { kind: 'row-malformed', key: key.pk },
+        { kind: 'timer-ran' },
+      ]);
     },
   );
 });

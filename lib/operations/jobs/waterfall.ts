@@ -191,8 +191,7 @@ function listLineWaits(job: JobRow): readonly Span[] {
   const waits = [
     ['turn', job.waitedForTurn],
     ['slot', job.waitedForSlot],
-    // The start time is booked in advance, so this wait is noted before it is over.
-    ['rate', job.reason === 'rate' ? undefined : job.waitedForRate],
+    ['rate', job.waitedForRate],
   ] as const;
   return waits.flatMap(([kind, times]) => {
     if (times === undefined || times[1] <= times[0]) return [];
