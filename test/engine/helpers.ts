@@ -1,7 +1,5 @@
 import { countRowBytes } from '../../lib/core/dynamodb-json.ts';
 import { jobIndexes, tables } from '../../lib/core/resources.ts';
-import type { Job } from '../../lib/index.ts';
-import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
 import { assembleParts, type SimulationHooks } from '../../lib/local/assemble.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
 import type { Row, Write } from '../../lib/ports/store.ts';
@@ -54,16 +52,6 @@ function countWriteUnits(before: Row = {}, after: Row = {}, isTransaction: boole
     return select(before, projects) === select(after, projects) ? 0 : 1;
   });
   return indexUnits.reduce((a, b) => a + b, Math.ceil(bytes / 1_024) * (isTransaction ? 2 : 1));
-}
-
-/** Changes the numbers of a limit in the job's worker, the relay and the timer, as a deployment does. */
-export function deployLimit(
-  { parts }: ReturnType<typeof startMetered>,
-  job: Job,
-  numbers: { readonly interval?: number; readonly concurrency?: number },
-): void {
-  for (const known of [getDefinition(job), parts.deployed[job.name]])
-    Object.assign(Object(known?.limit), numbers);
 }
 
 /** Shows a figure in the output of a test. */

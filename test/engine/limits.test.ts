@@ -3,7 +3,6 @@ import {
   type Attempt,
   days,
   defineJob,
-  hours,
   httpFailure,
   type LimitSettings,
   minutes,
@@ -99,24 +98,6 @@ describe('a limit', () => {
     await local.clock.advance(days(1));
 
     expect(await describeJob(local, call, 'ada-1')).toBe('waiting for rate');
-  });
-
-  it('gives the start times of cancelled jobs to later ones, and each time to one job', async () => {
-    const call = defineLimited({ rate: { count: 1, per: hours(1) } });
-    await using local = await startLocal({ jobs: [call] });
-    const countSucceeded = async () =>
-      (await local.jobs.list(call, { status: 'succeeded' }).toArray()).length;
-    for (const n of range(10)) await local.jobs.submit(call, request('mistake', n));
-    await local.clock.advance(minutes(1));
-    for (const n of range(10)) await local.jobs.cancel(call, `mistake-${n}`).catch(() => {});
-    expect(await countSucceeded()).toBe(1);
-
-    await Promise.all(range(3).map((n) => local.jobs.submit(call, request('ada', n))));
-
-    for (const count of [2, 3, 4]) {
-      await local.clock.advance(hours(1));
-      expect(await countSucceeded()).toBe(count);
-    }
   });
 
   it('applies its deployed numbers to jobs that were submitted with others', async () => {

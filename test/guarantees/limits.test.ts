@@ -1,5 +1,5 @@
-import { hours, minutes, seconds } from 'lanekeeper';
-import { startLocal } from 'lanekeeper/local';
+import { type Attempt, hours, minutes, seconds } from 'lanekeeper';
+import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import { createWork, defineLimited } from '../support/limited-job.ts';
 import {
@@ -9,6 +9,8 @@ import {
   range,
   request,
   submitEach,
+  submitList,
+  type Task,
 } from '../support/tasks.ts';
 
 describe('a limit', () => {
@@ -43,6 +45,44 @@ describe('a limit', () => {
 });
 
 describe('a slot of a limit', () => {
+  /** It takes 3.3 minutes, so it needs four invocations. */
+  async function importFile(job: Attempt<Task>) {
+    for (const part of range(20))
+      await job.step(`part-${part}`, ({ signal }) => clock.sleep(seconds(10), signal));
+  }
+  let clock: LocalEnvironment['clock'];
+
+  it('stays with a job that only runs out of time, so the first of 40 imports ends after 3.4 minutes', async () => {
+    const call = defineLimited({ concurrency: 2 }, { run: importFile });
+    await using local = await startLocal({ jobs: [call] });
+    clock = local.clock;
+    await submitList(local, call, 40);
+
+    await local.clock.advance(minutes(3.4 * 1.25));
+
+    expect(local.telemetry('job-succeeded')).toHaveLength(2);
+    expect(new Set(local.telemetry('job-claimed').map(({ job }) => job)).size).toBe(4);
+  });
+
+  it.each(['cancel', 'retry'] as const)(
+    'is not lost in a %s of a job between two of its invocations',
+    async (action) => {
+      const limit = { concurrency: 1, rate: { count: 1, per: seconds(10) } };
+      const call = defineLimited(limit, { run: importFile });
+      await using local = await startLocal({ jobs: [call] });
+      clock = local.clock;
+      await submitList(local, call, 2);
+      while ((await describeJob(local, call, 'ada-0')) !== 'waiting for retry')
+        await local.clock.advance(seconds(1));
+
+      await local.jobs[action](call, 'ada-0');
+      await local.runUntilIdle();
+
+      expect(await describeJob(local, call, 'ada-1')).toBe('succeeded');
+      expect(await findLineRows(local)).toEqual([]);
+    },
+  );
+
   it('is free while its job sleeps', async () => {
     const call = defineLimited(
       { concurrency: 1 },

@@ -1,4 +1,5 @@
 import { type Attempt, defineJob, type JobSettings, type LimitSettings, seconds } from 'lanekeeper';
+import type { LocalEnvironment } from 'lanekeeper/local';
 import { type Task, task } from './tasks.ts';
 
 type Settings = Partial<JobSettings<string, Task, Task, void>>;
@@ -17,4 +18,15 @@ export function createWork() {
     seen.ended += 1;
   }
   return { seen, run };
+}
+
+/** Returns the times at which attempts began, oldest first. */
+export const listStarts = (local: LocalEnvironment): number[] =>
+  local.telemetry('job-claimed').map(({ at }) => at);
+
+/** Counts the attempts that began in the busiest period of this length. */
+export function countMostStarts(local: LocalEnvironment, period: number): number {
+  const starts = listStarts(local);
+  const countFrom = (from: number) => starts.filter((at) => at >= from && at < from + period).length;
+  return Math.max(...starts.map(countFrom));
 }

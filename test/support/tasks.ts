@@ -27,6 +27,16 @@ export async function submitEach(
   for (const n of numbers) await jobs.submit(job, request(customer, n));
 }
 
+/** Submits the jobs from `ada-0` on in one list. */
+export async function submitList(
+  { jobs }: LocalEnvironment,
+  job: Job<string, Task>,
+  count: number,
+): Promise<void> {
+  const requests = range(count).map((n) => request('ada', n));
+  await jobs.submitMany(job, requests);
+}
+
 /** Describes a job as `succeeded`, or as `waiting for turn`. */
 export async function describeJob({ jobs }: LocalEnvironment, job: Job, key: string) {
   const view: JobView<unknown> | undefined = await jobs.get(job, key);
