@@ -74,7 +74,7 @@ async function readJobParts(
     now,
   );
   return {
-    findings: [checkGroups(fronts, blocked, await areEventsLate, now), failed, overdue],
+    findings: [checkGroups(source, fronts, blocked, await areEventsLate), failed, overdue],
     groups: mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now))),
     jobs: names.map(countTotals),
     limits,

@@ -1,5 +1,7 @@
+import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import type { JobId } from '../../lib/core/ids.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
 import { deploymentEnv, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
 import {
   createCliDeployment,
@@ -101,6 +103,24 @@ describe('lanekeeper outbox drop', () => {
     expect(parseJsonLines(second.stdout)).toMatchObject([{ kind: 'already', event: olderEvent }]);
     expect(parseJsonLines(await list('--json'))).toMatchObject([{ event: newerEvent }]);
     expect(await readJobRow(backend, older)).toMatchObject({ status: 'failed', published: 1 });
+  });
+
+  it('lets a group go on, with the command that "jobs show" gives for the job behind the event', async () => {
+    const { backend, lanekeeper } = await createCliDeployment();
+    const job = defineJob({ name: 'count', input: v.null(), group: () => 'G', async run() {} });
+    const jobs = createJobs(backend);
+    const first = await jobs.submit(job, { key: 'first', input: null });
+    const second = await jobs.submit(job, { key: 'second', input: null });
+    await jobs.cancel(job, 'first');
+    await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
+
+    const { stdout } = await lanekeeper('jobs', 'show', second.id);
+    const [, command = ''] = /"lanekeeper (outbox drop [^" ]+)/.exec(stdout) ?? [];
+    expect(await lanekeeper(...command.split(' '))).toMatchObject({ code: 0 });
+    await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
+
+    expect(stdout).toMatch(/^It waits for its turn .* behind count first.* "too large"/);
+    expect(await jobs.get(job, 'second')).toMatchObject({ status: 'queued' });
   });
 
   it('refuses an unknown event, and one that waits behind another', async () => {

@@ -1,9 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, seconds } from '../../lib/index.ts';
+import { defineJob, hours, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import { applyResend, readBacklog } from '../../lib/operations/events.ts';
 import type { GroupView } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
+import { readOverview } from '../../lib/operations/overview.ts';
 import { denyReads, requireValue, startProject, toWords, transfer } from './project.ts';
 
 const listTitles = ({ causes }: GroupView) => causes.map(({ title }) => toWords(title));
@@ -145,5 +147,53 @@ describe('the page of a group', () => {
       'access denied',
     );
     expect(await readGroups(denied)).toEqual({ kind: 'failed', reason: 'access denied' });
+  });
+});
+
+describe('a group that waits for an event', () => {
+  async function start() {
+    const project = startProject();
+    project.local.faults.outage('events', minutes(7));
+    for (const key of ['first', 'second']) await project.submit(key);
+    const [{ event = '' } = {}] = (await readBacklog(project.source, 1)).value;
+    const explanation = `The group waits until the event "payout.succeeded" is published, whose last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop ${event} --stack shop".`;
+    return { ...project, explanation };
+  }
+
+  it('names the event and the ways out on its page, and on those of both jobs', async () => {
+    const { readSeller, read, explanation } = await start();
+
+    const group = await readSeller();
+
+    expect(group.line).toMatchObject({ cause: 'Event not published', isBlocked: false });
+    expect(listTitles(group)).toEqual([
+      'payout first keeps the turn, because its event is not published',
+    ]);
+    expect(toWords(group.causes[0]?.detail)).toBe(explanation);
+    for (const key of ['first', 'second'])
+      expect(toWords((await read(key)).sentence)).toContain(explanation);
+  });
+
+  it('is blocked in the overview after 5 minutes', async () => {
+    const { local, source, explanation } = await start();
+    await local.clock.advance(minutes(5));
+
+    const alert = (await readOverview(source)).alerts.find(({ kind }) => kind === 'group');
+
+    expect(toWords(alert?.title)).toBe('ada is blocked, and has not moved for 5 min');
+    expect(toWords(alert?.detail)).toBe(
+      `1 job waits behind payout first, which succeeded 5 min ago. ${explanation}`,
+    );
+  });
+
+  it('goes on at once if the event is resent after the outage', async () => {
+    const { local, source, settle, getStatus } = await start();
+    await local.clock.advance(minutes(7));
+    expect(await getStatus('second')).toBe('waiting');
+
+    await applyResend(source);
+    await settle();
+
+    expect(await getStatus('second')).toBe('succeeded');
   });
 });

@@ -5,6 +5,7 @@ import { elapsed, type Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
 import { formatAge, formatCount, formatDistance } from '../format.ts';
+import { describeAwaitedEvent } from '../lines/awaited-event.ts';
 import { describeGroupLine, type GroupFront } from '../lines/group-lines.ts';
 import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
@@ -31,12 +32,13 @@ const sampleSize = 10;
 
 /** @param areEventsLate - a failed job joins the partition `blocked` only once its event is published */
 export function checkGroups(
+  source: JobSource,
   fronts: Section<readonly GroupFront[]>,
   blocked: Section<readonly DueEntry[]>,
   areEventsLate: boolean,
-  now: Instant,
 ): Findings {
-  const alerts = listItems(fronts).flatMap((front) => reportBlocked(front, now) ?? []);
+  const now = source.backend.clock.now();
+  const alerts = listItems(fronts).flatMap((front) => reportBlocked(source, front, now) ?? []);
   if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
   if (blocked.kind === 'failed') return { alerts, checks: [] };
   const checks = [
@@ -65,7 +67,7 @@ export function checkGroups(
   return { alerts, checks };
 }
 
-function reportBlocked(front: GroupFront, now: Instant): Alert | undefined {
+function reportBlocked(source: JobSource, front: GroupFront, now: Instant): Alert | undefined {
   const { name, key, holders, waiting } = front;
   const { isBlocked, since = now } = describeGroupLine(front, now);
   if (!isBlocked) return undefined;
@@ -90,7 +92,10 @@ function reportBlocked(front: GroupFront, now: Instant): Alert | undefined {
   return {
     ...common,
     title: say`${key} is blocked, and has not moved for ${formatAge(elapsed(since, now))}`,
-    detail: say`${subject}, which ${describeState(holder, now).predicate}.`,
+    detail: joinSentences(
+      say`${subject}, which ${describeState(holder, now).predicate}.`,
+      describeAwaitedEvent(source, holder),
+    ),
   };
 }
 

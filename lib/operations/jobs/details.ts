@@ -4,6 +4,7 @@ import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
+import { describeAwaitedEvent } from '../lines/awaited-event.ts';
 import { blocksGroup } from '../lines/group-lines.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
@@ -54,6 +55,7 @@ export async function describeJob(
     sentence: joinSentences(
       say`It ${predicate}${clause}.`,
       describeRemoval(source, job) ??
+        describeAwaitedEvent(source, first) ??
         (first !== job && blocksGroup(first)
           ? say`If you do nothing, it waits for ever. Retry or cancel that job.`
           : outlook),

@@ -206,7 +206,7 @@ export interface GroupView {
 
 /** One reason why a group doesn't move. Each cause in a list explains the one before it. */
 export interface Cause {
-  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'unreadable' | WaitReason;
+  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'event' | 'unreadable' | WaitReason;
   readonly title: Text;
   /** Ends with what happens if you do nothing. */
   readonly detail: Text;

@@ -11,6 +11,7 @@ import { describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
+import { describeAwaitedEvent, findAwaitedEvent } from './awaited-event.ts';
 import { blocksGroup, findTurnStart } from './group-lines.ts';
 import { type LineFront, readHolders } from './line-front.ts';
 
@@ -35,6 +36,7 @@ export async function readCauses(
   const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
   const line = `${formatCount(waiting, 'job')} ${verb} turn`;
   if (unreadable !== undefined) return [describeUnreadable(unreadable)];
+  if (holder !== undefined && findAwaitedEvent(holder)) return [describeLateEvent(source, holder)];
   if (holder?.turn === undefined) {
     const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
     return hasLine ? [{ kind: 'line', title: say`${line}`, detail, offers: [] }] : [];
@@ -75,6 +77,8 @@ async function followWaits(
   };
   if (depth === maxDepth) return [cause];
   if (ahead?.unreadable) return [cause, describeUnreadable(ahead.unreadable)];
+  if (job.reason === 'turn' && ahead?.job && findAwaitedEvent(ahead.job))
+    return [cause, describeLateEvent(source, ahead.job)];
   // A job that has ended is about to free what it has, unless it blocks its group.
   if (!ahead?.job || (hasEnded(ahead.job) && !blocksGroup(ahead.job))) return [cause];
   return [cause, ...(await followWaits(source, ahead.job, depth + 1))];
@@ -125,6 +129,11 @@ async function findJobAhead(
       ? say`The slot is taken by ${nameJob(holder)}.`
       : say`${formatCount(ids.length, 'slot')} are taken, one of them by ${nameJob(holder)}.`;
   return { sentence, job: holder };
+}
+
+function describeLateEvent(source: JobSource, job: JobRow): Cause {
+  const title = say`${nameJob(job)} keeps the turn, because its event is not published`;
+  return { kind: 'event', title, detail: describeAwaitedEvent(source, job) ?? [], offers: [] };
 }
 
 function describeUnreadable({ id, reason }: UnreadableJob): Cause {

@@ -8,8 +8,9 @@ import type { Store } from '../../ports/store.ts';
 import type { DueEntry } from '../jobs/indexes.ts';
 import { findGroup, formatWakeUp, nameLineWaits } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
-import { describeState } from '../jobs/state.ts';
+import { describeState, overdueAfter } from '../jobs/state.ts';
 import type { GroupLine, LineName } from '../jobs/views.ts';
+import { findAwaitedEvent } from './awaited-event.ts';
 import { describeLineFront, type LineFront, readLineFront } from './line-front.ts';
 
 export interface GroupFront extends LineFront, LineName {}
@@ -55,7 +56,9 @@ export async function readGroupFronts(
 export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
-  const needsHelp = holder !== undefined && (blocksGroup(holder) || hasRetriedLong(holder, now));
+  const needsHelp =
+    holder !== undefined &&
+    (blocksGroup(holder) || hasRetriedLong(holder, now) || hasOverdueEvent(holder, now));
   return {
     name,
     key,
@@ -90,10 +93,15 @@ function hasRetriedLong(job: JobRow, now: Instant): boolean {
   return elapsed(since, now) >= hours(1);
 }
 
+function hasOverdueEvent(job: JobRow, now: Instant): boolean {
+  return elapsed(findAwaitedEvent(job)?.time ?? now, now) >= overdueAfter;
+}
+
 export const findTurnStart = ({ waitedForTurn, submittedAt }: JobRow): Instant =>
   waitedForTurn?.[1] ?? submittedAt;
 
 function nameCause(holder: JobRow, now: Instant): string {
+  if (findAwaitedEvent(holder)) return 'Event not published';
   const { reason } = holder;
   const when = formatWakeUp(holder, now);
   const causes = {

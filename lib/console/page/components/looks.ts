@@ -9,6 +9,7 @@ import {
   type LucideIcon,
   Play,
   RotateCw,
+  Send,
   Square,
   TriangleAlert,
   X,
@@ -38,6 +39,7 @@ export const looks = {
   turn: { Icon: ChartNoAxesGantt, tone: 'grey' },
   slot: { Icon: Columns3, tone: 'grey' },
   rate: { Icon: Gauge, tone: 'grey' },
+  event: { Icon: Send, tone: 'amber' },
   unreadable: { Icon: TriangleAlert, tone: 'grey' },
 } as const satisfies Record<string, Look>;
 
