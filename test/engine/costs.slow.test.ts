@@ -41,8 +41,8 @@ describe('a job', () => {
     ['under a busy limit of 20', 15, 25, { limit: { concurrency: 20 } }, 'backlog'],
     [
       'under a busy rate',
-      21,
-      32,
+      19,
+      27,
       { limit: { rate: { count: 50, per: seconds(1) }, concurrency: 20 } },
       'backlog',
     ],

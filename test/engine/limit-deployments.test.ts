@@ -75,7 +75,7 @@ describe('a deployment that changes a rate', () => {
     },
   );
 
-  it('lets the jobs that wait go on under the old rate if it removes the limit', async () => {
+  it('no longer holds back the jobs in the line if it removes the limit', async () => {
     const { job: call, deploy } = createDeployable(perHour(60));
     await using local = await startLocal({ jobs: [call] });
     await submitList(local, call, 5);
@@ -85,7 +85,7 @@ describe('a deployment that changes a rate', () => {
     await local.runUntilIdle();
 
     expect(local.telemetry('job-succeeded')).toHaveLength(5);
-    expect(countMostStarts(local, minutes(1))).toBe(1);
+    expect(countMostStarts(local, seconds(1))).toBe(4);
     expect(await findLineRows(local)).toEqual([]);
   });
 });

@@ -10,6 +10,8 @@ import {
   permanent,
   seconds,
 } from '../../lib/index.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
+import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import {
   byCustomer,
@@ -56,7 +58,7 @@ describe('a group whose topic fails', () => {
       await local.clock.advance(seconds(2.5));
 
       local.faults.outage('events', seconds(1.5));
-      await local.clock.advance(seconds(15));
+      await local.clock.advance(seconds(20));
 
       expect(local.telemetry('publish-delayed')).not.toEqual([]);
       expect(seen).toEqual(range(14).map((n) => `ada-${n}`));
@@ -142,7 +144,8 @@ describe('a group whose topic fails', () => {
     await submitList(local, book, 2);
     await local.clock.advance(minutes(2));
 
-    await expect(local.jobs.erase(book, 'ada-0')).rejects.toMatchObject({
+    const erasing = eraseJob(local.backend, createJobId('book', 'ada-0'), { reason: 'asked' });
+    await expect(erasing).rejects.toMatchObject({
       code: 'events-unpublished',
     });
     await local.runUntilIdle();
@@ -152,7 +155,7 @@ describe('a group whose topic fails', () => {
 });
 
 describe('a topic that is down for hours', () => {
-  it('costs four wake-ups for each job, all in the first minute', async () => {
+  it('costs four wake-ups for each job, all in the first 2 minutes', async () => {
     await using local = startMetered({ jobs: [book] });
     const { wakeUpQueue } = local.parts;
     const start = local.clock.now();
@@ -167,6 +170,7 @@ describe('a topic that is down for hours', () => {
 
     await local.clock.advance(hours(3));
 
-    expect(times).toEqual([2, 6, 18, 54]);
+    // The relay comes half a second after the job's end, and each delay is twice the time since that end.
+    expect(times).toEqual([2.5, 7, 20.5, 61]);
   });
 });

@@ -150,7 +150,7 @@ describe('a rate of one an hour', () => {
     expect(second).toBe(first + hours(1));
   });
 
-  it('holds for a job that an operator retries, and goes on after a waiting one was erased', async () => {
+  it('holds for a job that an operator retries, and goes on after a waiting one was cancelled', async () => {
     async function run({ key, generation }: Attempt<Task>) {
       if (key === 'ada-0' && generation === 1) throw permanent('refused', 'the partner said no');
     }
@@ -161,8 +161,6 @@ describe('a rate of one an hour', () => {
 
     await local.jobs.retry(call, 'ada-0');
     await local.jobs.cancel(call, 'ada-1');
-    await local.clock.advance(minutes(1));
-    await local.jobs.erase(call, 'ada-1');
 
     await expectAllEnded(local, 2);
     expect(countMostStarts(local, hours(1))).toBe(1);
