@@ -113,7 +113,7 @@ export interface TelemetryEvents {
   'events-published': { count: number; oldest: Duration };
   /** A target was unavailable. The timer sends the event again, and the later ones of its job after it. */
   'publish-delayed': UnpublishedEvent;
-  /** A target refused an event, for example as too large. The timer keeps trying, and other jobs are not affected. */
+  /** A target refused an event, for example as too large. The timer keeps trying, and the job's group waits. */
   'event-rejected': UnpublishedEvent;
   /** An event is still unpublished after 10 minutes. `age` is the time since its commit. */
   'event-late': { target: string; event: string; age: Duration };

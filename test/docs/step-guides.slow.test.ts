@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
 import { formatSchedules } from '../../lib/cli/schedules.ts';
 import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
@@ -325,19 +325,71 @@ describe('"Set a concurrency or rate limit"', () => {
   });
 });
 
-describe('"Let urgent jobs go first"', () => {
-  it('sends an urgent mail within a second, while the newsletters before it still wait', async () => {
-    const { bulkMail, urgentMail } = loadExample<{ bulkMail: Job; urgentMail: Job }>('urgent.ts');
-    const requests = fakePartner(...repeat(200, 41));
-    await using local = await startLocal({ jobs: [bulkMail, urgentMail] });
-    const mail = (key: string, template: string) => ({ key, input: { customerId: key, template } });
+describe('"Put the limited call into a job of its own"', () => {
+  async function startShop(requestCount: number) {
+    const shop = loadExample<{ callProvider: Job; order: Job }>('provider-jobs.ts');
+    const { bulkRefund } = loadExample<{ bulkRefund: Job }>('bulk-refund.ts');
+    fakePartner(...repeat(200, requestCount));
+    const local = await startLocal({ jobs: [...Object.values(shop), bulkRefund], workers: 10 });
+    const submit = (job: Job, count: number) =>
+      local.jobs.submitMany(
+        job,
+        Array.from({ length: count }, (_, n) => ({ key: `${n}`, input: { orderId: `${n}` } })),
+      );
+    const listCalls = () =>
+      local.telemetry('job-succeeded').filter(({ job }) => job.startsWith('call-provider'));
+    return Object.assign(local, shop, { bulkRefund, submit, listCalls });
+  }
 
-    for (let i = 0; i < 40; i += 1) await local.jobs.submit(bulkMail, mail(`${i}`, 'news'));
-    await local.jobs.submit(urgentMail, mail('ada', 'reset'));
-    await local.clock.advance(seconds(1));
+  it('makes 100 charges in 9.9 seconds', async () => {
+    await using local = await startShop(100);
 
-    expect(await local.jobs.get(urgentMail, 'ada')).toMatchObject({ status: 'succeeded' });
-    expect(requests.length).toBeLessThanOrEqual(10);
+    await local.submit(local.order, 100);
+    await local.runUntilIdle();
+
+    const times = local.listCalls().map(({ at }) => at);
+    expect([times.length, Number(times.at(-1)) - Number(times[0])]).toEqual([100, seconds(9.9)]);
+  });
+
+  it('charges a new buyer within a second, while most of 200 refunds still wait', async () => {
+    await using local = await startShop(201);
+    await local.submit(local.bulkRefund, 200);
+    await local.clock.advance(seconds(5));
+    const start = local.clock.now();
+
+    await local.submit(local.order, 1);
+    await local.clock.advance(seconds(2));
+
+    const refunds = Array.from({ length: 200 }, (_, n) =>
+      createJobId('call-provider', `refund-${n}`),
+    );
+    const charge = local.listCalls().find(({ job }) => !refunds.includes(job));
+    expect(Number(charge?.at) - start).toBeLessThanOrEqual(seconds(1));
+    expect(local.listCalls().length).toBeLessThan(100);
+  });
+});
+
+describe('"Pause all jobs after a 429"', () => {
+  it('meets one refusal with 40 jobs, although each would restart the partner’s minute', async () => {
+    const { syncContact } = loadExample<{ syncContact: Job }>('crm-pause.ts');
+    await using local = await startLocal({ jobs: [syncContact] });
+    const partner = { accepted: 0, refused: 0, pausedUntil: 0 };
+    vi.spyOn(Date, 'now').mockImplementation(() => local.clock.now());
+    vi.spyOn(globalThis, 'fetch').mockImplementation(async () => {
+      const isOverQuota = partner.accepted === 20 && partner.refused === 0;
+      if (!isOverQuota && Date.now() >= partner.pausedUntil)
+        return Response.json(++partner.accepted);
+      partner.refused += 1;
+      partner.pausedUntil = Date.now() + minutes(1);
+      return new Response(null, { status: 429, headers: { 'retry-after': '60' } });
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+
+    for (let n = 0; n < 40; n += 1)
+      await local.jobs.submit(syncContact, { key: `${n}`, input: { customerId: `${n}` } });
+    await local.runUntilIdle();
+
+    expect(partner).toMatchObject({ accepted: 40, refused: 1 });
   });
 });
 

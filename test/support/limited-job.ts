@@ -27,6 +27,7 @@ export const listStarts = (local: LocalEnvironment): number[] =>
 /** Counts the attempts that began in the busiest period of this length. */
 export function countMostStarts(local: LocalEnvironment, period: number): number {
   const starts = listStarts(local);
-  const countFrom = (from: number) => starts.filter((at) => at >= from && at < from + period).length;
+  const countFrom = (from: number) =>
+    starts.filter((at) => at >= from && at < from + period).length;
   return Math.max(...starts.map(countFrom));
 }
