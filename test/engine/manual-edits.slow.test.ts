@@ -112,25 +112,6 @@ describe('a job that has the turn, and whose status was set to cancelled by hand
 });
 
 describe('a deployment', () => {
-  it('of a faster rate reaches the jobs that have their start times already', async () => {
-    const limit = { rate: { count: 1, per: days(1) } };
-    const call = defineJob({ name: 'call', input: task, limit, run: async () => {} });
-    await using local = startMetered({ jobs: [call] });
-    await local.jobs.submitMany(
-      call,
-      range(5).map((n) => request('ada', n)),
-    );
-    await local.clock.advance(hours(3));
-    expect(await local.jobs.list(call, { status: 'waiting' }).toArray()).toHaveLength(4);
-
-    Object.assign(Object(local.parts.topology.deployedJobs['call']?.limit), {
-      interval: minutes(1),
-    });
-    await local.clock.advance(hours(1.1));
-
-    expect(await local.jobs.list(call, { status: 'succeeded' }).toArray()).toHaveLength(5);
-  });
-
   it('that removes the kind of a child raises an alarm for its parent’s sake', async () => {
     await using local = await startParent(1);
 

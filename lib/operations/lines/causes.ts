@@ -36,7 +36,8 @@ export async function readCauses(
   const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
   const line = `${formatCount(waiting, 'job')} ${verb} turn`;
   if (unreadable !== undefined) return [describeUnreadable(unreadable)];
-  if (holder !== undefined && findAwaitedEvent(holder)) return [describeLateEvent(source, holder)];
+  const keeper = holders.jobs.find(findAwaitedEvent);
+  if (keeper !== undefined) return [describeLateEvent(source, keeper)];
   if (holder?.turn === undefined) {
     const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
     return hasLine ? [{ kind: 'line', title: say`${line}`, detail, offers: [] }] : [];
