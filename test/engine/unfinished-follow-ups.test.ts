@@ -67,7 +67,7 @@ describe('a group whose topic fails', () => {
 
   it('keeps its order if the topic rejects its events for 3 hours', async () => {
     await using local = startMetered({ jobs: [book] });
-    const { topic } = local.parts;
+    const topic = local.parts.sqs.events;
     const reject = () => {
       throw permanent('too-large', 'the message is too large');
     };
