@@ -29,6 +29,11 @@ export const containerMutants: Mutants = {
     { file: lease, find: 'this.#worker.hiddenUntil()', replace: '0' },
   ],
 
+  // After an outage of DynamoDB, the timer takes the job of a healthy container for crashed.
+  'timer-ends-container-attempt': [
+    { file: 'lib/jobs/follow-up/follow-up.ts', find: ' && !job.renewsLease', replace: '' },
+  ],
+
   // Finished work is lost if DynamoDB is down at that moment.
   'ending-not-repeated': [
     { file: lease, find: 'this.#isHeld() && !signal.aborted', replace: 'false' },

@@ -168,12 +168,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'keeps the newer state, and reports duplicate and stale events separately',
   ],
 
-  // These guards repeat what a claim has just read from the row, so it takes a hand-made row to fail them.
+  // These guards repeat what the finder of a crash has just read from the row, so it takes a hand-made row to fail them.
   'guard lease': singleGuardTest,
   'guard crashes': singleGuardTest,
 
   // The simulated faults cause these too rarely, or never.
-  'guard time-spare': [edgeCaseFile, 'goes to one of two jobs that both find it'],
   'response visibility lost': [
     'test/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
@@ -189,10 +188,6 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'result jobs/maintenance/sweeper sweep-failed': [
     'test/jobs/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
-  ],
-  'result jobs/attempt/claim contended': [
-    'test/jobs/claim.test.ts',
-    'gives up after eight tries if the row changes before each of them',
   ],
   'result jobs/attempt/end-attempt unconfirmed': [
     'test/jobs/job-edge-cases.test.ts',

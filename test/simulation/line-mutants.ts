@@ -1,6 +1,7 @@
 import type { Mutants } from './mutants.ts';
 
 const line = 'lib/jobs/lines/line.ts';
+const followUp = 'lib/jobs/follow-up/follow-up.ts';
 const transitions = 'lib/jobs/transitions.ts';
 
 /** Deliberate bugs in groups, limits and children. */
@@ -33,6 +34,20 @@ export const lineMutants: Mutants = {
     { file: 'lib/jobs/attempt/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
   ],
 
+  // The relay and the timer pass the turn on although the topic has not accepted the job's event.
+  'turn-passed-after-failed-send': [
+    { file: followUp, find: 'failure !== undefined && turns.length > 0', replace: 'false' },
+  ],
+
+  // The turn is kept for an event that was not accepted, but the mark forgets to pass it on later.
+  'mark-forgets-turn': [
+    {
+      file: followUp,
+      find: 'const toRelease = findKeptTurn(job, publication);',
+      replace: 'const toRelease = undefined;',
+    },
+  ],
+
   // A group with `onFailure: 'block'` goes on after a failure.
   'failure-never-blocks': [
     { file: transitions, find: "job.onFailure === 'block'", replace: 'false' },
@@ -43,8 +58,37 @@ export const lineMutants: Mutants = {
     { file: line, find: 'limit?.concurrency ?? 1', replace: '(limit?.concurrency ?? 0) + 1' },
   ],
 
-  // A job starts as soon as it has booked its time.
-  'rate-ignores-booking': [{ file: transitions, find: 'startTime > now', replace: 'false' }],
+  // A worker claims a job under a rate at once.
+  'rate-takes-no-start-time': [
+    {
+      file: 'lib/jobs/attempt/job-handler.ts',
+      find: 'await awaitStartTime(engine, command, context)',
+      replace: "'claim'",
+    },
+  ],
+
+  // A worker takes a start time, but doesn't wait for it.
+  'start-time-not-awaited': [
+    {
+      file: 'lib/jobs/attempt/keep-rate.ts',
+      find: 'await clock.sleep(elapsed(clock.now(), start.time));',
+      replace: '',
+    },
+  ],
+
+  // Every worker gets the present as its start time.
+  'counter-ignores-interval': [
+    { file: 'lib/jobs/lines/counter.ts', find: 'when: isFreeBy(now),', replace: 'when: [],' },
+  ],
+
+  // The next job of a rate has to wait until this one has ended.
+  'start-never-noted': [
+    {
+      file: 'lib/jobs/attempt/job-handler.ts',
+      find: 'makeRoomUnderRate(engine, job, context),',
+      replace: '',
+    },
+  ],
 
   // A job keeps its slot during a retry delay.
   'retry-keeps-slot': [

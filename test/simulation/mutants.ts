@@ -61,8 +61,9 @@ export const mutants: Mutants = {
   'own-claim-not-recognized': [
     {
       file: 'lib/jobs/attempt/claim.ts',
-      find: "job.status === 'running' && isOwnWrite",
-      replace: "job.status === 'running' && isOwnWrite && response.kind === 'committed'",
+      find: 'return checkRow(commit.row) ?? decideClaim(request, commit);',
+      replace:
+        "return checkRow(commit.row) ?? decideClaim(commit.kind === 'committed' ? request : { ...request, attemptId: '' }, commit);",
     },
   ],
 
@@ -71,7 +72,30 @@ export const mutants: Mutants = {
     {
       file: 'lib/jobs/attempt/claim-request.ts',
       find: 'leaseUntil: addDuration(now, lease)',
-      replace: 'leaseUntil: addDuration(now, lease - duration)',
+      replace: 'leaseUntil: addDuration(now, lease - remaining)',
+    },
+  ],
+
+  // A frozen worker takes the write of its crash for its own ending.
+  'crash-keeps-attempt-id': [
+    { file: 'lib/jobs/attempt/crash.ts', find: 'attemptId: undefined,', replace: '' },
+  ],
+
+  // A job that has crashed keeps other jobs of its limit waiting.
+  'crash-keeps-slot': [
+    {
+      file: 'lib/jobs/attempt/crash.ts',
+      find: 'return retryLater(job,',
+      replace: 'return retryLater({ ...job, slot: undefined },',
+    },
+  ],
+
+  // A job that has crashed runs again, although an operator has cancelled it.
+  'crash-ignores-cancel': [
+    {
+      file: 'lib/jobs/attempt/crash.ts',
+      find: 'job.cancelRequestedAt !== undefined',
+      replace: 'false',
     },
   ],
 

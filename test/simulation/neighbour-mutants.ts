@@ -12,17 +12,8 @@ export const neighbourMutants: Mutants = {
     { file: 'lib/invocation/pace.ts', find: 'this.#longest <= remaining', replace: 'true' },
   ],
 
-  // Every crash counts against every job in the process, and all of them run together again.
-  'crash-counts-for-neighbours': [
-    {
-      file: 'lib/jobs/attempt/claim.ts',
-      find: 'job.isolatedGeneration === job.generation',
-      replace: 'true',
-    },
-    {
-      file: 'lib/jobs/attempt/claim.ts',
-      find: "job.status === 'running' && job.crashes > 0",
-      replace: 'false',
-    },
+  // The jobs of a crash run together again.
+  'crashed-job-not-isolated': [
+    { file: 'lib/jobs/follow-up/messages.ts', find: 'job.crashes > 0', replace: 'false' },
   ],
 };

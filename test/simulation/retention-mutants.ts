@@ -19,7 +19,9 @@ export const retentionMutants: Mutants = {
   ],
 
   // The row goes, and the result stays.
-  'deletion-leaves-result': [{ file: retention, find: 'yield* listNeededKeys(job);', replace: '' }],
+  'deletion-leaves-result': [
+    { file: retention, find: 'yield* listNeededKeys(job)', replace: 'yield* []' },
+  ],
 
   // A repeated request deletes the key's next job.
   'unfenced-deletion': [

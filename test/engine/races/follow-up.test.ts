@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { days } from '../../../lib/index.ts';
-import { grouped, plain, race } from './jobs.ts';
+import { grouped, groupedAndLimited, plain, race } from './jobs.ts';
 import { toRow } from './racing-store.ts';
 
 const jobRow = toRow(/^job#/);
@@ -38,11 +38,27 @@ describe('the events of a group', () => {
   );
 
   it(
-    'don’t hold up its jobs while their target is down',
+    'hold up its jobs until their target is back',
     race(grouped, async ({ stage, submit }) => {
       stage.isEventTargetDown = true;
       await submit('a');
       await submit('b');
+      await stage.settle();
+      expect(stage.started).toEqual(['a']);
+
+      stage.isEventTargetDown = false;
+      await stage.recover();
+
+      expect(stage.events).toEqual(['a succeeded', 'b succeeded']);
+    }),
+  );
+
+  it(
+    'don’t hold up its limit while their target is down',
+    race(groupedAndLimited, async ({ stage, submit }) => {
+      stage.isEventTargetDown = true;
+      await submit('a');
+      await submit('b', { group: 'another' });
 
       await stage.settle();
 

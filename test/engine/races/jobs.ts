@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { days, defineJob, hours, type Job, permanent } from '../../../lib/index.ts';
+import { type Duration, days, defineJob, hours, type Job, permanent } from '../../../lib/index.ts';
 import { Stage } from './stage.ts';
 
 const input = v.object({
@@ -10,9 +10,11 @@ const input = v.object({
 
 type Input = v.InferInput<typeof input>;
 
+type Limit = { concurrency: number; rate?: { count: number; per: Duration } };
+
 function defineKind(
   name: string,
-  lines: { group?: (input: { group: string }) => string; limit?: { concurrency: number } },
+  lines: { group?: (input: { group: string }) => string; limit?: Limit },
 ) {
   return defineJob({
     name,
@@ -35,6 +37,9 @@ export const plain = defineKind('plain', {});
 export const grouped = defineKind('grouped', { group });
 export const limited = defineKind('limited', { limit });
 export const groupedAndLimited = defineKind('both', { group, limit });
+export const rated = defineKind('rated', {
+  limit: { concurrency: 100, rate: { count: 1, per: hours(1) } },
+});
 
 /** Its children have the keys `c0`, `c1` and so on. */
 export const parent = defineJob({
@@ -53,7 +58,7 @@ export const parent = defineJob({
 /** Returns a test that gets a stage and shortcuts for one kind of job. It fails if a planned race doesn't happen. */
 export function race(kind: typeof plain, test: (tools: Tools) => Promise<void>) {
   return async () => {
-    const kinds: readonly Job[] = [plain, grouped, limited, groupedAndLimited, parent];
+    const kinds: readonly Job[] = [plain, grouped, limited, groupedAndLimited, rated, parent];
     const stage = new Stage(...kinds);
     await test(createTools(stage, kind));
     if (stage.store.hasUnusedPlan) throw new Error('the planned race did not happen');

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { tables } from '../../../lib/core/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
@@ -5,11 +6,14 @@ import { createEngine } from '../../../lib/jobs/client/early-send.ts';
 import { updateJob } from '../../../lib/jobs/follow-up/engine.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/job-row.ts';
 import { buildTransition } from '../../../lib/jobs/job-writes.ts';
-import { grouped, groupedAndLimited, limited, race } from './jobs.ts';
+import type { Write } from '../../../lib/ports/store.ts';
+import { grouped, groupedAndLimited, limited, race, rated } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 
 const slot = toRow(/ slot#/);
 const entry = toRow(/ waiting#/);
+const completion = (write: Write) =>
+  write.kind === 'update' && write.set?.['status'] === 'succeeded';
 
 describe('the order of a group', () => {
   it(
@@ -150,6 +154,23 @@ describe('a slot', () => {
   );
 
   it(
+    'does not go to a cancelled job whose entry somebody has put back',
+    race(grouped, async ({ stage, store, submit, cancel }) => {
+      await submit('holder');
+      await submit('a');
+      const { pk, sk, job } = stage.rows('group#').find((row) => 'job' in row) ?? {};
+      await cancel('a');
+      const key = { pk: String(pk), sk: String(sk) };
+      const fields = { job: { ...Object(job), version: stage.job('a')?.version } };
+      await store.commit([{ table: tables.jobs, key, when: [], kind: 'put', fields }]);
+
+      await stage.settle();
+
+      expect(stage.started).toEqual(['holder']);
+    }),
+  );
+
+  it(
     'stays with its new holder if the release of the old one arrives late',
     race(grouped, async ({ stage, store, submit, cancel }) => {
       await submit('holder');
@@ -208,6 +229,51 @@ describe('a slot', () => {
         expect([stage.status('a'), stage.status('b')]).toEqual(['waiting', 'succeeded']);
       }),
     );
+});
+
+describe('a slot under a slow rate', () => {
+  it(
+    'goes to one of two callers who both find the line idle',
+    race(rated, async ({ stage, store, submit }) => {
+      store.before(slot, () => submit('b'));
+
+      await submit('a');
+
+      expect([stage.job('a')?.reason, stage.status('b')]).toEqual(['slot', 'queued']);
+    }),
+  );
+
+  it(
+    'goes to the next job when the one before it starts',
+    race(rated, async ({ stage, store, submit }) => {
+      await submit('a');
+      await submit('b');
+      await stage.relay('b');
+      const statuses = [stage.status('b')];
+      store.before(completion, async () => {
+        await setImmediate();
+        statuses.push(stage.status('b'));
+      });
+
+      await stage.work('a');
+
+      expect(statuses).toEqual(['waiting', 'queued']);
+    }),
+  );
+
+  it(
+    'goes to the next job if the one before it is overdue',
+    race(rated, async ({ stage, submit }) => {
+      await submit('a');
+      await submit('b');
+      await stage.relay('b');
+      stage.loseMessages();
+
+      await stage.runTimer();
+
+      expect(stage.status('b')).toBe('queued');
+    }),
+  );
 });
 
 describe('a waiting job', () => {

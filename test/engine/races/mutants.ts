@@ -23,7 +23,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a ticket is above all earlier ones, whatever the caller’s clock says',
     test: 'holds if a caller’s clock is behind',
-    edits: [['jobs/lines/counter.ts', 'when: [isBehind]', 'when: []']],
+    edits: [['jobs/lines/counter.ts', 'when: [isAtMost(now - 1)]', 'when: []']],
   },
   {
     rule: 'a query ignores tickets above the counter that it has read',
@@ -82,6 +82,31 @@ export const mutants: readonly Mutant[] = [
         '[slotWrite, ...writes.map((write) => ({ ...write, when: [] })),',
       ],
     ],
+  },
+  {
+    rule: 'a grant requires that the job’s own row waits in the line',
+    test: 'does not go to a cancelled job whose entry somebody has put back',
+    edits: [[advanceLine, '[waitsIn(line)]', '[]']],
+  },
+  {
+    rule: 'under a rate, only the lowest free slots are offered',
+    test: 'goes to one of two callers who both find the line idle',
+    edits: [[line, '.slice(0, room);', '.filter(() => room > 0);']],
+  },
+  {
+    rule: 'under a rate, a slot says that it awaits its job’s start',
+    test: 'goes to the next job when the one before it starts',
+    edits: [[line, 'hasRate && ', 'false && ']],
+  },
+  {
+    rule: 'a start makes room for the next job of the rate',
+    test: 'goes to the next job when the one before it starts',
+    edits: [[advanceLine, "remove: ['awaitsStart']", 'set: { awaitsStart: true }']],
+  },
+  {
+    rule: 'the timer makes room behind an overdue job of a rate',
+    test: 'goes to the next job if the one before it is overdue',
+    edits: [[followUp, 'await noteStart(run, job)', '']],
   },
   {
     rule: 'a release requires that the slot still names its holder',
@@ -160,8 +185,18 @@ export const mutants: readonly Mutant[] = [
     edits: [['jobs/attempt/hand-over.ts', 'publication?.failure || ', '']],
   },
   {
-    rule: 'the relay passes the turn on although an event is not accepted',
-    test: 'don’t hold up its jobs while their target is down',
+    rule: 'the relay keeps the turn while an event is not accepted',
+    test: 'hold up its jobs until their target is back',
+    edits: [[followUp, '!kept?.includes(slot)', 'true']],
+  },
+  {
+    rule: 'the mark leaves a kept turn to be passed on later',
+    test: 'hold up its jobs until their target is back',
+    edits: [[followUp, 'const toRelease = findKeptTurn(job, publication);', 'let toRelease;']],
+  },
+  {
+    rule: 'the relay passes a limit’s slot on although an event is not accepted',
+    test: 'don’t hold up its limit while their target is down',
     edits: [
       [
         followUp,

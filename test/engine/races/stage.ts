@@ -130,9 +130,13 @@ export class Stage {
   }
 
   /** Runs the timer once it is sure to find what the relay has left. That is too early for a repair of a line. */
-  async recover(): Promise<void> {
+  async runTimer(): Promise<void> {
     this.advance(minutes(4));
     await timerHandler(this.backend())({}, createContext(this.#base));
+  }
+
+  async recover(): Promise<void> {
+    await this.runTimer();
     await this.settle();
   }
 

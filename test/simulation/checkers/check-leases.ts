@@ -31,8 +31,7 @@ export function createLeaseChecker(parts: LocalParts): Checker {
 
   return {
     checkJobChange(change) {
-      if (isCrash(change) && findContainerJob(parts, change.before))
-        crashed.add(toAttemptKey(change.before));
+      if (isCrashInContainer(parts, change)) crashed.add(toAttemptKey(change.before));
       return isClaim(change) ? recordClaim(change) : (checkRenewal(change) ?? checkTimeout(change));
     },
     checkEffect(effect) {
@@ -65,12 +64,17 @@ export function createOutageChecker(parts: LocalParts): Checker {
     },
     checkJobChange(change) {
       const { actor, before } = change;
-      if (!isCrash(change)) return undefined;
-      if (!findContainerJob(parts, before) || !started.has(before.attemptId)) return undefined;
+      if (!isCrashInContainer(parts, change) || !started.has(before.attemptId)) return undefined;
       if (hadExit || hadOtherCause() || hadFault(parts, 'shutdown')) return undefined;
       return `${actor} took job ${before.id} from a container that could have kept it`;
     },
   };
+}
+
+/** A scenario can also write a crash from outside, even while SQS hides the job's command. */
+function isCrashInContainer(parts: LocalParts, change: JobChange): boolean {
+  const { actor, before } = change;
+  return isCrash(change) && actor !== 'outside' && findContainerJob(parts, before) !== undefined;
 }
 
 function findContainerJob({ settings, topology }: LocalParts, { name }: JobRow) {

@@ -33,6 +33,8 @@ export function createRunChecker(parts: LocalParts, count: (name: string) => voi
     lines.createOrderChecker(parts),
     lines.createConcurrencyChecker(parts),
     lines.createRateChecker(parts),
+    lines.createStartTimeChecker(),
+    lines.createRoomChecker(parts),
     createChildrenChecker(),
     outbox.createPublicationChecker(),
     outbox.createGroupEventChecker(),

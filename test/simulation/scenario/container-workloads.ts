@@ -80,7 +80,7 @@ export function generateContestedLease(pick: Picker): Workload {
   };
 }
 
-/** A container freezes in a job with steps, and thaws around the end of its lease or after a takeover. */
+/** A container freezes in a job with steps, and thaws around the end of its lease or after its crash was written. */
 export function generateFrozenContainer(pick: Picker): Workload {
   const thawAt = seconds(pick.oneOf([175, 183, 200, 200, 300, 300]));
   const target = {

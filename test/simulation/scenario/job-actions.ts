@@ -3,6 +3,7 @@ import type { JobId } from '../../../lib/core/ids.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { hours, type Job, minutes } from '../../../lib/index.ts';
 import { claimJob } from '../../../lib/jobs/attempt/claim.ts';
+import { endCrashedAttempt } from '../../../lib/jobs/attempt/crash.ts';
 import { createEngine } from '../../../lib/jobs/client/early-send.ts';
 import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
 import { createJobId, hasEnded, type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
@@ -80,7 +81,7 @@ async function readResult(local: SimulatedEnvironment, job: Job, key: string): P
     throw new Error(`the result of ${job.name} ${key} has ${size} of ${view.file.size} bytes`);
 }
 
-/** Acts as a worker that tries to claim a job and then never runs it. */
+/** Acts as a worker that tries to claim a job and then never runs it. If it finds an expired lease, it writes the crash. */
 async function claimAndAbandon(local: SimulatedEnvironment, id: JobId): Promise<void> {
   const { backend, clock } = local;
   const job = readJobRow(local, id);
@@ -97,7 +98,8 @@ async function claimAndAbandon(local: SimulatedEnvironment, id: JobId): Promise<
     worker: undefined,
     codeVersion: 1,
   };
-  await claimJob(backend, request, { isOpen: () => true });
+  const claim = await claimJob(backend, request, { isOpen: () => true });
+  if (claim.kind === 'crashed') await endCrashedAttempt(createEngine(backend), claim.job);
 }
 
 /** Deletes a job that ended a day ago by hand, with its objects. Its key can then be used again. */

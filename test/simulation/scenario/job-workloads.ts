@@ -27,7 +27,7 @@ export function generateZombieWorker(pick: Picker): Workload {
   };
 }
 
-/** A completion arrives in the middle of the attempt that has taken its job over, 6 minutes after the first began. */
+/** A completion arrives in the middle of its job's next attempt, which began after the first had counted as crashed. */
 export function generateStaleCompletion(pick: Picker): Workload {
   return {
     actions: [
@@ -125,7 +125,7 @@ export function generateUnconfirmedClaim(pick: Picker): Workload {
   };
 }
 
-/** A second attempt freezes just before it completes. The sweeper runs in the meantime, but no worker takes over. */
+/** A second attempt freezes just before it completes. The sweeper runs in the meantime, but no other worker runs. */
 export function generateLateCompletion(pick: Picker): Workload {
   const job = pick.jobName();
   const target: FaultTarget = { functionName: `commands-${job}`, at: 'complete', when: 'before' };

@@ -28,8 +28,8 @@ export function generateLimitedJobs(pick: Picker): Workload {
   return { actions, faults: pickFaults(pick, 'limited') };
 }
 
-/** A job that waits for its start time is cancelled, and two new jobs get the slots and compete for that time. */
-export function generateCancelledBooking(pick: Picker): Workload {
+/** A job that waits for its start time is cancelled, and two new jobs get the slots and compete for the next one. */
+export function generateCancelUnderRate(pick: Picker): Workload {
   const job = 'limited';
   const submit = (key: string, wait: Duration) =>
     ({ ...pick.submitAction(key, wait), job, behaviour: 'no-result', group: key }) as const;

@@ -1,6 +1,7 @@
 // Workloads in which healthy work shares a process, a group or an invocation with other work, and must not pay for it.
 
 import { hours, zero } from '../../../lib/core/time.ts';
+import { createJobId } from '../../../lib/jobs/job-row.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
 import { type Action, delayFirstPoll, idle, type Picker } from './actions.ts';
 import { jobs } from './jobs.ts';
@@ -54,7 +55,9 @@ export function checkNeighbours(
   const hasCrashingJob = actions.some(
     (action) => action.kind === 'submit' && action.behaviour === 'crashes',
   );
-  return hasCrashingJob ? checkHealthyJobs(local) : [];
+  if (!hasCrashingJob) return [];
+  const isOnLambda = actions.every(({ kind }) => kind !== 'use-containers');
+  return [...checkHealthyJobs(local), ...(isOnLambda ? checkIsolation(local) : [])];
 }
 
 function checkHealthyJobs(local: SimulatedEnvironment): string[] {
@@ -62,6 +65,14 @@ function checkHealthyJobs(local: SimulatedEnvironment): string[] {
     .events(jobs.task)
     .filter(({ type, job }) => type === 'task.failed' && job.key !== 'a')
     .map(({ job }) => `job ${job.id} failed for the crashes of another job`);
+}
+
+/** After its first crash, the crashing job has each invocation to itself. */
+function checkIsolation(local: SimulatedEnvironment): string[] {
+  const ids = local.telemetry('job-crashed').map(({ job }) => job);
+  return ids
+    .filter((id, index) => id !== createJobId('task', 'a') && ids.indexOf(id) < index)
+    .map((id) => `job ${id} was in a second crash of another job`);
 }
 
 function checkHealthyMessages(local: SimulatedEnvironment): string[] {
