@@ -39,8 +39,8 @@ describe('the coverage check', () => {
 });
 
 describe('a mutant', () => {
-  it('is one of the 68 that docs/contributing/proofs.md mentions', () => {
-    expect(Object.keys(mutants)).toHaveLength(68);
+  it('is one of the 77 that docs/contributing/proofs.md mentions', () => {
+    expect(Object.keys(mutants)).toHaveLength(77);
   });
 
   it.each(Object.keys(mutants))('still applies to the code: %s', (name) => {

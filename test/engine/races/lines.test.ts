@@ -13,7 +13,7 @@ import { creating, toRow } from './racing-store.ts';
 const slot = toRow(/ slot#/);
 const entry = toRow(/ waiting#/);
 const completion = (write: Write) =>
-  write.kind === 'update' && write.set?.['status'] === 'succeeded';
+  write.kind === 'update' && Object(write.set).status === 'succeeded';
 
 describe('the order of a group', () => {
   it(
