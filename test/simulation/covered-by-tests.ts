@@ -52,6 +52,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
 
   // It has only one deployment.
   'guard code-version': rollbackTest,
+  'result jobs/attempt/run-job retry': [
+    'test/engine/limit-deployments.test.ts',
+    'runs 2 of 100 queued jobs at once in a %s, and counts no failure',
+  ],
   'result jobs/attempt/claim newer-code': rollbackTest,
   'result jobs/attempt/claim newer-schema': [
     'test/jobs/job-handler.test.ts',
@@ -168,11 +172,8 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'keeps the newer state, and reports duplicate and stale events separately',
   ],
 
-  // These guards repeat what the finder of a crash has just read from the row, so it takes a hand-made row to fail them.
-  'guard lease': singleGuardTest,
-  'guard crashes': singleGuardTest,
-
   // The simulated faults cause these too rarely, or never.
+  'guard lease': singleGuardTest,
   'response visibility lost': [
     'test/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
