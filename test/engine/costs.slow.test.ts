@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
-import { defineJob, hours, type JobSettings, permanent, seconds } from '../../lib/index.ts';
+import { defineJob, hours, type JobSettings, permanent, seconds, unavailable } from '../../lib/index.ts';
 import { byCustomer, range, request, submitEach, type Task, task } from '../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
@@ -153,6 +153,28 @@ describe('a parent with 1,100 failed children', () => {
 
     const view = await local.jobs.get(parent, 'ada-0');
     expect(view).toMatchObject({ output: { failed: 1_100, reads: 1_000 } });
+  });
+});
+
+describe('a job whose partner is down', () => {
+  it('takes at most 30 requests in the fourth hour', async () => {
+    const job = defineWork({ run: () => Promise.reject(unavailable('partner-down', '503')) });
+    await using local = startMetered({ jobs: [job] });
+    await submitEach(local, job, 'ada', range(10));
+    await local.clock.advance(hours(3));
+    const { store } = local.parts;
+    const { query } = store;
+    store.query = (table, selection) => {
+      // The timer queries its index however many jobs there are.
+      if (selection.index === 'due') local.meter.requests -= 1;
+      return query(table, selection);
+    };
+    local.meter.requests = 0;
+
+    await local.clock.advance(hours(1));
+
+    print(`during an outage: ${local.meter.requests / 10} requests an hour`);
+    expect(local.meter.requests / 10).toBeLessThanOrEqual(30);
   });
 });
 

@@ -73,7 +73,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     expect(many).toBe(few);
   });
 
-  it('in a backlog, the timer resends at most 80 commands a minute', async () => {
+  it('in a backlog, the timer resends at most one command a minute', async () => {
     await using local = startMetered({ jobs: [plain] });
     local.parts.queueWorkers.get('commands-plain.fifo')?.mapping.stop();
     await local.jobs.submitMany(
@@ -86,6 +86,6 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
     const counts = local.telemetry('commands-resent').map(({ count }) => count);
     print(`a backlog of ${size}: at most ${Math.max(...counts)} commands a minute`);
     expect(counts.length).toBeGreaterThan(20);
-    expect(Math.max(...counts)).toBeLessThanOrEqual(80);
+    expect(Math.max(...counts)).toBe(1);
   });
 });

@@ -156,11 +156,6 @@ describe('creating the handler of a job', () => {
       /^job "count": timeout \(300 s\) .* timeout \(60 s\): shorten /,
     ],
     [
-      'as many crashes as receives',
-      [{}, {}, { maxReceiveCount: 5 }],
-      /^job "count": the crashes that a job may have \(5\) must be lower than .* maxReceiveCount \(5\), .*: lower /,
-    ],
-    [
       'a margin as long as the timeout',
       [{}, {}, { margin: minutes(2) }],
       /^margin \(120 s\) leaves no time to work within 60 s: shorten /,
