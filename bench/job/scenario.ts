@@ -117,7 +117,7 @@ function startPollers(environment: Environment, contestant: Contestant, dispatch
       signal,
       emit,
     }),
-    // The second poller takes over while the first one waits for a frozen victim.
+    // The second poller goes on while the first one waits for a frozen victim.
     ...[1, 2].map(() => pollQueue(new QueueSource(endpoint, commandQueue, 1), dispatcher, signal)),
   ]);
   return {

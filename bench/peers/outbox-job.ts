@@ -31,7 +31,7 @@ export interface OutboxJobSettings {
   readonly bucket: string;
   work(job: Job): Promise<JobOutput>;
   /**
-   * Protects against a worker that continues after a takeover: each run writes its own file, and a job can complete
+   * Protects against a worker that continues after it has lost its job: each run writes its own file, and a job can complete
    * only once.
    */
   readonly isGuarded: boolean;

@@ -2,13 +2,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, it } from 'vitest';
+import type { JobId } from '../../lib/core/ids.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { systemClock } from '../../lib/invocation/system-clock.ts';
+import { createJobId } from '../../lib/jobs/job-row.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { unpackRow } from '../support/job-rows.ts';
-import { readCommandRecord } from './support/command-record.ts';
+import { followUpJob, readCommandRecord } from './support/command-record.ts';
 import { context, multipartSize } from './support/fixtures.ts';
 import { type FaultProxy, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
@@ -19,7 +21,7 @@ interface Scenario {
   /** The process is frozen while the proxy holds this request or response. Without it, it is frozen in the job's code. */
   readonly hold?: Parameters<FaultProxy['hold']>;
   /** What the proxy does with the held request or response once the process is frozen. */
-  readonly afterFreeze?: 'release' | 'drop' | 'release-after-takeover';
+  readonly afterFreeze?: 'release' | 'drop' | 'release-after-retry';
   /** In MiB. @default 1 */
   readonly resultSize?: number;
   /** The worker that completes the job. */
@@ -48,7 +50,7 @@ const scenarios: readonly Scenario[] = [
   {
     name: 'while its completion is in transit',
     hold: ['UpdateItem', 'request'],
-    afterFreeze: 'release-after-takeover',
+    afterFreeze: 'release-after-retry',
     winner: 'successor',
     refusedWrites: ['UpdateItem'],
     // The process reads the refusal after its thaw, and records it for operators in a row of its own.
@@ -127,13 +129,15 @@ describe('a real process that is frozen beyond its deadline', () => {
     return hold;
   }
 
-  /** Delivers the command to a second worker. Its clock is a minute ahead, so it finds the lease expired. */
-  async function takeOver(event: SQSEvent): Promise<void> {
+  /** Delivers the command to a second worker. Its clock is a minute ahead, so it finds the lease expired. It then runs the retry. */
+  async function retryElsewhere(event: SQSEvent, id: JobId): Promise<void> {
     const { store, bucket, sender, visibility, random, observe } = resources.backend;
     const clock = { ...systemClock, now: () => addDuration(systemClock.now(), minutes(1)) };
     const backend = { store, bucket, sender, visibility, random, observe, clock };
     const handler = createHandler(successorJob, backend);
     while ((await handler(event, context)).batchItemFailures.length > 0) await sleep(1_000);
+    await followUpJob(backend, id);
+    await handler(createSqsEvent(await readCommandRecord(backend, { id })), context);
   }
 
   it.concurrent.for(scenarios)(
@@ -146,8 +150,8 @@ describe('a real process that is frozen beyond its deadline', () => {
       await worker.waitFor('running');
       const deadlinePassed = sleep(timeoutMs + 100);
       const hold = await freeze(worker, proxy, scenario);
-      await takeOver(event);
-      if (scenario.afterFreeze === 'release-after-takeover') await hold?.release();
+      await retryElsewhere(event, createJobId(successorJob.name, name));
+      if (scenario.afterFreeze === 'release-after-retry') await hold?.release();
       await deadlinePassed;
       const beforeThaw = await readRowAndResult(name);
       const refused = proxy.requests.filter(({ status }) => status >= 400);

@@ -7,7 +7,7 @@ import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { orderJob } from '../support/order-job.ts';
 import { stopClock } from './support/clocks.ts';
-import { readCommandRecord } from './support/command-record.ts';
+import { followUpJob, readCommandRecord } from './support/command-record.ts';
 import { context } from './support/fixtures.ts';
 import { createJobStack, type JobStack } from './support/job-stack.ts';
 
@@ -45,17 +45,22 @@ async function runOrder(stack: JobStack, isApproved: boolean, crashPoint: number
   const jobs = createJobs(aws);
   const crash = planCrash(aws.store, crashPoint);
 
-  /** After a crash, the command is delivered again an hour later. */
+  /** After a crash, the command is delivered again an hour later. If that finds the crash, the job gets a new one. */
   async function deliverCommand(hour: number): Promise<void> {
-    const event = createSqsEvent(await readCommandRecord(aws, { id }));
     // The alarms of a stopped clock never fire, so a crashed worker stays silent.
-    const invoke = (offset: Duration) =>
+    const invoke = async (offset: Duration) =>
       createHandler(order, stopClock(overrideBackend(aws, { store: crash.store }), offset))(
-        event,
+        createSqsEvent(await readCommandRecord(aws, { id })),
         context,
       );
+    async function recover() {
+      const response = await invoke(hours(hour + 1));
+      if ((await aws.store.read('jobs', jobRowKey(id)))?.['reason'] !== 'retry') return response;
+      await followUpJob(stopClock(aws, hours(hour + 1.5)), id);
+      return invoke(hours(hour + 1.5));
+    }
     const response = await new Promise((resolve, reject) => {
-      crash.onCrash = () => resolve(invoke(hours(hour + 1)));
+      crash.onCrash = () => resolve(recover());
       invoke(hours(hour)).then(resolve, reject);
     });
     expect(response).toEqual({ batchItemFailures: [] });

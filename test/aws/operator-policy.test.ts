@@ -3,10 +3,10 @@ import * as z from 'zod';
 import { createApi } from '../../lib/console/routes.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
-import { followUpJob } from '../cli/deployment.ts';
 import { findUnneededGrants } from '../judges/grants.ts';
 import { type AccessRequest, findRefused, toRoleArn } from '../judges/iam.ts';
 import { readOperatorPolicies, recordCalls } from '../judges/operator.ts';
+import { followUpJob } from './support/command-record.ts';
 import { createMapping } from './support/mappings.ts';
 import { startRunningStack } from './support/running-stack.ts';
 

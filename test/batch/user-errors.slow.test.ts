@@ -162,7 +162,7 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     expect(await local.read()).toMatchObject({ status: 'succeeded' });
   });
 
-  it('makes a job try about every 30 seconds at first, and five times less often after an hour', async () => {
+  it('makes a job try about 30 times in the first hour, and about 6 times in the second', async () => {
     await using local = await startJob(write);
     local.faults.outage('s3', hours(3));
 
@@ -171,8 +171,9 @@ describe("an outage of lanekeeper's own request in the user's code", () => {
     await local.clock.advance(hours(1));
     const inSecondHour = local.telemetry('job-claimed').length - inFirstHour;
 
-    expect(inFirstHour).toBeGreaterThan(90);
-    expect(inSecondHour).toBeLessThan(40);
+    expect(inFirstHour).toBeGreaterThan(20);
+    expect(inFirstHour).toBeLessThan(45);
+    expect(inSecondHour).toBeLessThan(12);
   });
 
   it('uses up no attempts if a submission stays unconfirmed', async () => {

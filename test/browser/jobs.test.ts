@@ -99,7 +99,7 @@ describe('the page of a group', () => {
 });
 
 describe('the page of a job', () => {
-  it('shows two failures, a takeover and the values of steps, without being loaded again', async () => {
+  it('shows two failures, a crash and the values of steps, without being loaded again', async () => {
     const { payouts, page } = await start();
     const first = await payouts.submit('a', { plan: 'retry', note: '42 EUR' }, { reason: 'retry' });
     await page.goto(payouts.url + payouts.toJobPage('a'));
@@ -122,7 +122,7 @@ describe('the page of a job', () => {
         .waitFor();
     }
     await page.getByRole('button', { name: 'Attempt 3 worker stopped' }).waitFor();
-    await page.getByRole('row', { name: /^Taken over from attempt 3/ }).waitFor();
+    await page.getByRole('row', { name: /^Worker crashed in attempt 3/ }).waitFor();
     await page.getByRole('button', { name: /^reserve/ }).click();
     await panel.getByText('"reserved 42 EUR"').waitFor();
   });

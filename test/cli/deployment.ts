@@ -4,14 +4,9 @@ import type { JobId } from '../../lib/core/ids.ts';
 import { addDuration, subtractDuration } from '../../lib/core/time.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs, type JobView, minutes, permanent } from '../../lib/index.ts';
-import { createEngine } from '../../lib/jobs/client/early-send.ts';
-import { followUp } from '../../lib/jobs/follow-up/follow-up.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { SharedFills } from '../../lib/jobs/lines/shared-fills.ts';
-import { parseJobRowOrThrow } from '../../lib/jobs/malformed-rows.ts';
-import type { SendResult } from '../../lib/ports/sender.ts';
-import { readCommandRecord } from '../aws/support/command-record.ts';
+import { followUpJob, readCommandRecord } from '../aws/support/command-record.ts';
 import { createTestResources } from '../aws/support/resources.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { deploymentEnv, runCli } from '../support/cli.ts';
@@ -76,8 +71,8 @@ export async function createRunningJob(backend: Backend, key: string): Promise<J
   return id;
 }
 
-/** The first worker freezes. A second one takes over and completes the job, and then the first tries to. */
-export async function createTakenOverJob(backend: Backend, key: string): Promise<JobId> {
+/** The first worker freezes. A second one finds its crash, a third completes the job, and then the first tries to. */
+export async function createJobWithStaleWorker(backend: Backend, key: string): Promise<JobId> {
   const job = await submit(backend, key);
   const steps = new EventEmitter();
   const staleAttempt = runAttempt(withLateClock(backend), job, async (attempt) => {
@@ -87,6 +82,8 @@ export async function createTakenOverJob(backend: Backend, key: string): Promise
     return attempt.complete({ file: result, output: attempt.input });
   });
   await once(steps, 'frozen');
+  await runAttempt(backend, job, writeNumber);
+  await followUpJob(backend, job.id);
   await runAttempt(backend, job, writeNumber);
   steps.emit('thaw');
   await staleAttempt;
@@ -140,17 +137,4 @@ export function readJobRow(backend: Backend, id: JobId) {
 
 export async function readEventId(backend: Backend, id: JobId, number: number): Promise<string> {
   return `${id}:${(await readJobRow(backend, id))?.['incarnation']}:${number}`;
-}
-
-/** Does the relay's work for a job. Each of its messages meets `result`, and none is really sent. */
-export async function followUpJob(
-  backend: Backend,
-  id: JobId,
-  result: SendResult = { kind: 'sent' },
-): Promise<JobId> {
-  const engine = { ...createEngine(backend), observe() {}, send: async () => result };
-  const fills = new SharedFills(engine);
-  const job = parseJobRowOrThrow((await readJobRow(backend, id)) ?? {});
-  await followUp({ ...engine, caller: 'relay', fills, hasTimeLeft: () => true }, job);
-  return id;
 }

@@ -4,13 +4,13 @@ import { sizeLimits } from '../../lib/core/resources.ts';
 import { createJobs } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import type { Row } from '../../lib/ports/store.ts';
+import { followUpJob } from '../aws/support/command-record.ts';
 import { parseJsonLines } from '../support/cli.ts';
 import {
   createCliDeployment,
   createFailedJob,
   createQueuedJob,
   createRetryingJob,
-  followUpJob,
   readJobRow,
   testJob,
 } from './deployment.ts';

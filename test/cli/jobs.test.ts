@@ -6,7 +6,7 @@ import { formatJobs, parseJobFilter } from '../../lib/cli/jobs-list.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs, defineJob, permanent } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
-import { readCommandRecord } from '../aws/support/command-record.ts';
+import { followUpJob, readCommandRecord } from '../aws/support/command-record.ts';
 import { createStack } from '../aws/support/deployment.ts';
 import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
 import { queuedJob, testTime } from '../support/job-rows.ts';
@@ -14,11 +14,10 @@ import {
   context,
   createCliDeployment,
   createFailedJob,
+  createJobWithStaleWorker,
   createQueuedJob,
   createRunningJob,
   createSucceededJob,
-  createTakenOverJob,
-  followUpJob,
   readJobRow,
   testJob,
 } from './deployment.ts';
@@ -95,8 +94,8 @@ describe('lanekeeper jobs list', () => {
 });
 
 describe('lanekeeper jobs show', () => {
-  it('shows a takeover and the refused write of the stale worker', async () => {
-    const id = await createTakenOverJob(backend, 'zombie');
+  it('shows a crash and the refused write of the stale worker', async () => {
+    const id = await createJobWithStaleWorker(backend, 'zombie');
 
     const { stdout, stderr, code } = await lanekeeper('jobs', 'show', 'count', 'zombie');
 
@@ -107,7 +106,7 @@ describe('lanekeeper jobs show', () => {
       `job            ${id}`,
       'key            zombie',
       'status         succeeded',
-      'version        4, generation 2',
+      'version        6, generation 2',
       'last change    <time> (<age> ago)',
       'attempts used  failures 0, crashes 1, interruptions 0',
       'stored input   7 bytes in the row',
@@ -119,9 +118,9 @@ describe('lanekeeper jobs show', () => {
       '',
       'TIME  CHANGE  DETAIL',
       '<time>  Submitted',
-      '<time>  Taken over     from attempt 1, whose worker stopped',
-      '<time>  Event          count.succeeded, not published yet',
-      '<time>  Write refused  "complete" of attempt 1: attempt-ended in generation 2',
+      '<time>  Worker crashed  in attempt 1',
+      '<time>  Event           count.succeeded, not published yet',
+      '<time>  Write refused   "complete" of attempt 1: attempt-ended in generation 2',
       '',
       'CANDIDATE  BYTES  STATE',
       `results/${id}/<1>/0000000001/<3>/n.txt  5      not promoted`,
@@ -270,7 +269,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
   });
 
   it('erases a job that has ended, and deletes leftovers when it runs again', async () => {
-    const id = await createTakenOverJob(backend, 'erase');
+    const id = await createJobWithStaleWorker(backend, 'erase');
     await followUpJob(backend, id);
     const incarnation = (await readJobRow(backend, id))?.['incarnation'];
 
@@ -296,14 +295,14 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect(row).toMatchObject({
       status: 'succeeded',
       generation: 2,
-      version: 5,
+      version: 7,
       lastEvent: 1,
       events: [],
       eraseReason: 'request 7',
     });
     expect(row).not.toHaveProperty('input');
     expect(await createJobs(backend).get(testJob, 'erase')).toMatchObject({ status: 'erased' });
-    expect(show.stdout).toMatch(/succeeded, erased\nversion +5, generation 2\n/);
+    expect(show.stdout).toMatch(/succeeded, erased\nversion +7, generation 2\n/);
     expect(show.stdout).toMatch(/erase reason +request 7/);
   });
 

@@ -18,7 +18,7 @@ describe('"How a job gets its turn"', () => {
 });
 
 describe('"When a worker crashes"', () => {
-  loadExample('takeover.test.ts');
+  loadExample('late-worker.test.ts');
 
   it('sends the same idempotency key after an outage and after a crash', async () => {
     const requests = fakeServer(503);

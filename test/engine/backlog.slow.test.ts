@@ -31,20 +31,23 @@ describe('a healthy backlog', () => {
   it.each([
     { count: 600, duration: 40, bound: 27 },
     { count: 200, duration: 600, bound: 200 },
-  ])('of $count jobs of $duration seconds is done in $bound minutes', async ({ count, duration, bound }) => {
-    deliverOldestFirst();
-    const render = defineJob({
-      name: 'render',
-      input: task,
-      timeout: seconds(1.5 * duration),
-      run: (): Promise<void> => local.clock.sleep(seconds(duration)),
-    });
-    await using local: LocalEnvironment = startMetered({ jobs: [render], workers: 2 });
+  ])(
+    'of $count jobs of $duration seconds is done in $bound minutes',
+    async ({ count, duration, bound }) => {
+      deliverOldestFirst();
+      const render = defineJob({
+        name: 'render',
+        input: task,
+        timeout: seconds(1.5 * duration),
+        run: (): Promise<void> => local.clock.sleep(seconds(duration)),
+      });
+      await using local: LocalEnvironment = startMetered({ jobs: [render], workers: 2 });
 
-    await local.jobs.submitMany(render, createRequests(count));
+      await local.jobs.submitMany(render, createRequests(count));
 
-    expect(await countMinutes(local, count)).toBeLessThanOrEqual(bound);
-  });
+      expect(await countMinutes(local, count)).toBeLessThanOrEqual(bound);
+    },
+  );
 });
 
 describe.each([1_000, 50_000])('a queue that always shows %i messages', (length) => {

@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { milliseconds } from '../../lib/core/time.ts';
-import { defineJob, hours, type JobSettings, permanent, seconds, unavailable } from '../../lib/index.ts';
+import {
+  defineJob,
+  hours,
+  type JobSettings,
+  permanent,
+  seconds,
+  unavailable,
+} from '../../lib/index.ts';
 import { byCustomer, range, request, submitEach, type Task, task } from '../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 

@@ -1,4 +1,12 @@
-import { type Duration, defineJob, hours, type Job, minutes, seconds, unavailable } from 'lanekeeper';
+import {
+  type Duration,
+  defineJob,
+  hours,
+  type Job,
+  minutes,
+  seconds,
+  unavailable,
+} from 'lanekeeper';
 import { crashWorker, type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
 import { range, request, submitEach, task } from '../support/tasks.ts';
@@ -27,7 +35,11 @@ describe('240 jobs of 2 seconds under a limit of 5, of which six run out of memo
           await local.clock.sleep(seconds(1));
         },
       });
-      await using local: LocalEnvironment = await startLocal({ jobs: [report], workers: 50, batchSize });
+      await using local: LocalEnvironment = await startLocal({
+        jobs: [report],
+        workers: 50,
+        batchSize,
+      });
       await local.jobs.submitMany(report, createRequests(240));
 
       await local.clock.advance(minutes(bound));
@@ -60,13 +72,16 @@ describe('nine jobs of 4 hours in one container', () => {
     return { ...local, encode };
   }
 
-  it.each([24, 1])('run side by side after a tenth has killed it twice, with %i steps each', async (parts) => {
-    await using local = await startEncoding(parts, 2);
+  it.each([24, 1])(
+    'run side by side after a tenth has killed it twice, with %i steps each',
+    async (parts) => {
+      await using local = await startEncoding(parts, 2);
 
-    await local.clock.advance(hours(4.5));
+      await local.clock.advance(hours(4.5));
 
-    expect(countSuccesses(local, local.encode)).toBe(10);
-  });
+      expect(countSuccesses(local, local.encode)).toBe(10);
+    },
+  );
 
   it('all succeed within 8 hours beside a tenth that never stops killing it, if they save steps', async () => {
     await using local = await startEncoding(24, Number.POSITIVE_INFINITY);

@@ -70,7 +70,10 @@ describe.each(['lambda', 'container'] as const)('a job whose worker crashes on %
 
     const times = local.telemetry('job-claimed').map(({ at }) => at);
     expect(starts.toSorted()).toEqual([0, 0, 1]);
-    expect(times.slice(1).map((time, n) => time - Number(times[n]) >= minutes(10))).toEqual([true, true]);
+    expect(times.slice(1).map((time, n) => time - Number(times[n]) >= minutes(10))).toEqual([
+      true,
+      true,
+    ]);
   });
 
   it('is cancelled, and frees its group, if that was requested before anybody noticed the crash', async () => {
@@ -164,7 +167,11 @@ describe('a job that crashes too often', () => {
       input: task,
       uses: [child],
       async run(job) {
-        await job.all('parts', child, range(10).map((n) => request('ada', n)));
+        await job.all(
+          'parts',
+          child,
+          range(10).map((n) => request('ada', n)),
+        );
       },
     });
     await using local = await startLocal({ jobs: [parent, child] });

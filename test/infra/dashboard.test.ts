@@ -77,7 +77,7 @@ describe('a dashboard', () => {
     expect(lines).toEqual([
       ['Oldest message', 'alarm', 900],
       ['Duration: p99', 'timeout', 60_000],
-      ['Relay: lag', 'the timer takes over', 120_000],
+      ['Relay: lag', 'the timer steps in', 120_000],
     ]);
   });
 

@@ -9,9 +9,12 @@ import { stepsJob, submitSteps } from './steps/helpers.ts';
 
 /** Runs an attempt of which nothing arrives after its claim, and lets the timer find the expired lease. */
 async function crashOnce(codeVersion = 1) {
-  const job = await submitSteps(async () => {
-    store.commit = async () => ({ kind: 'unconfirmed' });
-  }, { codeVersion });
+  const job = await submitSteps(
+    async () => {
+      store.commit = async () => ({ kind: 'unconfirmed' });
+    },
+    { codeVersion },
+  );
   const { backend } = job;
   const { store } = backend;
   const { commit } = store;
@@ -59,7 +62,7 @@ describe('a job whose worker has crashed', () => {
 
     await eraseJob(backend, createJobId('steps', 'a'), { reason: 'on request' });
 
-    expect(await deliver()).toMatchObject({ status: 'cancelled', isAcknowledged: true });
+    expect(await deliver()).toMatchObject({ status: 'erased', isAcknowledged: true });
     expect(row()).toMatchObject({ generation: 1, eraseReason: 'on request' });
   });
 });

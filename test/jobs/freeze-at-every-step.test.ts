@@ -30,17 +30,17 @@ async function runScenario(ending: PathEnding, functionName: string, step: numbe
     published,
     result: await getFile(local.jobs, fullPathJob, 'a'),
     refusedWrites: local.telemetry('write-refused').length,
-    takenOver: local.telemetry('job-crashed').length,
+    crashes: local.telemetry('job-crashed').length,
   };
 }
 
 describe.each<PathEnding>(['complete', 'fail', 'retry-later'])(
   'a worker that freezes at each of its steps in turn (%s)',
   (ending) => {
-    it('changes nothing and publishes nothing after a takeover', async () => {
+    it('changes nothing and publishes nothing once its job was retried', async () => {
       let step = 1;
       let refusedWrites = 0;
-      let takenOver = 0;
+      let crashes = 0;
       for (; ; step++) {
         const outcome = await runScenario(ending, 'commands-walk', step);
         if (!outcome.triggered) break;
@@ -53,11 +53,11 @@ describe.each<PathEnding>(['complete', 'fail', 'retry-later'])(
         // DynamoDB refuses a request that was already on its way. Later requests are never sent.
         expect(outcome.refusedWrites, `step ${step}`).toBeLessThanOrEqual(1);
         refusedWrites += outcome.refusedWrites;
-        takenOver += outcome.takenOver;
+        crashes += outcome.crashes;
       }
 
       expect(step).toBeGreaterThan(12);
-      expect(takenOver).toBeGreaterThan(3);
+      expect(crashes).toBeGreaterThan(3);
       expect(refusedWrites).toBeGreaterThan(0);
     });
   },

@@ -300,7 +300,7 @@ describe('a job of hours in the local environment', () => {
     expect(local.telemetry('job-succeeded')).toMatchObject([{ generation: 1 }, { generation: 1 }]);
   });
 
-  it('is taken over as soon as the lease of a crashed worker has ended', async () => {
+  it('is retried as soon as the lease of a crashed worker has ended', async () => {
     await using local = await startLongJob();
     local.faults.crash({ at: 'commit', when: 'after', functionName: 'commands-count' });
     await local.runUntilIdle();

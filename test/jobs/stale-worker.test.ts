@@ -18,7 +18,7 @@ const exportJob = defineJob({
 });
 
 describe('a worker that was frozen just before it completed', () => {
-  it('changes nothing and publishes nothing when it thaws after a takeover', async () => {
+  it('changes nothing and publishes nothing when it thaws after its job was retried', async () => {
     const consumed: string[] = [];
     const consumer = (backend: Backend) =>
       createQueueHandler(
@@ -58,7 +58,7 @@ describe('a worker that was frozen just before it completed', () => {
 
 describe('a worker that was frozen between two requests', () => {
   it.each(['claim', 'write'] as const)(
-    'sends nothing when it thaws after a takeover (frozen after its %s)',
+    'sends nothing when it thaws after its job was retried (frozen after its %s)',
     async (point) => {
       await using local = await startLocal({ jobs: [exportJob] });
       const frozen = local.faults.freeze({ at: point, when: 'after' });

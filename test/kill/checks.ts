@@ -81,7 +81,7 @@ export function checkOrder(jobs: readonly FinishedJob[], reports: readonly Repor
 }
 
 /** Returns the milliseconds from a signal to the next attempt of each job that it has interrupted. */
-export function measureTakeovers({ time, attempts }: Fault, reports: readonly Report[]): number[] {
+export function measureRestarts({ time, attempts }: Fault, reports: readonly Report[]): number[] {
   return [...attempts].flatMap(([id, generation]) => {
     const next = listStarts(reports, id).find((start) => start.generation > generation);
     return next === undefined ? [] : [next.time - time];

@@ -9,7 +9,14 @@ import type { Context } from 'aws-lambda';
 import { exportJob } from '../../functions/export/job.ts';
 import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
 import { createEmulatorServices } from '../../lib/dev/emulator/emulator-services.ts';
-import { type Backend, createJobs, days, defineConsumer, hours } from '../../lib/index.ts';
+import {
+  type Backend,
+  createJobs,
+  days,
+  defineConsumer,
+  hours,
+  type JobClient,
+} from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { describeConfig } from '../../lib/plan/describe-config.ts';
@@ -29,7 +36,7 @@ import {
   checkResults,
   decideVerdict,
   type FinishedJob,
-  measureTakeovers,
+  measureRestarts,
 } from './checks.ts';
 import { leaseDuration, type Signal, signals, Workers } from './workers.ts';
 import { createExportRequests } from './workload.ts';
@@ -122,7 +129,7 @@ async function runTest(backend: Backend, workers: Workers) {
   const openIds = requests
     .filter((request) => !jobs.some((job) => job.request === request))
     .map(({ key }) => createJobId(exportJob.name, key));
-  printTakeovers(workers);
+  printRestarts(workers);
   printSummary(jobs, await sweep(backend));
 
   const events = checkEvents(jobs, openIds, reports);
@@ -180,8 +187,8 @@ async function waitForJobs(backend: Backend): Promise<readonly FinishedJob[]> {
   const finishedJobs: FinishedJob[] = [];
   do {
     for (const request of pendingRequests) {
-      const view = await jobs.get(exportJob, request.key);
-      if (view === undefined || ['queued', 'running', 'waiting'].includes(view.status)) continue;
+      const view = await readEndedJob(jobs, request.key);
+      if (view === undefined) continue;
       const row = unpackRow(await backend.store.read('jobs', jobRowKey(view.id)));
       pendingRequests.delete(request);
       finishedJobs.push({ request, row });
@@ -189,6 +196,15 @@ async function waitForJobs(backend: Backend): Promise<readonly FinishedJob[]> {
     await sleep(500);
   } while (pendingRequests.size > 0 && Date.now() < deadline);
   return finishedJobs.sort((a, b) => requests.indexOf(a.request) - requests.indexOf(b.request));
+}
+
+/** After its second crash, a job would wait for 5 minutes. So this also ends a retry delay, as an operator can. */
+async function readEndedJob(jobs: JobClient, key: string) {
+  const view = await jobs.get(exportJob, key);
+  // The job may have ended since.
+  if (view?.status === 'waiting' && view.reason === 'retry')
+    await jobs.retry(exportJob, key).catch(() => {});
+  return view?.ended ? view : undefined;
 }
 
 /** Runs the sweeper with its clock set ahead, so that every cleanup is due. Returns the number of deleted objects. */
@@ -204,16 +220,16 @@ async function sweep(backend: Backend): Promise<number> {
   return orphanCount;
 }
 
-function printTakeovers({ faults, reports }: Workers): void {
+function printRestarts({ faults, reports }: Workers): void {
   const format = (time = 0) => `${(time / 1_000).toFixed(1)} s`;
   console.log(`lease and visibility timeout: ${format(leaseDuration)}`);
   for (const signal of signals) {
     const sent = faults.filter((fault) => fault.signal === signal);
-    const times = sent.flatMap((fault) => measureTakeovers(fault, reports)).sort((a, b) => a - b);
+    const times = sent.flatMap((fault) => measureRestarts(fault, reports)).sort((a, b) => a - b);
     const median = times[Math.floor(times.length / 2)];
     const range = ` after ${format(times[0])} to ${format(times.at(-1))}, median ${format(median)}`;
     console.log(
-      `${sent.length} × ${signal}: ${times.length} takeovers${times.length > 0 ? range : ''}`,
+      `${sent.length} × ${signal}: ${times.length} restarts${times.length > 0 ? range : ''}`,
     );
   }
 }

@@ -8,7 +8,7 @@ import { seconds } from '../../lib/core/time.ts';
 export const leaseDuration = seconds(6);
 export const reportDescriptor = 3;
 
-/** Long enough for the lease to expire, and for another worker to take over. */
+/** Long enough for the lease to expire, and for another worker to retry the job. */
 const freezeTime = seconds(15);
 
 export const signals = ['SIGKILL', 'SIGTERM', 'SIGSTOP'] as const;

@@ -154,20 +154,17 @@ describe('a job in a container', () => {
     expect(local.telemetry('job-crashed')).toEqual([]);
   });
 
-  it.each(['crash', 'freeze'] as const)(
-    'is taken over after a %s, and ends once',
-    async (fault) => {
-      const job = countJob(completeWithInput);
-      await using local = await startLocal({ jobs: [job], runOn: 'container' });
-      const frozen = local.faults[fault]({ at: 'complete', when: 'before' });
-      await local.jobs.submit(job, request);
-      expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
-      frozen?.thaw();
-      expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+  it.each(['crash', 'freeze'] as const)('is retried after a %s, and ends once', async (fault) => {
+    const job = countJob(completeWithInput);
+    await using local = await startLocal({ jobs: [job], runOn: 'container' });
+    const frozen = local.faults[fault]({ at: 'complete', when: 'before' });
+    await local.jobs.submit(job, request);
+    expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+    frozen?.thaw();
+    expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
-      expect(local.telemetry('job-succeeded')).toMatchObject([{ generation: 2 }]);
-    },
-  );
+    expect(local.telemetry('job-succeeded')).toMatchObject([{ generation: 2 }]);
+  });
 
   it('is delayed, as on Lambda, if it completes with a write to a table that has other keys', async () => {
     const item = v.object({ id: v.string() });

@@ -1,5 +1,5 @@
 // `npm run test:suite -- long-job`: a job of 20 minutes must outlive a 10-minute outage of DynamoDB. It runs on the emulator in
-// real time, with the real lease of 3 minutes. A second worker, which has no outage, waits for a chance to take over.
+// real time, with the real lease of 3 minutes. A second worker, which has no outage, must not get the job.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createHandler } from '../../lib/definitions/create-handler.ts';

@@ -202,7 +202,7 @@ describe('the sentence on a job', () => {
 });
 
 describe('the waterfall of a job', () => {
-  it('has each attempt under its step, with its stack trace, after two failures and a takeover', async () => {
+  it('has each attempt under its step, with its stack trace, after two failures and a crash', async () => {
     const job = defineJob({
       name: 'upload',
       input: v.null(),
@@ -233,7 +233,11 @@ describe('the waterfall of a job', () => {
       '  Attempt 3 (worker stopped): stopped',
       '  Attempt 4 (succeeded): done',
     ]);
-    expect(details.changes.map(({ title }) => title)).toEqual(['Submitted', 'Taken over', 'Event']);
+    expect(details.changes.map(({ title }) => title)).toEqual([
+      'Submitted',
+      'Worker crashed',
+      'Event',
+    ]);
     expect(requireValue(details.refusedWrites).map(({ detail }) => detail)).toEqual([
       '"step" of attempt 3: attempt-ended in generation 4',
     ]);

@@ -20,7 +20,7 @@ async function countSessions(pool: Pool, condition: string): Promise<number> {
 
 const waitUntil = (check: () => Promise<boolean>) => vi.waitUntil(check, { timeout: 60_000 });
 
-describe('a worker that is frozen inside postgres.step and taken over', () => {
+describe('a worker that is frozen inside postgres.step while its job is retried', () => {
   it('changes nothing once it thaws', async () => {
     const { pool, postgres, readEffects } = await openShop();
     const ends: string[] = [];
@@ -56,8 +56,8 @@ describe('a worker that is frozen inside postgres.step and taken over', () => {
   });
 });
 
-// A real worker usually hears of the takeover from its abort signal. These never do, so only PostgreSQL stops them.
-describe('a stale worker that has not noticed its takeover', () => {
+// A real worker usually hears that it has lost its job from its abort signal. These never do, so only PostgreSQL stops them.
+describe('a stale worker that has not noticed that it has lost its job', () => {
   const createAttempt = (generation: number, remaining = minutes(1)) =>
     ({
       idempotencyKey: 'book-1',

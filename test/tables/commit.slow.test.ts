@@ -80,7 +80,7 @@ describe('job.commit', () => {
     expect(await local.finish()).toMatchObject(paidOnce(400));
   });
 
-  it('commits nothing for a worker whose job was taken over', async () => {
+  it('commits nothing for a worker that has lost its job', async () => {
     let thaw = () => {};
     await using local = await start(withdraw, 500, (faults) => {
       ({ thaw } = faults.freeze({ at: 'save', when: 'before' }));

@@ -85,7 +85,7 @@ function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloud
   for (const { queue, node } of ofJobs.map(({ construct }) => construct))
     published.push(queue.metricNumberOfMessagesSent({ label: node.id }));
   return [
-    drawGraph('Relay: lag', lag, [{ value: durations.relayGrace, label: 'the timer takes over' }]),
+    drawGraph('Relay: lag', lag, [{ value: durations.relayGrace, label: 'the timer steps in' }]),
     drawGraph('Published events and commands', published),
     drawGraph('Relay: failures and undelivered events', [
       relay.function.metricErrors(),

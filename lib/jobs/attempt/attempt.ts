@@ -103,7 +103,7 @@ export class AttemptState implements InvocationScope {
     );
   }
 
-  /** Like {@link ensureOpen}, but first waits for a renewal if another worker may have taken the job over. */
+  /** Like {@link ensureOpen}, but first waits for a renewal if the lease may have expired. */
   async ensureHeld(): Promise<void> {
     await this.lease?.waitUntilHeld();
     this.ensureOpen();

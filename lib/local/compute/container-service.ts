@@ -54,7 +54,7 @@ export class ContainerService {
     );
   }
 
-  /** A frozen container doesn't count, because the others take over its messages. */
+  /** A frozen container doesn't count, because the others get its messages. */
   isIdle(): boolean {
     return [...this.#containers].every(
       ({ gate, worker }) => gate.state === 'frozen' || !worker.hasMessages(),

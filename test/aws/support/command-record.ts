@@ -1,6 +1,11 @@
+import type { JobId } from '../../../lib/core/ids.ts';
 import type { Backend, JobView } from '../../../lib/index.ts';
+import { createEngine } from '../../../lib/jobs/client/early-send.ts';
+import { followUp } from '../../../lib/jobs/follow-up/follow-up.ts';
 import { createCommand } from '../../../lib/jobs/follow-up/messages.ts';
 import { readJobRow } from '../../../lib/jobs/job-row.ts';
+import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
+import type { SendResult } from '../../../lib/ports/sender.ts';
 import { createRecord } from '../../support/backend.ts';
 
 /** Reads a job's row, and builds the SQS record of its newest command. */
@@ -9,4 +14,18 @@ export async function readCommandRecord(backend: Backend, { id }: Pick<JobView<u
   if (job === undefined) throw new Error(`job ${id} does not exist`);
   const { body, groupId } = createCommand(job);
   return createRecord('A1', { body, group: groupId });
+}
+
+/** Does the relay's work for a job. Each of its messages meets `result`, and none is really sent. */
+export async function followUpJob(
+  backend: Backend,
+  id: JobId,
+  result: SendResult = { kind: 'sent' },
+): Promise<JobId> {
+  const engine = { ...createEngine(backend), observe() {}, send: async () => result };
+  const fills = new SharedFills(engine);
+  const job = await readJobRow(backend.store, id);
+  if (job === undefined) throw new Error(`job ${id} does not exist`);
+  await followUp({ ...engine, caller: 'relay', fills, hasTimeLeft: () => true }, job);
+  return id;
 }

@@ -98,7 +98,7 @@ describe('reading a dataset', () => {
 
   it('stops and closes the file if reporting progress fails', async () => {
     const descriptor = getFreeDescriptor();
-    const failure = permanent('superseded', 'another worker took over');
+    const failure = permanent('superseded', 'a later attempt has the job');
     const batches = readDataset(vegaFolder, 'movies.json', {
       ...jobStub,
       progress: () => Promise.reject(failure),
