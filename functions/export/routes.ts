@@ -83,7 +83,6 @@ async function cancel(jobs: JobClient, event: ApiEvent) {
     if (isFailure(error, 'job-missing')) throw notFoundFailure();
     throw isFailure(error, 'job-ended') ? finished : error;
   });
-  if (job.status === 'failed') throw finished;
   return respond(job.ended ? 200 : 202, describeJob(job));
 }
 

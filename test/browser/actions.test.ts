@@ -75,7 +75,7 @@ describe('on a deployment with --write', () => {
     await page.getByRole('button', { name: 'Retry from a step…' }).click();
     await dialog.getByText('Choose the first step that must run again.').waitFor();
     await dialog.getByLabel('Run again from').selectOption('reserve');
-    await dialog.getByText('It forgets reserve').waitFor();
+    await dialog.getByText('gets there: reserve').waitFor();
     await dialog.locator('[type=submit][aria-disabled=false]').click();
 
     await page.getByText('The job runs again.').waitFor();

@@ -117,7 +117,7 @@ describe('lanekeeper jobs retry of a job that has saved an error', () => {
 
     expect([plain.code, listing.code]).toEqual([1, 1]);
     expect(plain.stderr).toMatch(/^retry-needs-step: /);
-    expect(listing.stdout).toContain('It forgets "charge", "ship", "refund"');
+    expect(listing.stdout).toContain('gets there: "charge", "ship", "refund"');
     expect(listing.stderr).toContain('add --yes');
     expect(await readStatuses()).toEqual(['failed', 'failed']);
     expect((await retry(`${old} --from charge --yes`)).code).toBe(0);

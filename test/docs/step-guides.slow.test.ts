@@ -74,7 +74,10 @@ describe('"Charge once, even after a crash"', () => {
     await using local = await startLocal({ jobs: [purchase] });
 
     await runJob(local, purchase);
-    await local.jobs.retry(purchase, 'order-1');
+    await expect(local.jobs.retry(purchase, 'order-1')).rejects.toMatchObject({
+      code: 'retry-needs-step',
+    });
+    await local.jobs.retry(purchase, 'order-1', { force: true });
 
     expect(await runJob(local, purchase)).toMatchObject({ failure: { code: 'not-shipped' } });
     expect(listPaths(requests)).toBe('charges shipments cancellations refunds refunds');

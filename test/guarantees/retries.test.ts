@@ -545,7 +545,36 @@ describe('the cancel of a failed job', () => {
     expect(local.events(local.order).at(-1)).toMatchObject({ type: 'order.cancelled' });
   });
 
-  it('cancels its failed child too, and does not wake a parent', async () => {
+  it('neither wakes its parent nor changes its counts', async () => {
+    const child = defineJob({
+      name: 'child',
+      input: z.boolean(),
+      run: (job) => (job.input ? job.sleep('slow', hours(1)) : Promise.reject(bug())),
+    });
+    const parent = defineJob({
+      name: 'parent',
+      input: z.null(),
+      uses: [child],
+      async run(job) {
+        const requests = [false, true].map((input) => ({ key: String(input), input }));
+        const { failed, results } = await job.all('both', child, requests, { allowFailures: true });
+        return { failed, statuses: (await results().toArray()).map(({ status }) => status) };
+      },
+    });
+    await using local = await startLocal({ jobs: [parent, child] });
+    await local.jobs.submit(parent, { key: 'p', input: null });
+    await local.runUntilIdle();
+
+    await local.jobs.cancel(child, 'false');
+    await local.clock.advance(hours(2));
+
+    expect(await local.jobs.get(parent, 'p')).toMatchObject({
+      generation: 2,
+      output: { failed: 1, statuses: ['cancelled', 'succeeded'] },
+    });
+  });
+
+  it('cancels its failed child too', async () => {
     const child = defineJob({ name: 'child', input: z.null(), run: () => Promise.reject(bug()) });
     await using local = await startParent(child, () => ({ key: 'c', input: null }));
 

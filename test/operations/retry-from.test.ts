@@ -48,8 +48,8 @@ describe('a job that would only replay its error', () => {
     const preview = await previewJobAction(source, { kind: 'retry', job, from: 'charge' });
 
     expect(preview.effects.slice(1).map(toWords)).toEqual([
-      'It forgets "charge", "pack", "label", "ship", "refund", and runs each again if its code gets there.',
-      'The work of "charge", "pack", "label", "refund" was done before. It gets a new idempotency key, so a partner does it a second time.',
+      'What it forgets, and runs again if its code gets there: "charge", "pack", "label", "ship", "refund".',
+      'What had succeeded gets a new idempotency key, so a partner does it a second time: "charge", "pack", "label", "refund".',
       'Its step "check" is saved, and won\'t run again.',
     ]);
     expect(preview.command).toBe(`lanekeeper jobs retry ${job.id} --from charge --stack shop`);

@@ -271,7 +271,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   /**
    * Saves a note that callers see while this attempt runs. The newest note is saved once a second.
    *
-   * A note that is above 4 KB or not JSON is skipped, with the warning `progress-skipped`.
+   * A note that is above 4 KB or not JSON is skipped, with the warning `progress-skipped`. A note after the attempt's
+   * end is dropped without an error, so use `signal` to learn when to stop.
    */
   progress<Note>(note: Note & Jsonable<Note>): Promise<void>;
   /**

@@ -77,9 +77,9 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
   );
   return listPresent(
     calls.length > 0 &&
-      say`It forgets ${listNames(calls)}, and runs each again if its code gets there.`,
+      say`What it forgets, and runs again if its code gets there: ${listNames(calls)}.`,
     succeeded.length > 0 &&
-      say`The work of ${listNames(succeeded)} was done before. It gets a new idempotency key, so a partner does it a second time.`,
+      say`What had succeeded gets a new idempotency key, so a partner does it a second time: ${listNames(succeeded)}.`,
     starters.length > 0 &&
       say`The jobs of ${listNames(starters)} are not started again. It goes on with them as they are now.`,
   );

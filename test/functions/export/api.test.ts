@@ -81,7 +81,7 @@ describe('the API', () => {
     await expectError(cancel, 409, 'job-finished');
   });
 
-  it('shows why an export failed', async () => {
+  it('shows why an export failed, and lets the caller cancel it', async () => {
     await send({ ...submit, body: { ...body, input: { dataset: 'none.csv' } } });
     await local.runUntilIdle();
 
@@ -90,6 +90,7 @@ describe('the API', () => {
       message: 'there is no CSV, JSON or NDJSON dataset "none.csv"',
     });
     await expectError(getResult, 410, 'no-result', 'failed');
+    expect(await send(cancel)).toMatchObject({ status: 200, body: { status: 'cancelled' } });
   });
 
   it('cancels a queued export at once, and accepts the request again', async () => {
