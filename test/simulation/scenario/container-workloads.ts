@@ -41,6 +41,16 @@ export function generateLongJobsInOutage(pick: Picker): Workload {
   return { actions: [...submitJobs(pick), longMessage, send], faults, jobDelay };
 }
 
+/** DynamoDB is down for longer than a lease. It returns just before the timer runs, and so before the next renewal. */
+export function generateExpiredLeases(pick: Picker): Workload {
+  const duration = minutes(pick.oneOf([3, 4]));
+  return {
+    actions: submitJobs(pick),
+    faults: [{ kind: 'outage', service: 'dynamodb', start: seconds(59.9), duration }],
+    jobDelay,
+  };
+}
+
 /** Operators and other workers act on long jobs, whose renewals arrive late and twice. */
 export function generateLateRenewals(pick: Picker): Workload {
   const job = { job: 'task', key: 'a' } as const;

@@ -44,6 +44,23 @@ export function generateCancelUnderRate(pick: Picker): Workload {
   return { actions, faults: pickFaults(pick, job) };
 }
 
+/** Workers crash around the claims of jobs under a rate, while more jobs wait and an operator acts on one. */
+export function generateCrashUnderRate(pick: Picker): Workload {
+  const submissions = [...'abcde'].map(
+    (key) => ({ ...pick.submitAction(key, zero), job: 'limited', group: key }) as const,
+  );
+  const target = {
+    functionName: 'commands-limited',
+    at: 'claim',
+    when: pick.oneOf(['before', 'after', 'after']),
+    times: pick.oneOf([1, 2, 6]),
+  } as const;
+  return {
+    actions: [...submissions, idle(minutes(1)), pick.jobAction(pick.oneOf(submissions))],
+    faults: [{ kind: 'crash', target }],
+  };
+}
+
 /** Three kinds of jobs share one group. Some are submitted in a list, and operators act on them. */
 export function generateSharedGroup(pick: Picker): Workload {
   const submissions = [...'abcde'].map((key) => ({

@@ -81,7 +81,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   ],
   [1, jobs.generateLostResponse, 'own-claim-not-recognized'],
   [1, jobs.generateLateCompletion],
-  [2, jobs.generateCrashLoop, 'crash-keeps-attempt-id', 'crash-keeps-slot', 'crash-ignores-cancel'],
+  [2, jobs.generateCrashLoop, 'crash-keeps-attempt-id', 'crash-ignores-cancel'],
   [1, queues.generateCrashingMessage, 'crashes-not-counted', 'suspect-not-isolated'],
   [1, retention.generateReusedKey],
   [1, retention.generateLateExpiry, 'expiry-ignores-retry'],
@@ -132,7 +132,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'hidden-command-holds-nothing',
     'ending-not-repeated',
     'visibility-never-extended',
-    'timer-ends-container-attempt',
   ],
   [1, containers.generateLateRenewals, 'renewal-shortens-lease'],
   [2, containers.generateFrozenContainer, 'step-starts-without-lease'],
@@ -179,6 +178,8 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [2, lines.generateDeadStream, 'shortcut-ignores-entries'],
   [3, lines.generateFamily, 'parent-woken-by-first-child', 'cancel-skips-children'],
   [2, steps.generateRetryFromStep, 'repeated-step-keeps-key', 'retry-keeps-later-steps'],
+  [1, lines.generateCrashUnderRate, 'crash-keeps-slot'],
+  [1, containers.generateExpiredLeases, 'timer-ends-container-attempt'],
 ];
 
 export const turns = generators.flatMap(([weight, generate, ...mutants]) =>
