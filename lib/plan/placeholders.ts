@@ -26,7 +26,7 @@ export function formatStatement({ actions, resources, conditions }: Statement, q
   return {
     Effect: 'Allow',
     Action: actions,
-    Resource: resources.map((resource) => nameQueue(formatArn(resource))),
+    Resource: resources.map(formatArn),
     ...(conditions && {
       Condition: mapValues(conditions, (keys) =>
         mapValues(keys, (values) => values.map(nameQueue)),

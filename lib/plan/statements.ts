@@ -21,7 +21,7 @@ export interface Statement {
   readonly conditions?: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
 }
 
-/** Stands in conditions and object patterns for the name that the function's own queue has in SQS. */
+/** Stands in conditions for the name that the function's own queue has in SQS. */
 export const ownQueueName = '{queue}';
 
 /** A transaction needs the actions of its items ("Using IAM with DynamoDB transactions", DynamoDB developer guide). */

@@ -102,7 +102,7 @@ export interface Inbox<Body> {
 }
 
 /** The resolved {@link Inbox}. */
-export interface InboxPolicy extends Inbox<unknown> {
+interface InboxPolicy extends Inbox<unknown> {
   /** The name under which a consumer records its events. @default the name of the queue */
   readonly consumer?: string;
 }

@@ -26,7 +26,7 @@ export class HeldMessage {
   readonly #poller: Poller;
   readonly #receivedAt: Instant;
   #hiddenUntil: Instant;
-  #extension: Promise<boolean> | undefined;
+  #extension: Promise<void> | undefined;
   #state: 'waiting' | 'running' | 'released' = 'waiting';
   /** Does nothing while the message waits. `runGroup` notices such a loss when its turn comes. */
   #onLost = (): void => {};
@@ -73,15 +73,6 @@ export class HeldMessage {
     await this.#extension;
   }
 
-  /** Returns whether SQS has confirmed the extension. */
-  async extend(): Promise<boolean> {
-    if (this.#state === 'released') return false;
-    // Another worker may get to the message sooner than this one.
-    if (this.#state === 'waiting' && this.hasWaitedTooLong()) return false;
-    this.#extension ??= this.#sendExtension();
-    return this.#extension;
-  }
-
   /** Returns a message that has not run to its queue. */
   async giveBack(delay: Duration): Promise<EntryResult> {
     await this.stopExtending();
@@ -104,7 +95,13 @@ export class HeldMessage {
     return this.#poller.deletions.add(this.record.receiptHandle, () => this.#shouldRetry());
   }
 
-  async #sendExtension(): Promise<boolean> {
+  #extend(): void {
+    // Another worker may get to the message sooner than this one.
+    if (this.#state === 'waiting' && this.hasWaitedTooLong()) return;
+    this.#extension ??= this.#sendExtension();
+  }
+
+  async #sendExtension(): Promise<void> {
     const { clock, times } = this.#poller;
     const sentAt = clock.now();
     const result = await this.hideFor(times.lease);
@@ -116,7 +113,6 @@ export class HeldMessage {
       this.#hiddenUntil = this.#receivedAt;
       this.#onLost();
     }
-    return result === 'done';
   }
 
   #resetAlarms(): void {
@@ -125,7 +121,7 @@ export class HeldMessage {
     if (this.#state === 'released') return;
     const hiddenAt = subtractDuration(this.#hiddenUntil, times.lease);
     this.#cancelAlarms = [
-      clock.alarm(addDuration(hiddenAt, times.extensionInterval), () => void this.extend()),
+      clock.alarm(addDuration(hiddenAt, times.extensionInterval), () => this.#extend()),
       // The handler gets time to stop before another worker can receive the message.
       clock.alarm(subtractDuration(this.#hiddenUntil, times.pollInterval), this.#onLost),
     ];

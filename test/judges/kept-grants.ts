@@ -71,9 +71,6 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'sweeper: dynamodb:Query on table jobs',
     'sweeper: keys children# in table jobs',
   ],
-  'A release replaces its own message when that is about to run out of receives': [
-    'handler: sqs:SendMessage on handler queue',
-  ],
   'The timer asks for the backlog of a queue before it sends many commands again': [
     'timer: sqs:GetQueueAttributes on job queue',
   ],

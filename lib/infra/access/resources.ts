@@ -49,13 +49,13 @@ export function grantStatements(
     text.replace(ownQueueName, resources.ownQueue?.queueName ?? '');
   return statements.map(({ actions, resources: names, conditions = {} }) => {
     const found = names.map((name) => ({ ...findResource(name, resources), kind: name.kind }));
-    const arns = found.map(({ arn }) => nameQueue(arn));
+    const arns = found.map(({ arn }) => arn);
     const namedConditions = mapValues(conditions, (keys) =>
       mapValues(keys, (values) => values.map(nameQueue)),
     );
     const grant = allow(grantee, [...actions], arns, namedConditions);
     for (const key of new Set(found.map(({ key }) => key))) grantKey(grantee, key, actions);
-    for (const { kind, arn } of found) explainWildcard(grantee, kind, nameQueue(arn));
+    for (const { kind, arn } of found) explainWildcard(grantee, kind, arn);
     return grant;
   });
 }
