@@ -91,6 +91,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/streams/handle-batch.test.ts',
     'is not called again after an error that asks for a delay',
   ],
+  'result store/commit unconfirmed': [
+    'test/local/conflict.test.ts',
+    'does not remove the doubt about an earlier send',
+  ],
   'result batch/shared-call threw': [
     'test/queue/standard-batch.test.ts',
     'finds the message that makes a call throw',

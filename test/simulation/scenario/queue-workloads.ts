@@ -1,6 +1,13 @@
 import { hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
 import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
-import { type Action, delayFirstPoll, idle, type Picker, type SendAction } from './actions.ts';
+import {
+  type Action,
+  delayFirstPoll,
+  idle,
+  type Picker,
+  repeatCommits,
+  type SendAction,
+} from './actions.ts';
 import type { Workload } from './workloads.ts';
 
 const healthy: SendAction['body'] = { failures: 0, durationMs: 0, isDeferred: false };
@@ -16,6 +23,12 @@ export function generateCrashingMessage(pick: Picker): Workload {
     actions: [idle(zero), ...sends, pick.sendAction(hours(1))],
     faults: [delayFirstPoll],
   };
+}
+
+/** The write that counts a failure arrives a second time, after the message has failed again. */
+export function generateRepeatedFailure(pick: Picker): Workload {
+  const send = { ...pick.sendAction(minutes(5)), body: { ...healthy, failures: 2 } };
+  return { actions: [send], faults: repeatCommits(zero, minutes(pick.oneOf([1, 3]))) };
 }
 
 /** A worker loses so much time after the first message of its batch that it can't start the others. */

@@ -168,6 +168,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, lines.generateCloseJoin],
   [2, lines.generateDeadStream, 'shortcut-ignores-entries'],
   [3, lines.generateFamily, 'parent-woken-by-first-child', 'cancel-skips-children'],
+  [1, queues.generateRepeatedFailure],
 ];
 
 export const turns = generators.flatMap(([weight, generate, ...mutants]) =>
