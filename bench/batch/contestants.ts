@@ -20,7 +20,7 @@ export type ContestantName = keyof typeof contestants;
 
 export const contestantNames = Object.keys(contestants) as readonly ContestantName[];
 
-/** Uses `fifoHandler` without a backend, as the README does. */
+/** Uses `fifoHandler`, as the README does. */
 function createLanekeeperHandler(work: Work): BatchHandler {
   return fifoHandler<Order>({
     parse: JSON.parse,

@@ -103,6 +103,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/batch/classify-error.test.ts',
     'is a failure even if reading it throws',
   ],
+  'result batch/backoff failed': [
+    'test/batch/backoff.test.ts',
+    'returns after growing delays, and becomes the only dead letter: %s',
+  ],
   'result batch/fifo-handler done': [
     'test/queue/envelopes.test.ts',
     'is deleted without a failure if it comes %s',

@@ -95,15 +95,15 @@ export const mutants: Mutants = {
 
   // A partner that is down uses up the attempts of a healthy message.
   'unavailable-counts-as-failure': [
-    { file: 'lib/queue/backoff.ts', find: '>= retry.maxUnavailable', replace: '>= 0' },
+    { file: 'lib/queue/backoff.ts', find: '< retry.maxUnavailable', replace: '< 0' },
   ],
 
   // SQS's receive count replaces the stored count of failures.
   'receives-count-as-failures': [
     {
       file: 'lib/queue/backoff.ts',
-      find: 'receiveCount === 1',
-      replace: 'receiveCount > 0',
+      find: '=== 1) return { failures: 0,',
+      replace: '> 0) return { failures: readReceiveCount(message.record) - 1,',
     },
     {
       file: 'lib/queue/backoff.ts',

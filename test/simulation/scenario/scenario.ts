@@ -1,5 +1,5 @@
 import { formatDuration } from '../../../lib/core/time.ts';
-import { isFailure, minutes } from '../../../lib/index.ts';
+import { isFailure, hours, minutes } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/job-row.ts';
 import type {
   Scenario,
@@ -35,9 +35,9 @@ export const scenario: Scenario<Action> = {
     }).map((job) => (usesContainers(actions) ? { ...job, timeout: minutes(15) } : job)),
     runOn: usesContainers(actions) ? 'container' : 'lambda',
     consumers,
-    ...defineQueues(
+    queues: defineQueues(
       createQueues(actions.some(({ kind }) => kind === 'use-batches') ? 'handleBatch' : 'handle'),
-    ),
+    ).queues.map((queue) => (usesContainers(actions) ? { ...queue, timeout: hours(2) } : queue)),
     ...findReceiveLimit(actions),
   }),
   faults: allFaults,
