@@ -25,7 +25,8 @@ export interface BackoffSettings {
  *
  * The function needs `sqs:ChangeMessageVisibility` and `sqs:GetQueueUrl` on its queue. If a delay can't be set, it logs
  * `queue-request-failed`, and the message returns after the queue's visibility timeout. The AWS SDK is loaded at the
- * first failure.
+ * first failure. If your code ignores its `signal` and hangs, only a quarter of the handler's `margin` is left for that
+ * and the request, so the visibility timeout may apply then too.
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example

@@ -154,7 +154,6 @@ function createConsumerHandler(
   const owner = `consumer "${name}"`;
   const id = ({ body }: Message<unknown>) => inboxIdOfEvent(body as JobEvent);
   const inbox = settings.projections ? undefined : { id, consumer: name };
-  if (inbox !== undefined) requireTable(tables.messages, owner, backend);
   const permissions = { owner, name, uses: settings.uses ?? [] };
   const policy = { ...resolveDeliveryPolicy(settings, backend, permissions), inbox };
   const consumer = { ...resolved, policy };

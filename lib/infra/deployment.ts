@@ -45,8 +45,6 @@ export class Deployment {
   readonly scope: Construct;
   readonly plan: Plan;
   readonly jobsTable: dynamodb.ITable | undefined;
-  /** Holds failure counts, inbox entries, the history of jobs, and how far each schedule has come. */
-  readonly messagesTable: dynamodb.Table;
   /** The jobs table, the messages table and the user's tables, by their logical names. */
   readonly tables: Readonly<Record<string, HandlerTable>>;
   readonly bucket: s3.IBucket;
@@ -75,10 +73,10 @@ export class Deployment {
     // Only the jobs table has a stream, so writes to the other never invoke the relay.
     const tableScope = new Construct(scope, 'Tables');
     this.jobsTable = relay && provideJobsTable(tableScope, props);
-    this.messagesTable = createTableWithTtl(tableScope, 'Messages', props);
+    const messagesTable = createTableWithTtl(tableScope, 'Messages', props);
     this.tables = {
       ...(this.jobsTable && { [tables.jobs]: this.jobsTable }),
-      [tables.messages]: this.messagesTable,
+      [tables.messages]: messagesTable,
       ...Object.fromEntries(
         plan.tables.map((table) => [table.name, provideTable(scope, table, props, config)]),
       ),

@@ -137,7 +137,6 @@ export function resolveDeliveryPolicy(
   const observe = chooseObserver(backend, settings.observe);
   requireTable(tables.messages, permissions.owner, backend);
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
-  if (inbox !== undefined) requireTable(tables.messages, 'inbox', backend);
   return {
     permissions,
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),
