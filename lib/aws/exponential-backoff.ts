@@ -30,6 +30,7 @@ export interface BackoffSettings {
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
+ * import { minutes, seconds } from 'lanekeeper';
  * import { exponentialBackoff } from 'lanekeeper/aws';
  *
  * export const handler = fifoHandler({

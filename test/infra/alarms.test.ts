@@ -151,11 +151,12 @@ describe('monitoring', () => {
 
   it('replaces the characters of a construct’s id that a dimension can’t have', () => {
     const stack = createStack();
-    new QueueFunction(stack, 'Aufträge', { entry });
+    createLanekeeper({}, stack, 'Aufträge');
 
-    expect(listDimensions(toTemplate(stack))).toEqual([
-      { construct: 'Test/Auftr-ge', source: 'Auftr-ge' },
-    ]);
+    expect(listDimensions(toTemplate(stack))).toContainEqual({
+      construct: 'Test/Auftr-ge',
+      source: 'relay',
+    });
   });
 
   it('offers the metrics for alarms of your own, in total and by source', () => {

@@ -89,7 +89,8 @@ describe('a stack that imports everything', () => {
     ['copier', `dynamodb:UpdateItem on ${arn('dynamodb', 'table/shop')}`],
     ['copier', `s3:GetObject on arn:aws:s3:::shop-files/inputs/copy-${'?'.repeat(32)}/*`],
     ['copier', `kms:Decrypt on ${arn('kms', 'key/queues')}`],
-    ['shipper', `sqs:SendMessage on ${arn('sqs', 'orders-dead.fifo')}`],
+    ['copier', `sqs:SendMessage on ${arn('sqs', 'copy-dead.fifo')}`],
+    ['shipper', `sqs:ChangeMessageVisibility on ${arn('sqs', 'orders.fifo')}`],
     ['RelayFunctionRole', `kms:GenerateDataKey* on ${arn('kms', 'key/topic')}`],
     ['RelayFunctionRole', `kms:GenerateDataKey* on ${arn('kms', 'key/queues')}`],
   ])('grants %s %s', (role, permission) => {

@@ -9,6 +9,7 @@ import {
   defineEmptyJob,
   entry,
   memoize,
+  ownTable,
   type TestProps,
   toTemplate,
 } from './stacks.ts';
@@ -89,14 +90,15 @@ describe('the alias of a key', () => {
         const encryptionKey = kms.Alias.fromAliasName(stack, 'Key', 'alias/shop');
         const attributes = { tableName: 'orders', encryptionKey };
         return {
-          tables: { orders: dynamodb.Table.fromTableAttributes(stack, 'Table', attributes) },
+          jobs: [defineEmptyJob('copy', { uses: [ownTable] })],
+          tables: { own: dynamodb.Table.fromTableAttributes(stack, 'Table', attributes) },
         };
       },
     ],
   ])('is refused if it is imported as %s', (_, getProps) => {
     const stack = createStack();
 
-    expect(() => new QueueFunction(stack, 'Orders', { entry, ...getProps(stack) })).toThrow(
+    expect(() => createLanekeeper(getProps(stack), stack)).toThrow(
       /the imported alias alias\/shop, but permissions need the key's own ARN/,
     );
   });

@@ -81,9 +81,10 @@ it.each([
       tracing: true,
     };
     const { margin: _margin, ...reader } = limit.queue;
-    const worker = { entry, timeout, ...limit.function, ...reader };
+    const ownTimeout = Duration.seconds(Math.max(timeout.toSeconds(), 3));
+    const worker = { entry, timeout: ownTimeout, ...limit.function, ...reader };
     const { memorySize, ...options } = { ...limit.function, ...limit.queue };
-    const size = { timeout: seconds(Math.max(timeout.toSeconds(), 3)), memorySize };
+    const size = { timeout: seconds(ownTimeout.toSeconds()), memorySize };
     const consumer = 'b'.repeat(name.length);
     const builtIn = { timeout, ...limit.function };
 

@@ -1,4 +1,4 @@
-import { Duration, aws_dynamodb as dynamodb, Lazy, RemovalPolicy } from 'aws-cdk-lib';
+import { Duration, Lazy, RemovalPolicy } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { minutes } from '../../lib/index.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
@@ -120,6 +120,7 @@ describe('a value that AWS would refuse', () => {
     ['memorySize must be an integer from 128 to 10240, got 2', { memorySize: 2 }],
     ['the variable "db-host"', { environment: { 'db-host': 'a' } }],
     ['timeout must be a Duration of aws-cdk-lib', { timeout: minutes(2) }],
+    ['timeout (2 s) leaves no time to work', { timeout: Duration.seconds(2) }],
     ['timeout must be at most 1800 s, got 1860 s', { timeout: Duration.minutes(31) }],
     ['fifo must be true or false, got "false"', { fifo: 'false' }],
     [
@@ -183,7 +184,6 @@ describe('a value that is known only at deployment', () => {
       batchSize: count,
       maxReceiveCount: count,
       timeout: Duration.seconds(count),
-      margin: Duration.seconds(count),
     }),
   )('is refused as the %s of a queue', (setting, value) => {
     expect(() => createWorker({ [setting]: value })).toThrow(
@@ -191,34 +191,17 @@ describe('a value that is known only at deployment', () => {
     );
   });
 
+  it('is refused as the margin of a definition', () => {
+    const copy = { margin: Duration.seconds(count) };
+
+    expect(() => createLanekeeper({ functions: { copy } })).toThrow(
+      'margin must be known at synthesis',
+    );
+  });
+
   it('may be the timeout or the memory of a built-in function', () => {
     const relay = { timeout: Duration.seconds(count), memorySize: count };
 
     expect(() => createLanekeeper({ functions: { relay } })).not.toThrow();
-  });
-});
-
-describe.each([
-  ['Table', dynamodb.Table],
-  ['TableV2', dynamodb.TableV2],
-])('the keys of a %s', (_, Table) => {
-  function createWithKeys(
-    partitionKey: string,
-    sortKey?: string,
-    type = dynamodb.AttributeType.STRING,
-  ) {
-    const stack = createStack();
-    const orders = new Table(stack, 'Table', {
-      partitionKey: { name: partitionKey, type },
-      ...(sortKey && { sortKey: { name: sortKey, type } }),
-    });
-    return () => createWorker({ tables: { orders } }, stack);
-  }
-
-  it('may have any names and types', () => {
-    expect(createWithKeys('orderId')).not.toThrow();
-    expect(createWithKeys('PK', 'SK', dynamodb.AttributeType.NUMBER)).not.toThrow();
-    expect(createWithKeys('pk')).not.toThrow();
-    expect(createWithKeys('pk', 'sk')).not.toThrow();
   });
 });

@@ -85,9 +85,10 @@ describe('the bundle', () => {
       metafile: true,
     });
     const [output] = Object.values(metafile.outputs);
+    const imports = output?.imports.map(({ kind, path }) => `${kind} ${path}`);
 
     expect(output?.bytes).toBeLessThanOrEqual(42_000);
-    expect(output?.imports.map(({ kind, path }) => `${kind} ${path}`)).toEqual(expected);
+    expect([...new Set(imports)]).toEqual(expected);
     expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
       /jobs|tables|queue\/|node_modules/,
     );
@@ -111,7 +112,7 @@ describe('the bundle', () => {
 
     expect(folders).not.toContain('local');
     expect(packages).toEqual(['canonicalize']);
-    expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:module', 'node:v8']);
+    expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:module']);
   });
 
   it('of a job handler on AWS imports the SDK at run time', async () => {

@@ -10,7 +10,7 @@ import {
   retentionRule,
   sqsMaximum,
 } from '../../core/queue-limits.ts';
-import { milliseconds } from '../../core/time.ts';
+import { formatDuration, milliseconds } from '../../core/time.ts';
 import { buildFunctionLimits, shareConcurrency } from '../../plan/queue-access.ts';
 import { defaultTimeout } from '../lambda/node-function.ts';
 import type { FunctionSize, QueueOptions } from '../props.ts';
@@ -32,7 +32,12 @@ export interface QueueLimitSettings extends QueueOptions, FunctionSize {
 export function resolveQueueLimits(settings: QueueLimitSettings): FunctionLimits {
   const limits = resolveLimits(settings);
   const delay = { name: 'an outage delay', duration: averageOutageDelay };
-  assertRules([outageRule(limits.maxReceiveCount), retentionRule(delay, limits)], settings.label);
+  const rules = [
+    ...marginRules(limits.margin, limits),
+    outageRule(limits.maxReceiveCount),
+    retentionRule(delay, limits),
+  ];
+  assertRules(rules, settings.label);
   return limits;
 }
 
@@ -41,7 +46,11 @@ export function resolveFifoHandlerLimits(settings: QueueLimitSettings): Function
   const { maxReceiveCount = fifoHandlerReceiveCount } = settings;
   const limits = resolveLimits({ ...settings, maxReceiveCount });
   const delay = { name: 'a visibility timeout', duration: limits.visibility };
-  assertRules([retentionRule(delay, limits)], settings.label);
+  const timeoutRule = {
+    holds: limits.timeout > limits.margin,
+    message: `timeout (${formatDuration(limits.timeout)}) leaves no time to work, because a handler stops ${formatDuration(limits.margin)} before it: lengthen it`,
+  };
+  assertRules([timeoutRule, retentionRule(delay, limits)], settings.label);
   return limits;
 }
 
@@ -53,8 +62,7 @@ function resolveLimits(settings: QueueLimitSettings): FunctionLimits {
     maxReceiveCount,
     margin: margin && milliseconds(margin.toMilliseconds()),
   });
-  const rules = [...listAwsRules(limits, settings), ...marginRules(limits.margin, limits)];
-  assertRules(rules, settings.label);
+  assertRules(listAwsRules(limits, settings), settings.label);
   return limits;
 }
 

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../../lib/core/time.ts';
-import { isFailure, hours, minutes } from '../../../lib/index.ts';
+import { hours, isFailure, minutes } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/job-row.ts';
 import type {
   Scenario,
