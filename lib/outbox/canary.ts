@@ -25,7 +25,7 @@ import { handleInfrastructureError } from '../queue/backoff.ts';
 import { tryCommit } from '../store/commit.ts';
 
 /** An empty job that shows whether jobs and their events get through. Its key is the time when it was sent. */
-export const canaryJob: Job = defineJob({
+const canaryJob: Job = defineJob({
   name: canaryJobName,
   input: {
     '~standard': { version: 1, vendor: 'lanekeeper', validate: (value: unknown) => ({ value }) },

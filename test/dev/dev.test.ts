@@ -323,7 +323,7 @@ describe('a config is rejected', () => {
   it.each([
     ['throws', `throw new Error('not today');`, /not today/],
     ['has no default export', 'export const other = 1;', /must export a config as its default/],
-    ['is empty', 'export default defineConfig({});', /needs at least one job, consumer or queue/],
+    ['is empty', 'export default defineConfig({});', /needs at least one job, queue or consumer/],
   ])('if it %s', async (_, source, message) => {
     await expect(startProject(source)).rejects.toThrow(message);
   });
