@@ -19,7 +19,11 @@ const common: Differences = {
 };
 
 export const knownDifferences: Readonly<Record<string, Differences>> = {
-  ministack: { ...common, sqs: [/^3 of \d+ tests fail/, listed] },
+  ministack: {
+    ...common,
+    sqs: [/^3 of \d+ tests fail/, listed],
+    'head-alone': [/SQS delivered nothing/, listed],
+  },
   localstack: { ...common, sqs: [/^7 of \d+ tests fail/, listed] },
 };
 
