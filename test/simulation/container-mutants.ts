@@ -54,7 +54,7 @@ export const containerMutants: Mutants = {
 
   // SQS shows a message again while it is running.
   'visibility-never-extended': [
-    { file: 'lib/worker/held-message.ts', find: 'void this.extend()', replace: 'undefined' },
+    { file: 'lib/worker/held-message.ts', find: 'this.#extend()', replace: 'undefined' },
   ],
 
   // A container runs the rest of a group after a failure.
