@@ -102,7 +102,7 @@ export interface Inbox<Body> {
 }
 
 /** The resolved {@link Inbox}. */
-export interface InboxPolicy extends Inbox<unknown> {
+interface InboxPolicy extends Inbox<unknown> {
   /** The name under which a consumer records its events. @default the name of the queue */
   readonly consumer?: string;
 }
@@ -137,7 +137,6 @@ export function resolveDeliveryPolicy(
   const observe = chooseObserver(backend, settings.observe);
   requireTable(tables.messages, permissions.owner, backend);
   if (poison === 'dead-letter') requireDeadLetterTarget(backend);
-  if (inbox !== undefined) requireTable(tables.messages, 'inbox', backend);
   return {
     permissions,
     backend: overrideBackend(backend, { observe: ignoreObserverErrors(observe) }),

@@ -91,6 +91,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/streams/handle-batch.test.ts',
     'is not called again after an error that asks for a delay',
   ],
+  'result store/commit unconfirmed': [
+    'test/local/conflict.test.ts',
+    'does not remove the doubt about an earlier send',
+  ],
   'result batch/shared-call threw': [
     'test/queue/standard-batch.test.ts',
     'finds the message that makes a call throw',
@@ -98,6 +102,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'result core/classify/classify-error failure': [
     'test/batch/classify-error.test.ts',
     'is a failure even if reading it throws',
+  ],
+  'result batch/backoff failed': [
+    'test/batch/backoff.test.ts',
+    'returns after growing delays, and becomes the only dead letter: %s',
   ],
   'result batch/fifo-handler done': [
     'test/queue/envelopes.test.ts',

@@ -180,6 +180,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [2, steps.generateRetryFromStep, 'repeated-step-keeps-key', 'retry-keeps-later-steps'],
   [1, lines.generateCrashUnderRate, 'crash-keeps-slot'],
   [1, containers.generateExpiredLeases, 'timer-ends-container-attempt'],
+  [1, queues.generateRepeatedFailure],
 ];
 
 export const turns = generators.flatMap(([weight, generate, ...mutants]) =>
