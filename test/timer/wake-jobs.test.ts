@@ -5,6 +5,7 @@ import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
+import { respondWith, sent } from '../outbox/ended-jobs.ts';
 import {
   createContext,
   createRecord,
@@ -15,6 +16,7 @@ import {
 import { advanceUntilSettled, runRelay, runTimer } from '../support/count-job.ts';
 import { testTime } from '../support/job-rows.ts';
 import { sentEvents } from '../support/relay.ts';
+import { range } from '../support/tasks.ts';
 
 const remind = defineJob({
   name: 'remind',
@@ -226,6 +228,20 @@ describe('a wake-up message', () => {
     }
 
     expect(backend.sent).toMatchObject([{ target: 'wake-ups', entry: { delay: seconds(30) } }]);
+  });
+
+  it('shares its request with nine others if many waits end in the next minute', async () => {
+    const backend = await createDueJobs();
+    const startAt = new Date(testTime(seconds(30)));
+    const requests = range(200).map((n) => ({ key: `job-${n}`, input: null, startAt }));
+    await createJobs(backend).submitMany(remind, requests);
+    const sizes = respondWith(backend, () => sent);
+
+    await runTimer(backend);
+
+    expect(backend.sent).toHaveLength(200);
+    // The last request of each of the 8 shards may have fewer.
+    expect(sizes.length).toBeLessThanOrEqual(200 / 10 + 8);
   });
 
   it('gives one command if it arrives twice', async () => {
