@@ -55,14 +55,16 @@ function addFaultPoint(job: Job, shared: SharedParts, backend: Backend, gate: Fa
     await gate.pass(['handle'], 'before');
     const delay = faults.trigger('slow', ['handle'], gate.name)?.delay ?? hooks.jobDelay?.();
     if (delay !== undefined) await backend.clock.sleep(delay);
-    // The job's argument carries the gate, so that `crashWorker(job)` can kill this worker.
-    const result = await run(Object.assign(recordSteps(attempt, clock, hooks.onEffect), { gate }));
+    const result = await run(recordSteps(attempt, clock, hooks.onEffect));
     await gate.pass(['handle'], 'after');
     return result;
   });
 }
 
-/** A function learns its queue's limits from its construct. A container reads them from the queue. */
+/**
+ * Stands in for `LANEKEEPER_FUNCTION` if a test sets `maxReceiveCount`. Otherwise the handler's own default is right, and
+ * a container reads the number from its queue.
+ */
 function describeLimits(
   { kind, runOn, limits }: WorkerQueue,
   { maxReceiveCount, batchSize = limits.batchSize }: SharedParts['settings'],

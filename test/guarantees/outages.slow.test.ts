@@ -23,7 +23,7 @@ const troubles: readonly Trouble[] = [
   (job) => job.sleep('sleep', minutes(1 + job.input.n)),
   (job) => job.waitFor('approval', { timeout: minutes(20) }),
   async (job) => job.generation === 1 && Promise.reject(transient('flaky', 'try again')),
-  async (job) => job.generation === 1 && crashWorker(job),
+  async (job) => job.generation === 1 && crashWorker(),
 ];
 
 /** Defines a job that meets the trouble that the plan has for its key. */

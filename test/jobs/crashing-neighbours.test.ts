@@ -18,7 +18,7 @@ async function startResizing(
     input,
     ...settings,
     async run(job) {
-      if (job.input.endsWith('!')) await crashWorker(job);
+      if (job.input.endsWith('!')) await crashWorker();
       // A healthy job is still running when its neighbour crashes.
       local.faults.slow('complete', seconds(2));
     },

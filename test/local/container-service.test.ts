@@ -125,7 +125,7 @@ describe('a queue handler in a container', () => {
       (backend) => {
         const handle: Handle = async ({ body }) => {
           await backend.clock.sleep(seconds(body.name === 'A1' ? 1 : 10));
-          if (body.name === 'A1') await crashWorker(backend);
+          if (body.name === 'A1') await crashWorker();
         };
         return createQueueHandler({ schema, handle }, backend);
       },

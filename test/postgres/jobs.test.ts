@@ -162,7 +162,7 @@ describe('step', () => {
       run: (job) =>
         postgres.step(job, 'book', async (tx) => {
           await writeEffect(tx, `generation ${job.generation}`);
-          if (job.generation === 1) await crashWorker(job);
+          if (job.generation === 1) await crashWorker();
         }),
     });
     await using local = await startLocal({ postgres, jobs: [book] });

@@ -22,7 +22,7 @@ async function startOrders(
           await backend.clock.sleep(seconds(1));
           if (body.endsWith('!') && !bug.isFixed) {
             bug.attempts.push(attempt);
-            await crashWorker(backend);
+            await crashWorker();
           }
           await backend.clock.sleep(seconds(1));
           processed.add(body);
@@ -123,8 +123,6 @@ it('does not take a message for poison if outages keep the end of some runs from
   expect(local.telemetry('message-done')).toHaveLength(1);
 });
 
-it('refuses to crash a backend that belongs to no worker', async () => {
-  await using local = await startLocal({});
-
-  await expect(crashWorker(local.backend)).rejects.toMatchObject({ code: 'fault-invalid' });
+it('refuses to crash anything outside a job or a handler', async () => {
+  await expect(crashWorker()).rejects.toMatchObject({ code: 'fault-invalid' });
 });

@@ -155,8 +155,8 @@ describe.each(['lambda', 'container'] as const)('handleBatch on %s', (runOn) => 
   });
 
   it('finds the message that kills its process', async () => {
-    await using local = await start(async (names, backend) => {
-      if (names.includes('A3')) await crashWorker(backend);
+    await using local = await start(async (names) => {
+      if (names.includes('A3')) await crashWorker();
     }, once);
     await local.run('A1', 'A2', 'A3', 'A4');
     expect(local.deadLetters()).toEqual(['A3 crashed']);

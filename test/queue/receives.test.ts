@@ -50,7 +50,7 @@ async function startVideos(videos: readonly Video[], settings: Settings = {}) {
     const now = backend.clock.now();
     times.push(now);
     if (takes) await backend.clock.sleep(takes);
-    if (crashes) await crashWorker(backend);
+    if (crashes) await crashWorker();
     if (times.length <= failures) throw new Error('the encoder has failed');
     if (now < Math.min(...times) + readyAfter) return retryLater({ after: seconds(5) });
     processed.push(body);
@@ -196,7 +196,7 @@ it('the suspects of a container do not use up their receives while they take tur
         schema: z.number(),
         async handleBatch(messages) {
           await backend.clock.sleep(seconds(1));
-          if (messages.some(({ body }) => body === 4)) await crashWorker(backend);
+          if (messages.some(({ body }) => body === 4)) await crashWorker();
           await backend.clock.sleep(seconds(1));
         },
       },

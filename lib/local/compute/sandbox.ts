@@ -3,7 +3,6 @@ import { permanent } from '../../core/failure.ts';
 import type { InvocationScope } from '../../core/invocation-scope.ts';
 import { markAsOwn } from '../../core/own-errors.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
-import type { Attempt } from '../../jobs/define/define-job.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { Bucket, CreateResult } from '../../ports/bucket.ts';
 import type { Clock, Random } from '../../ports/clock.ts';
@@ -25,6 +24,7 @@ import { type HeldRow, RowHeldError, releaseGradually } from '../dynamodb/open-t
 import type { FaultGate } from '../faults/fault-gate.ts';
 import { type FaultPoint, findCommitPoints, findUploadPoints } from '../faults/fault-points.ts';
 import type { FaultInjector, Service } from '../faults/faults.ts';
+import { findCallingSandbox } from '../time/test-clock.ts';
 
 export interface SandboxContext {
   readonly gate: FaultGate;
@@ -39,10 +39,6 @@ export interface SandboxContext {
 
 export type WrapBackend = (backend: Backend, functionName: string) => Backend;
 
-interface SandboxBackend extends Backend {
-  readonly gate: FaultGate;
-}
-
 interface ServiceCall<T> {
   readonly service: Service;
   readonly points?: readonly FaultPoint[];
@@ -54,10 +50,9 @@ interface ServiceCall<T> {
 }
 
 /** Wraps the backend for one sandbox, so that its calls pass the sandbox's gate and are subject to injected faults. */
-export function createSandboxBackend(plain: Backend, sandbox: SandboxContext): SandboxBackend {
+export function createSandboxBackend(plain: Backend, sandbox: SandboxContext): Backend {
   const backend = sandbox.wrapBackend?.(plain, sandbox.gate.functionName) ?? plain;
   return {
-    gate: sandbox.gate,
     store: wrapStore(backend.store, sandbox, backend.random),
     bucket: wrapBucket(backend.bucket, sandbox),
     sender: wrapSender(backend.sender, sandbox),
@@ -72,17 +67,14 @@ export function createSandboxBackend(plain: Backend, sandbox: SandboxContext): S
  * Kills a worker from inside its handler, as running out of memory would. The promise never resolves, and the worker's
  * batch returns after the visibility timeout.
  *
- * @param worker - the argument of a job's `run`, or the backend that `startLocal` passed to a handler's factory
- * @throws Failure `fault-invalid` for anything else
+ * @throws Failure `fault-invalid` if no job or handler of `startLocal` has called it
  */
-export async function crashWorker(
-  worker: Backend | Pick<Attempt<unknown>, 'context'>,
-): Promise<never> {
-  const { gate }: Partial<SandboxBackend> = Object(worker);
+export async function crashWorker(): Promise<never> {
+  const gate = findCallingSandbox();
   if (gate === undefined)
     throw permanent(
       'fault-invalid',
-      "this belongs to no local worker. Pass the argument of your job's run, or the backend that startLocal gave to your handler",
+      'there is no worker to crash. Call crashWorker inside a job or a handler that startLocal runs',
     );
   gate.kill();
   return new Promise(() => {});

@@ -4,7 +4,7 @@ import type { FaultGate } from '../faults/fault-gate.ts';
 
 const callingSandbox = new AsyncLocalStorage<FaultGate>();
 
-/** Runs a handler, so that the test's clock knows which sandbox calls it. */
+/** Runs a handler, so that the test's clock and `crashWorker` know which sandbox calls them. */
 export function runInSandbox<T>(gate: FaultGate, callHandler: () => T): T {
   return callingSandbox.run(gate, callHandler);
 }

@@ -150,7 +150,7 @@ async function runTask(
       for (const name of ['a', 'b', 'c']) await job.sleep(name, seconds(10));
       return { generation };
     case 'crashes':
-      return crashWorker(job);
+      return crashWorker();
     case 'steps':
       return runSteps(job);
     case 'approval':

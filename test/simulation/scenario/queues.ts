@@ -109,7 +109,7 @@ async function handleMessage(
   if (isFixed(bug, queue, elapsed(sentAt, clock.now()))) return done({ writes: [logWrite] });
   if (attempt <= body.failures) throw new Error('the first attempts fail');
   if (body.poison === 'throws') throw permanent('bug', 'this message fails until the bug is fixed');
-  if (body.poison === 'crashes') return crashWorker(backend);
+  if (body.poison === 'crashes') return crashWorker();
   if (body.poison === 'refused-write') return done({ writes: [logWrite, bugIsFixedCheck] });
   return done({ writes: [logWrite] });
 }
