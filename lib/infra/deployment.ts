@@ -37,7 +37,7 @@ import { createFifoTopic, subscribe } from './queues/consumers.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';
 import { describeOutsideTargets } from './queues/postgres.ts';
 import { createWorker, type Worker } from './queues/workers.ts';
-import { createJobsTable, createResultBucket, createTableWithTtl } from './storage/storage.ts';
+import { createJobsTable, createMessagesTable, createResultBucket } from './storage/storage.ts';
 import { provideTable } from './storage/user-tables.ts';
 
 /** The resources of a `Lanekeeper`. It creates those of a plan, and then gives each function its variables and permissions. */
@@ -73,7 +73,7 @@ export class Deployment {
     // Only the jobs table has a stream, so writes to the other never invoke the relay.
     const tableScope = new Construct(scope, 'Tables');
     this.jobsTable = relay && provideJobsTable(tableScope, props);
-    const messagesTable = createTableWithTtl(tableScope, 'Messages', props);
+    const messagesTable = createMessagesTable(tableScope, props);
     this.tables = {
       ...(this.jobsTable && { [tables.jobs]: this.jobsTable }),
       [tables.messages]: messagesTable,

@@ -40,12 +40,8 @@ export function createJobsTable(scope: Construct, props: SharedProps): dynamodb.
   return table;
 }
 
-export function createTableWithTtl(
-  scope: Construct,
-  id: string,
-  props: SharedProps,
-): dynamodb.Table {
-  return new dynamodb.Table(scope, id, { ...getTableProps(props), ...ownKeys });
+export function createMessagesTable(scope: Construct, props: SharedProps): dynamodb.Table {
+  return new dynamodb.Table(scope, 'Messages', { ...getTableProps(props), ...ownKeys });
 }
 
 export function getTableProps(props: SharedProps): Partial<dynamodb.TableProps> {
@@ -59,19 +55,19 @@ export function getTableProps(props: SharedProps): Partial<dynamodb.TableProps> 
   };
 }
 
-/**
- * Creates the bucket for inputs and results. Its objects never expire and can't be overwritten.
- */
+/** Creates the bucket for inputs and results. Its objects never expire and can't be overwritten. */
 export function createResultBucket(scope: Construct, id: string, props: SharedProps): s3.IBucket {
-  const bucket = createPrivateBucket(new Construct(scope, id), 'Bucket', props, {
-    versioned: true,
-    lifecycleRules: [
-      { abortIncompleteMultipartUploadAfter: Duration.days(2) },
-      // An operator can still inspect a deleted orphan for this long.
-      { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true },
-    ],
-    ...(props.encryptionKey && { bucketKeyEnabled: true }),
-  });
+  const bucket = new s3.Bucket(
+    new Construct(scope, id),
+    'Bucket',
+    getBucketProps(props),
+  ) as s3.IBucket;
+  acknowledgeRule(
+    bucket,
+    'AwsSolutions-S1',
+    'Server access logs are best effort. To audit reads, turn on CloudTrail data events.',
+  );
+  if (props.removalPolicy === RemovalPolicy.DESTROY) addCleanupLogGroup(Stack.of(bucket));
   denyToAll(bucket, {
     sid: 'NothingIsOverwritten',
     actions: ['s3:PutObject'],
@@ -85,30 +81,24 @@ export function createResultBucket(scope: Construct, id: string, props: SharedPr
   return bucket;
 }
 
-function createPrivateBucket(
-  scope: Construct,
-  id: string,
-  { encryptionKey, removalPolicy = RemovalPolicy.RETAIN }: SharedProps,
-  bucketProps: s3.BucketProps,
-): s3.IBucket {
+function getBucketProps(props: SharedProps): s3.BucketProps {
+  const { encryptionKey, removalPolicy = RemovalPolicy.RETAIN } = props;
   const emulator = readEmulator();
-  const bucket = new s3.Bucket(scope, id, {
+  return {
     blockPublicAccess: s3.BlockPublicAccess.BLOCK_ALL,
     enforceSSL: true,
     // CDK's function that empties a bucket runs on neither emulator, and only MiniStack deletes a bucket with objects.
     removalPolicy: emulator === 'localstack' ? RemovalPolicy.RETAIN : removalPolicy,
     autoDeleteObjects: removalPolicy === RemovalPolicy.DESTROY && emulator === undefined,
     encryption: encryptionKey ? s3.BucketEncryption.KMS : s3.BucketEncryption.S3_MANAGED,
-    ...(encryptionKey && { encryptionKey }),
-    ...bucketProps,
-  });
-  acknowledgeRule(
-    bucket,
-    'AwsSolutions-S1',
-    'Server access logs are best effort. To audit reads, turn on CloudTrail data events.',
-  );
-  if (removalPolicy === RemovalPolicy.DESTROY) addCleanupLogGroup(Stack.of(bucket));
-  return bucket as s3.IBucket;
+    ...(encryptionKey && { encryptionKey, bucketKeyEnabled: true }),
+    versioned: true,
+    lifecycleRules: [
+      { abortIncompleteMultipartUploadAfter: Duration.days(2) },
+      // An operator can still inspect a deleted orphan for this long.
+      { noncurrentVersionExpiration: Duration.days(30), expiredObjectDeleteMarker: true },
+    ],
+  };
 }
 
 /** CDK empties a stack's buckets with a function. Without this log group, Lambda creates one that outlives the stack. */
