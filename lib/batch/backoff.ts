@@ -18,7 +18,7 @@ import { type Message, readReceiveCount } from './sqs-messages.ts';
 export interface Backoff {
   /** Returns the delay of a message that has failed at this receive. */
   readonly '~chooseDelay': (receiveCount: number) => Duration;
-  /** Returns the way to SQS. The setting brings it, so that a handler without one never refers to the AWS SDK. */
+  /** Returns the client that sets the delays. It is part of the setting, so only a handler with a `backoff` bundles the AWS SDK. */
   readonly '~findVisibility': (lambdaContext: Context) => Visibility;
 }
 
@@ -43,7 +43,7 @@ export function withBackoff(backoff: Backoff, processMessage: ProcessMessage): P
   };
 }
 
-/** The outcome's delay is the one that the error asks for. `handleBatch` defers its messages after such an error. */
+/** A failure starts with the delay that its error asks for, if any. */
 function toOutcome(run: RunResult<Outcome>, { attempt }: Message<string>): Outcome {
   if (run.kind === 'returned') return run.value;
   const failure = run.kind === 'threw' ? classifyError(run.error).failure : timeoutFailure();

@@ -23,9 +23,9 @@ export interface ProcessMessage {
 
 /** What an SQS handler needs from outside. Without a way to change their visibility, messages get no delays. */
 interface SqsEnvironment extends BatchEnvironment {
-  /** That of a backend. */
+  /** A definition has this from its backend. */
   readonly visibility?: Visibility;
-  /** That of a `backoff`. */
+  /** A `fifoHandler` has this from its `backoff`. */
   readonly findVisibility?: ((lambdaContext: Context) => Visibility) | undefined;
 }
 

@@ -69,7 +69,7 @@ function createReadRoutes(consoleSource: ConsoleSource) {
         const options = { countsAllChildren: countsAllChildren === 'true' };
         return answer(c, detail, (source) => readJob(source, id, options));
       })
-      // Only this route, /queue/group-data and /dead-letters return data that may be personal.
+      // Only this route and /dead-letters return data that may be personal.
       .get('/job/data', validate('query', schemas.jobQuery), (c) =>
         answer(c, detail, (source) => readJobData(source, c.req.valid('query').id)),
       )

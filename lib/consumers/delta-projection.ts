@@ -297,7 +297,8 @@ async function commitResync(
 
   const { backend, scope } = context;
   const cursorWrite = buildCursorWrite(delta, { ...gap, lastSequence }, backend.clock.now());
-  // The consumer's role may write to no other table. It can submit no job, so this part of a backend is enough.
+  // The writes may touch only the projection's table, like the consumer's role. Only a write that submits a job would
+  // need the rest of the backend, so the cast below is safe.
   const table = { ...resolveTable(delta.table), kind: 'table', access: 'write' } as Usable;
   const permissions = { owner: `onGap of projection "${delta.name}"`, uses: [table] };
   const prepared = await prepareWrites(

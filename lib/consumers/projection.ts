@@ -110,9 +110,9 @@ export function getProjectionDefinition(projection: Projection<never>): Projecti
 
 /** Checks that the backend has the tables that a projection writes to. @throws Failure `table-unknown` */
 export function requireProjectionTables(projection: ProjectionDefinition, backend: Backend): void {
-  const setting = `projection "${projection.name}"`;
-  requireTable(projection.table, setting, backend);
-  if (projection.kind === 'delta') requireTable(projection.cursorTable, setting, backend);
+  const user = `projection "${projection.name}"`;
+  requireTable(projection.table, user, backend);
+  if (projection.kind === 'delta') requireTable(projection.cursorTable, user, backend);
 }
 
 /**

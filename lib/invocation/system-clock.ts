@@ -28,7 +28,7 @@ export const systemClock: Clock = {
 
 const clockField = Symbol.for('lanekeeper.clock');
 
-/** Adds a clock to a Lambda context. That is the local environment's only way to a handler without a backend. */
+/** Adds a clock to a Lambda context. That is how a `fifoHandler` gets the clock of the local environment. */
 export function withClock(lambdaContext: Context, clock: Clock): Context {
   return Object.assign({ [clockField]: clock }, lambdaContext);
 }

@@ -44,7 +44,7 @@ function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
   );
 }
 
-/** Each of the `handlers` counts as one more queue of the config, so a target of `postgres` can lead to it too. */
+/** Turns one of the `handlers` into a queue of the config, so that a target of `postgres` can lead to it too. */
 function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
   if (typeof handler !== 'function')
     throw permanent(

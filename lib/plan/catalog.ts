@@ -1,7 +1,7 @@
 import type { Duration } from '../core/time.ts';
 import type { PlannedQueue, Topology } from './topology.ts';
 
-/** The jobs and queues of a project, as plain data. The indexes are queried by these names, which only a scan could find otherwise. */
+/** The jobs and queues of a project, as plain data. The console and the command line need these names to query the indexes. */
 export interface Catalog {
   readonly jobs: readonly CatalogJob[];
   readonly queues: readonly CatalogQueue[];

@@ -155,7 +155,7 @@ function findFile(source: ConfigSource, setting: string, path: string): string {
   );
 }
 
-/** Whether the handler is that of the right definition shows only when it runs: `createHandler` then reports `entry-wrong`. */
+/** Checks only that the entry exports a `handler`. If that runs the wrong definition, it fails with `entry-wrong` at run time. */
 function requireHandler(source: ConfigSource, { kind, name }: WorkerDescription, entry: string) {
   const folder = dirname(source.file);
   const metafile = source.bundle({ absWorkingDir: folder, entryPoints: [entry], write: false });

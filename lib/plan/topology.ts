@@ -21,7 +21,7 @@ export interface Topology extends Omit<ConfigDescription, 'workers'> {
   readonly topics: readonly string[];
 }
 
-/** A queue, and how the function or the containers run that read it. */
+/** A queue, with the settings of the function or the containers that read it. */
 export interface PlannedQueue extends Pick<WorkerDescription, 'runOn' | 'fifo'> {
   /**
    * `outside` is a target of `postgres` that the config has no queue for. On AWS, the user provides it. Elsewhere a queue

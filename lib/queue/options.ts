@@ -192,7 +192,7 @@ export function resolveRetryPolicy(
       `retry.maxUnavailable must be a duration such as hours(24), got ${maxUnavailable}`,
     );
   if (limits !== undefined) assertRules(retryRules({ maxAttempts, maxDelay }, limits));
-  // Synthesis and `startWorker` demand receives for a day of every definition.
+  // Synthesis and `startWorker` have already checked that the queue's receives last for a day.
   if (limits !== undefined && maxUnavailable > hours(24))
     assertRules([unavailableRule(maxUnavailable, limits)]);
   return { maxAttempts, baseDelay, maxDelay, maxUnavailable, classify };
@@ -208,13 +208,13 @@ export function requireDeadLetterTarget({ sender }: Backend): void {
   );
 }
 
-/** Checks that the backend has a table that a setting needs. @throws Failure `table-unknown` */
-export function requireTable(reference: TableReference, setting: string, { store }: Backend): void {
+/** Checks that the backend has a table. `user` names what needs it. @throws Failure `table-unknown` */
+export function requireTable(reference: TableReference, user: string, { store }: Backend): void {
   const table = resolveTable(reference).name;
   if (store.knows(table)) return;
   throw permanent(
     'table-unknown',
-    `${setting} needs the table "${table}", which the backend does not have. Add it to the tables of the backend`,
+    `${user} needs the table "${table}", which the backend does not have. Add it to the tables of the backend`,
     { facts: { table } },
   );
 }

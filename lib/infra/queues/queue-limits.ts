@@ -41,7 +41,7 @@ export function resolveQueueLimits(settings: QueueLimitSettings): FunctionLimits
   return limits;
 }
 
-/** Does the same for a `fifoHandler`, which leaves it to SQS to give up. */
+/** Fills in the defaults for a `fifoHandler`. It leaves it to SQS to give up, so its `maxReceiveCount` may be low. */
 export function resolveFifoHandlerLimits(settings: QueueLimitSettings): FunctionLimits {
   const { maxReceiveCount = fifoHandlerReceiveCount } = settings;
   const limits = resolveLimits({ ...settings, maxReceiveCount });

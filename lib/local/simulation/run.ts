@@ -67,7 +67,7 @@ export async function runPlanTwice<Action>(
   if (difference === undefined) return first;
   const violation = [
     'two runs with the same seed differed. Some code uses Date, Math.random or crypto, or keeps state between runs.',
-    'Reset your state in scenario, take time and randomness from the backend, and use job.idempotencyKey for ids.',
+    'Reset your state in scenario, take random values from its second argument, stop Date, and use job.idempotencyKey for ids.',
     `The first difference: ${difference}`,
   ].join(' ');
   return { ...first, violation };

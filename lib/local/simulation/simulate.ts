@@ -65,7 +65,8 @@ export const allFaults: readonly (keyof Faults)[] = [
  * Schedules stop when `scenario` returns. The run then goes on until every job has ended, however long it waits,
  * or is in a group that a failed job blocks.
  *
- * Each seed runs twice and must give identical results, so handlers must take time and randomness from their backend.
+ * Each seed runs twice and must give identical results, so your code must not depend on the real time or on
+ * `Math.random`.
  *
  * @throws Failure `setting-invalid`, and the failures of `startLocal`
  * @example
