@@ -31,7 +31,7 @@ describe('240 jobs of 2 seconds under a limit of 5, of which six run out of memo
         limit: { concurrency: 5 },
         async run(job) {
           await local.clock.sleep(seconds(1));
-          if (job.input.n % 40 === 20) await crashWorker(job);
+          if (job.input.n % 40 === 20) await crashWorker();
           await local.clock.sleep(seconds(1));
         },
       });
@@ -60,7 +60,7 @@ describe('nine jobs of 4 hours in one container', () => {
       async run(job) {
         if (job.input.n === 0) {
           await local.clock.sleep(minutes(1));
-          if (job.generation <= kills) await crashWorker(job);
+          if (job.generation <= kills) await crashWorker();
           return;
         }
         for (const part of range(parts))

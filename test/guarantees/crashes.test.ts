@@ -26,7 +26,7 @@ function createCrashes(times: number) {
   const starts: number[] = [];
   async function run(job: Attempt<Task>): Promise<void> {
     starts.push(job.input.n);
-    if (job.input.n === 0 && starts.filter((n) => n === 0).length <= times) await crashWorker(job);
+    if (job.input.n === 0 && starts.filter((n) => n === 0).length <= times) await crashWorker();
   }
   return { starts, run };
 }
@@ -119,7 +119,7 @@ describe.each(['lambda', 'container'] as const)('a job whose worker crashes on %
       input: task,
       async run(job) {
         for (const part of range(job.generation)) await job.step(`part-${part}`, async () => {});
-        if (job.generation <= 7) await crashWorker(job);
+        if (job.generation <= 7) await crashWorker();
       },
     });
     await using local = await startLocal({ jobs: [call], runOn });
@@ -193,7 +193,7 @@ describe('a job that crashes too often', () => {
       retention: days(7),
       async run(job) {
         await job.writeFile('draft', 'x', { contentType: 'text/plain' });
-        await crashWorker(job);
+        await crashWorker();
       },
     });
     await using local = await startLocal({ jobs: [call] });

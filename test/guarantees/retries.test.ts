@@ -149,7 +149,7 @@ describe('a retry of a job that has caught the error of a step', () => {
   it.each<[string, (job: Order) => unknown]>([
     ['bug', () => Promise.reject(bug())],
     ['step-not-json', () => new Date(0)],
-    ['crashed-too-often', (job) => crashWorker(job)],
+    ['crashed-too-often', () => crashWorker()],
   ])('needs no step if it then fails with %s in a step with a long name', async (code, fail) => {
     let hasBug = true;
     await using local = await submitOrder(async (job) => {
