@@ -16,10 +16,10 @@ import { Runtime } from './runtime.ts';
 import { recordSimulatedCalls } from './simulated-calls.ts';
 import { replaySimulatedCalls } from './simulated-stack.ts';
 
-/** Together these make all kinds of calls that 200 seeds made. */
+/** Together these need each grant that the simulation needs. Choose them anew when its workloads move to other seeds. */
 const seeds = [
-  1, 3, 7, 9, 10, 20, 25, 31, 33, 35, 38, 59, 70, 71, 72, 73, 80, 84, 85, 91, 93, 95, 99, 300, 334,
-  338, 354, 360, 372, 396, 398, 400, 410, 412, 422, 434, 438, 470, 480, 484, 492, 496,
+  1, 3, 7, 9, 10, 20, 21, 25, 31, 33, 35, 38, 49, 59, 70, 71, 72, 73, 80, 84, 85, 91, 93, 95, 99,
+  300, 334, 338, 354, 360, 372, 396, 398, 400, 410, 412, 422, 434, 438, 470, 480, 484, 492, 496,
 ];
 
 const account = new Account();

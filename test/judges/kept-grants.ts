@@ -64,15 +64,16 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'settings: s3:GetObject on settings/',
     'settings: s3:ListBucket on bucket',
   ],
-  "A tick checks the existing job if somebody has already submitted one with the tick's key": [
+  'A submission checks an existing job with its key if that job waits in a line': [
+    'caller of all jobs: dynamodb:ConditionCheckItem on table jobs',
+    'caller of some jobs: dynamodb:ConditionCheckItem on table jobs',
+    'handler: dynamodb:ConditionCheckItem on table jobs',
+    'postgres: dynamodb:ConditionCheckItem on table jobs',
     'schedules: dynamodb:ConditionCheckItem on table jobs',
   ],
   'The sweeper deletes the list of children when the retention of a parent with many ends': [
     'sweeper: dynamodb:Query on table jobs',
     'sweeper: keys children# in table jobs',
-  ],
-  'The timer asks for the backlog of a queue before it sends many commands again': [
-    'timer: sqs:GetQueueAttributes on job queue',
   ],
   'The doctor looks for the causes of an alarm that is firing, and resets it for a new one': [
     'doctor: cloudwatch:ListMetrics on *',

@@ -14,7 +14,7 @@ import { ownQueueName, type Resource, type Statement } from '../../lib/plan/stat
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';
 
-export interface Role extends Pick<PlannedFunction, 'id' | 'targets' | 'statements'> {
+interface Role extends Pick<PlannedFunction, 'id' | 'targets' | 'statements'> {
   /** The name of its queue in memory. */
   readonly localName?: string;
 }

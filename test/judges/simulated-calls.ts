@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { createPlan, type Scenario } from '../../lib/local/simulation/plan.ts';
 import { runPlan } from '../../lib/local/simulation/run.ts';
 import type { Action } from '../simulation/scenario/actions.ts';
+import { appTable } from '../simulation/scenario/app-table.ts';
 import { scenario } from '../simulation/scenario/scenario.ts';
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';
@@ -41,8 +42,8 @@ export async function recordSimulatedCalls(
     },
     watchCalls: () => (backend, name) =>
       recordRequests(backend, (request) => {
-        for (const by of name === 'outside' ? listCallers(currentAction.getStore()) : [name])
-          calls.set(toKind({ ...request, by }), { ...request, by });
+        const names = name === 'outside' ? listCallers(currentAction.getStore(), request) : [name];
+        for (const by of names) calls.set(toKind({ ...request, by }), { ...request, by });
       }),
   };
 
@@ -54,7 +55,9 @@ export async function recordSimulatedCalls(
 }
 
 /** A submission without an early send takes the same path as one from the outbox of PostgreSQL. */
-function listCallers(action: Action | undefined): readonly string[] {
+function listCallers(action: Action | undefined, { resource }: AccessRequest): readonly string[] {
+  // A late request of the operator's bug fix can arrive while a caller's action advances the clock.
+  if (resource === appTable.name) return [];
   if (action?.kind === 'submit' && !action.sendsEarly) return ['caller', 'postgres'];
   return actionsOfCallers.includes(action?.kind ?? '') ? ['caller'] : [];
 }
