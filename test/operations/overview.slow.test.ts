@@ -68,7 +68,7 @@ describe('the overview', () => {
 
   it('reports failed and retrying groups, dead letters, and failed jobs by their code', async () => {
     const { local, source, submit } = startProject({ queues: [webhooks] });
-    await submit('held', 'fail');
+    await submit('blocked', 'fail');
     for (const [seller, plan] of [
       ['bob', 'retry'],
       ['cy', 'confirm'],
