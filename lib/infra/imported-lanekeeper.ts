@@ -58,11 +58,12 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     );
   }
 
+  /** Until CDK has read the parameter of `fromLookup`, no queue is known, so no name can be refused. */
   #checkNames(jobs: readonly string[]): void {
     checkJobNames(jobs);
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));
-    if (unknown === undefined) return;
+    if (unknown === undefined || known.length === 0) return;
     throw permanent(
       'setting-unknown',
       `grantSubmit has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,

@@ -50,13 +50,17 @@ describe('callers in another app', () => {
     expect(new AwsSolutionsChecks().validateScope(callersStack().stack).violations).toEqual([]);
   });
 
-  it('synthesize before CDK has read the parameter', () => {
-    const stack = createStackWithParameter(undefined);
+  it.each([[undefined], [['copy']]])(
+    'synthesize before CDK has read the parameter, for the jobs %j',
+    (names) => {
+      const stack = createStackWithParameter(undefined);
+      const jobs = Lanekeeper.fromLookup(stack, 'Jobs', { parameterName });
 
-    Lanekeeper.fromLookup(stack, 'Jobs', { parameterName }).grantSubmit(createRole(stack, 'Api'));
+      jobs.grantSubmit(createRole(stack, 'Api'), names);
 
-    toTemplate(stack).resourceCountIs('AWS::IAM::Policy', 1);
-  });
+      toTemplate(stack).resourceCountIs('AWS::IAM::Policy', 1);
+    },
+  );
 
   it('refuse a parameter that holds something else', () => {
     expect(() =>
