@@ -57,11 +57,11 @@ The exit code is 1 if a target didn't accept all events, or if a row is malforme
 /** With a misspelled name, all consumers would skip the replay. */
 function checkConsumers({ source, log }: Deployment, names: readonly string[]): void {
   const known = source.catalog.queues
-    .filter(({ kind, name }) => kind === 'consumer' && name !== busConsumerName)
+    .filter(({ kind }) => kind === 'consumer')
     .map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;
-  if (known.length > 0)
+  if (known.some((name) => name !== busConsumerName))
     throw usageError(
       `--for names "${unknown}", which is no consumer of this deployment. Use one of ${known.join(', ')}. For a consumer in another app, call replayEvents`,
     );

@@ -1,5 +1,7 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
+import { isReplayForOthers } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
+import { tryParseJson } from '../core/json.ts';
 import { busConsumerName, targets } from '../core/resources.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -9,6 +11,7 @@ import { outageError } from '../store/commit.ts';
 /**
  * Creates the consumer that forwards every event to an EventBridge bus, unchanged and at least once.
  *
+ * Like any consumer, it skips a replay that is for others, because the targets of the bus would repeat their work.
  * An outage of the bus counts as no failure. An event that the bus rejects goes to the dead-letter queue.
  */
 export function eventBusHandler(backend: Backend): SqsHandler {
@@ -16,6 +19,7 @@ export function eventBusHandler(backend: Backend): SqsHandler {
     name: busConsumerName,
     parse: (body) => body,
     async handle({ id, groupId, body }) {
+      if (isReplayForOthers(busConsumerName, Object(tryParseJson(body)))) return undefined;
       const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
       if (result?.kind === 'sent') return undefined;
       if (result?.kind === 'refused')

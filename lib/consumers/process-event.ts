@@ -3,7 +3,7 @@ import type { BatchHandler } from '../batch/handle-batch.ts';
 import type { MessageCode, MessageHandler, NotProcessed } from '../batch/message-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
-import type { Envelope } from '../core/cloud-event.ts';
+import { type Envelope, isReplayForOthers } from '../core/cloud-event.ts';
 import { isFailure } from '../core/failure.ts';
 import type { InvocationScope } from '../core/invocation-scope.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
@@ -32,7 +32,7 @@ export function createCustomHandler(
   return {
     async parse(message: Message<string>) {
       const envelope = parseEventBody(message.body);
-      if (consumer.source.selects(envelope.type) && !isReplayForOthers(consumer, envelope))
+      if (consumer.source.selects(envelope.type) && !isReplayForOthers(consumer.name, envelope))
         return { ...message, body: await consumer.source.parse(envelope) };
       emitSkippedEvent(consumer, 'event-ignored', envelope);
       return undefined;
@@ -47,17 +47,12 @@ export function createProjectionHandler(consumer: ConsumerPolicy): MessageHandle
   return {
     async parse(message) {
       const envelope = parseEventBody(message.body);
-      if (!isReplayForOthers(consumer, envelope)) return { ...message, body: envelope };
+      if (!isReplayForOthers(consumer.name, envelope)) return { ...message, body: envelope };
       emitSkippedEvent(consumer, 'event-ignored', envelope);
       return undefined;
     },
     handle: ({ body }, context) => projectEvent(consumer, body as Envelope, context),
   };
-}
-
-/** A replay reaches the queue of every consumer, and its events may be older than anything in that consumer's inbox. */
-function isReplayForOthers({ name }: ConsumerPolicy, { replayfor }: Envelope): boolean {
-  return replayfor !== undefined && !replayfor.split(',').includes(name);
 }
 
 /** Validates an event, applies it to all projections, and decides what happens to its message. */

@@ -148,6 +148,11 @@ function isAbsentOrMatches(value: unknown, pattern: RegExp): boolean {
   return value === undefined || (typeof value === 'string' && pattern.test(value));
 }
 
+/** A replay reaches the queue of every consumer, and its events may be older than anything in that consumer's inbox. */
+export function isReplayForOthers(consumer: string, { replayfor }: Envelope): boolean {
+  return replayfor !== undefined && !replayfor.split(',').includes(consumer);
+}
+
 export function getCommitTime(envelope: Envelope): Instant {
   return parseIsoTime(envelope.time) ?? (0 as Instant);
 }

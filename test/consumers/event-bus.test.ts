@@ -9,11 +9,11 @@ import {
 } from '../support/backend.ts';
 
 /** Forwards one event to a bus that returns these results. */
-async function forwardEvent(...results: SendResult[][]) {
+async function forwardEvent(results: SendResult[] = [], attributes: object = {}) {
   const backend = createTestBackend();
-  backend.sendResults.push(...results);
+  if (results.length > 0) backend.sendResults.push(results);
   const handler = eventBusHandler(backend);
-  const body = '{"specversion":"1.0","type":"copy.succeeded"}';
+  const body = JSON.stringify({ specversion: '1.0', type: 'copy.succeeded', ...attributes });
   const { batchItemFailures } = await handler(
     createSqsEvent(createRecord('A1', { body })),
     createContext(backend),
@@ -33,6 +33,19 @@ describe('the event bus consumer', () => {
 
     expect(sent).toEqual([['bus', body]]);
     expect(failedIds).toEqual([]);
+  });
+
+  it('skips a replay that is for other consumers', async () => {
+    const { sent, failedIds } = await forwardEvent([], { replay: true, replayfor: 'board' });
+
+    expect(sent).toEqual([]);
+    expect(failedIds).toEqual([]);
+  });
+
+  it.each([undefined, 'board,lanekeeper-bus'])('forwards a replay for %s', async (replayfor) => {
+    const { body, sent } = await forwardEvent([], { replay: true, replayfor });
+
+    expect(sent).toEqual([['bus', body]]);
   });
 
   it('retries an event without counting a failure while the bus is unavailable', async () => {
