@@ -1,3 +1,4 @@
+import type { SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { type Failure, permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
@@ -15,7 +16,7 @@ import { onAws } from './on-aws.ts';
  * @param backend - by default `onAws()`
  * @throws Failure `definition-invalid`, `setting-missing` or `table-unknown` if the backend lacks a resource that the
  * definition needs, or `settings-conflict` if its settings don't fit those of the function and its queue. In a
- * function that was deployed for another definition, each invocation fails with `entry-wrong`
+ * function or a container that was deployed for another definition, each invocation fails with `entry-wrong`
  * @example
  * export const handler = createHandler(exportJob);
  */
@@ -28,8 +29,18 @@ export function createHandler(
   checkNoMoreArguments('createHandler', rest);
   const handler = createOnBackend(definition, backend);
   const mistake = findWrongEntry(definition);
+  if (mistake === undefined) return handler;
   // The invocation fails, and not this call, because the file of a used job may export a handler for its own function.
-  return mistake ? () => Promise.reject(mistake) : handler;
+  return (event, context) =>
+    isFromOtherQueue(event) ? handler(event, context) : Promise.reject(mistake);
+}
+
+/** A container may read further queues beside the one that it was deployed for. */
+function isFromOtherQueue({ Records }: SQSEvent): boolean {
+  const ownQueue = process.env[environmentVariables.queue]?.split('/').at(-1);
+  return (
+    !!ownQueue && !Records.some(({ eventSourceARN }) => eventSourceARN.endsWith(`:${ownQueue}`))
+  );
 }
 
 function findWrongEntry(definition: Definition): Failure | undefined {

@@ -161,7 +161,7 @@ function buildWorkerEnvironment(worker: PlannedWorker, plan: Plan): Record<strin
     ...listVariables(worker, plan),
     targets: { ...formatAddresses(worker.targets), ...deadLetters },
     function: worker.limits,
-    worker: worker.hasHandWrittenEntry && worker.runOn === 'lambda' ? worker.name : undefined,
+    worker: worker.hasHandWrittenEntry ? worker.name : undefined,
   });
 }
 

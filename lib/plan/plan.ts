@@ -65,7 +65,7 @@ export interface PlannedFunction {
 }
 
 export interface PlannedWorker extends PlannedFunction, WorkerQueue {
-  /** Whether its function gets `LANEKEEPER_WORKER`. @default false */
+  /** Whether it gets `LANEKEEPER_WORKER`. @default false */
   readonly hasHandWrittenEntry?: boolean;
 }
 

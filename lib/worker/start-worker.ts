@@ -1,3 +1,4 @@
+import { createHandler } from '../aws/create-handler.ts';
 import { onAws } from '../aws/on-aws.ts';
 import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { findEcsAgent, setTaskProtection } from '../aws/task-protection.ts';
@@ -7,7 +8,6 @@ import { assertRules, outageRule } from '../core/queue-limits.ts';
 import { durations } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
-import { createHandler } from '../definitions/create-handler.ts';
 import type { Definition } from '../definitions/definition.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import { ignoreObserverErrors } from '../telemetry/instrument.ts';

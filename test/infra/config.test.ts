@@ -173,6 +173,18 @@ describe('the code of a config', () => {
     const template = JSON.stringify(toTemplate(stack).toJSON());
     expect(template.match(/"LANEKEEPER_WORKER":"\w*"/g)).toEqual(['"LANEKEEPER_WORKER":"pay"']);
   });
+
+  it('tells a container with a hand-written entry what it must run', () => {
+    const config = writeProject({
+      'pay.ts': jobFile('pay', "runOn: 'container'"),
+      'entry.ts': "import './pay.ts';",
+      ...configFile(['pay'], "entries: { pay: 'entry.ts' }"),
+    });
+
+    const lanekeeper = new Lanekeeper(createStack(), 'Jobs', { config });
+
+    expect(lanekeeper.workerEnvironment('pay')).toMatchObject({ LANEKEEPER_WORKER: 'pay' });
+  });
 });
 
 describe('a config that cannot be deployed', () => {

@@ -3,7 +3,12 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createHandler } from '../../lib/aws/create-handler.ts';
 import { type Definition, defineJob, defineQueue } from '../../lib/index.ts';
-import { createTestBackend } from '../support/backend.ts';
+import {
+  createContext,
+  createRecord,
+  createSqsEvent,
+  createTestBackend,
+} from '../support/backend.ts';
 
 const settings = { input: v.null(), async run() {} };
 const pay = defineJob({ ...settings, name: 'pay' });
@@ -34,5 +39,25 @@ describe('a function with a hand-written entry', () => {
 
   it.each([[pay], [[refund, pay]]])('runs the jobs of its queue', async (definition) => {
     expect(await createInvoker(definition)()).toEqual({ batchItemFailures: [] });
+  });
+});
+
+describe('a container with a hand-written entry', () => {
+  /** Lets `orders` handle a message of this queue, in the container for `pay`. */
+  function receiveFrom(queue: string) {
+    vi.stubEnv('LANEKEEPER_WORKER', 'pay');
+    vi.stubEnv('LANEKEEPER_QUEUE', 'https://sqs.example/1/pay.fifo');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const backend = createTestBackend();
+    const record = { ...createRecord('A1'), eventSourceARN: `arn:aws:sqs:eu-west-1:1:${queue}` };
+    return createHandler(orders, backend)(createSqsEvent(record), createContext(backend));
+  }
+
+  it('refuses to run another definition on its own queue', async () => {
+    await expect(receiveFrom('pay.fifo')).rejects.toMatchObject({ code: 'entry-wrong' });
+  });
+
+  it('may read a further queue', async () => {
+    expect(await receiveFrom('orders.fifo')).toEqual({ batchItemFailures: [] });
   });
 });

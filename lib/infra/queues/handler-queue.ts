@@ -12,6 +12,8 @@ export interface HandlerQueueProps extends QueuePairProps {
     readonly tables: Readonly<Record<string, string>>;
     readonly bucket: string | undefined;
   };
+  /** The definition that a hand-written entry must run. @default the entry is not checked */
+  readonly worker?: string;
 }
 
 /** A queue with its dead-letter queue, and the variables that its handler needs wherever it runs. */
@@ -47,6 +49,7 @@ export class HandlerQueue extends Construct {
       bucket: this.#props.storage.bucket,
       targets: this.formatTargets(),
       function: this.limits,
+      worker: this.#props.worker,
     });
   }
 

@@ -1,6 +1,5 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { environmentVariables } from '../../core/resources.ts';
 import {
   countSharingFunctions,
   formatWorker,
@@ -41,6 +40,7 @@ export function createWorker(
     ...props,
     ...props.functions?.[name],
     fifo,
+    ...(planned.hasHandWrittenEntry && { worker: name }),
     ...(wakeUpInterval && { limits, contentBasedDeduplication: true }),
   };
   const construct =
@@ -51,8 +51,6 @@ export function createWorker(
           ...settings,
           functionCount: countSharingFunctions(plan),
         });
-  if (planned.hasHandWrittenEntry && construct instanceof LambdaQueue)
-    construct.function.addEnvironment(environmentVariables.worker, name);
   if (wakeUpInterval) scheduleWakeUps(construct, wakeUpInterval);
   if (kind === 'queue' || wakeUpInterval) checkQueueSenders(construct, construct);
   return { planned, construct };
