@@ -17,8 +17,8 @@ import { parseItem } from './items.ts';
 import { type InUses, type Permissions, requireUse } from './uses.ts';
 
 /**
- * Strongly consistent reads of the tables in `uses`. In a job, put them in a step, like any other I/O.
- * For indexes and filters, use the AWS SDK.
+ * Strongly consistent reads of the tables in `uses`. In a job, put them in a step if later steps depend on what they
+ * return. For indexes and filters, use the AWS SDK.
  *
  * The table's schema parses each row. A read throws the Failure `item-invalid` if that refuses one, `key-invalid` for a
  * key that doesn't fit the table, and `not-in-uses`. Rows that a projection keeps for itself are left out.

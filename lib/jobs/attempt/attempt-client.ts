@@ -25,11 +25,12 @@ export function createAttemptClient(
         await attempt.ensureHeld();
         return method(...copies);
       };
-      return steps.addRequest(steps.finishBeforeWaiting(send()));
+      return steps.requests.add(steps.requests.finishBeforeWaiting(send()));
     };
   return {
     get: whileHeld(client.get),
-    list: client.list,
+    list: (...args: Parameters<JobClient['list']>) =>
+      steps.requests.readBeforeWaiting(client.list(...args)),
     readStep: whileHeld(client.readStep),
     notify: whileHeld(client.notify),
     cancel: whileHeld(client.cancel),

@@ -2,7 +2,7 @@ import { createCompletion, retryLater } from '../../batch/answers.ts';
 import { copyArgument } from '../../core/copy-argument.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { checkContentType } from '../../ports/bucket.ts';
-import { createTables } from '../../tables/reader.ts';
+import { createTables, type Tables } from '../../tables/reader.ts';
 import { carryPermissions } from '../../tables/uses.ts';
 import { createChildSteps } from '../children/child-steps.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
@@ -47,9 +47,9 @@ export function createRunArgument(
       };
       // A stream may itself call a wait, and its upload can't end before that does.
       const isStream = Symbol.asyncIterator in Object(data);
-      return steps.addRequest(isStream ? upload() : steps.finishBeforeWaiting(upload()));
+      return steps.requests.add(isStream ? upload() : steps.requests.finishBeforeWaiting(upload()));
     },
-    progress: (note) => steps.finishBeforeWaiting(progress.save(note)),
+    progress: (note) => steps.requests.finishBeforeWaiting(progress.save(note)),
     complete: ((completion) =>
       attempt.answers.track(
         'job.complete(…)',
@@ -63,9 +63,17 @@ export function createRunArgument(
       return steps.commit(name, prepare, rest) as Promise<void>;
     },
     jobs: createAttemptClient(attempt, steps, definition, engine),
-    tables: createTables(backend, permissions),
+    tables: watchTables(createTables(backend, permissions), steps),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),
+  };
+}
+
+function watchTables(tables: Tables, { requests }: StepRunner): Tables {
+  return {
+    get: (...args) => requests.finishBeforeWaiting(tables.get(...args)),
+    query: (...args) => requests.readBeforeWaiting(tables.query(...args)),
+    scan: (...args) => requests.readBeforeWaiting(tables.scan(...args)),
   };
 }

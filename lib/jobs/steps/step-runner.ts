@@ -5,7 +5,6 @@ import { elapsed, zero } from '../../core/time.ts';
 import { type Call, createCall } from '../../invocation/call.ts';
 import { hasTimeLeft } from '../../invocation/handler-context.ts';
 import { Pace } from '../../invocation/pace.ts';
-import { Requests } from '../../invocation/requests.ts';
 import type { PreparedWrite } from '../../tables/prepare-writes.ts';
 import { type AttemptState, noTimeFailure } from '../attempt/attempt.ts';
 import { type EndingPolicy, findFinalFailure } from '../attempt/end-attempt.ts';
@@ -15,6 +14,7 @@ import { emitFailedStep } from '../telemetry.ts';
 import type { StepContext, WaitSettings } from './api.ts';
 import { Chains, rejectWith, resolveWith, type Settle } from './call.ts';
 import { FailedSteps } from './failed-steps.ts';
+import { JobRequests } from './job-requests.ts';
 import { getNotificationSchema } from './notifications.ts';
 import { OpenWaits, type WaitCall } from './open-waits.ts';
 import { Patience } from './patience.ts';
@@ -47,10 +47,17 @@ type StepCall = Call & Step;
  * 1. It returns the next result to the code, in the order in which the steps and waits ended.
  * 2. It waits until the code has called all steps and waits that earlier attempts saved.
  * 3. It ends a wait that is over, or starts the new steps.
- * 4. It ends the attempt, because only waits are left. The runner can't see I/O outside a step, so a branch that is
- *    busy with that runs again after the wait.
+ * 4. It ends the attempt, because only waits are left. The runner can't see the code's own I/O outside a step, so a
+ *    branch that is busy with that runs again after the wait.
  */
 export class StepRunner {
+  readonly requests = new JobRequests({
+    hasBegunToWait: () => this.#end?.kind === 'waiting',
+    onRequestEnd: () => {
+      // A step may send many notes. Its own end is a change, so they need not be.
+      if (this.#tasks.size === 0) this.#markChanged();
+    },
+  });
   readonly #attempt: AttemptState;
   readonly #definition: JobDefinition;
   readonly #policy: EndingPolicy;
@@ -60,7 +67,6 @@ export class StepRunner {
   readonly #results: ResultQueue;
   readonly #waits: OpenWaits;
   readonly #patience: Patience;
-  readonly #requests = new Requests();
   readonly #chains = new Chains();
   /** The name of the step whose function is running. It tells a nested step from a parallel one. */
   readonly #runningStep = new AsyncLocalStorage<string>();
@@ -70,8 +76,6 @@ export class StepRunner {
   readonly #newSteps: (() => Promise<void>)[] = [];
   /** The running steps, and the saves and loads of results. */
   readonly #tasks = new Set<Promise<void>>();
-  /** The running calls of `job.progress`, `job.writeFile` and `job.jobs`. */
-  readonly #openRequests = new Set<Promise<unknown>>();
   readonly #failedSteps = new FailedSteps();
   #end: RunEnd | { readonly kind: 'threw'; readonly error: unknown } | undefined;
 
@@ -125,8 +129,8 @@ export class StepRunner {
   /** A missing `await` must not hide an error. */
   async #throwDroppedErrors(): Promise<void> {
     const hasReturned = this.#end?.kind === 'returned';
-    if (hasReturned) await this.#requests.waitForDropped();
-    this.#requests.throwDroppedError();
+    if (hasReturned) await this.requests.waitForDropped();
+    this.requests.throwDroppedError();
     if (hasReturned) this.#failedSteps.throwDroppedError();
   }
 
@@ -179,23 +183,6 @@ export class StepRunner {
   /** See {@link Chains.add}. */
   chain<A, B>(first: Promise<A>, next: (value: A) => Promise<B>): Promise<B> {
     return this.#chains.add(first, next);
-  }
-
-  /** For `job.writeFile` and `job.jobs`. See {@link Requests}. */
-  addRequest<T>(request: Promise<T>): Promise<T> {
-    return this.#requests.add(request);
-  }
-
-  /** The job doesn't begin to wait before this request has ended, so the branch that made it goes on first. */
-  finishBeforeWaiting<T>(request: Promise<T>): Promise<T> {
-    const forget = () => {
-      this.#openRequests.delete(request);
-      // A step may send many notes. Its own end is a change, so they need not be.
-      if (this.#tasks.size === 0) this.#markChanged();
-    };
-    this.#openRequests.add(request);
-    request.then(forget, forget);
-    return request;
   }
 
   /** A mistake in a call ends the attempt even if the code catches it, so that it isn't taken for a failed step. */
@@ -272,7 +259,7 @@ export class StepRunner {
 
     const shortSleep = findShortSleep(waits, now);
     if (shortSleep !== undefined) return this.#goOn(() => this.#sleepUntilChange(shortSleep));
-    if (this.#tasks.size > 0 || this.#openRequests.size > 0) return;
+    if (this.#tasks.size > 0 || this.requests.keepJobFromWaiting) return;
     return this.#goOn(async () => {
       this.#end = createWaitingEnding(job, waits);
     });

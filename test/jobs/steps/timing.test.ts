@@ -3,14 +3,26 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import pLimit from 'p-limit';
+import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { type Failure, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import {
+  type Attempt,
+  defineJob,
+  type Failure,
+  hours,
+  minutes,
+  permanent,
+  seconds,
+} from '../../../lib/index.ts';
+import { assembleParts } from '../../../lib/local/assemble.ts';
 import { startLocal } from '../../../lib/local/index.ts';
+import { startEnvironment } from '../../../lib/local/start-local.ts';
 import { createTestBackend } from '../../support/backend.ts';
+import { own } from '../../support/tables.ts';
 import { advanceClock } from '../helpers.ts';
 import { type Code, stepsJob, submitSteps } from './helpers.ts';
 
@@ -102,6 +114,57 @@ describe('work between steps', () => {
 
     expect(await deliver()).toMatchObject({ output: 1 });
     expect(ask).toHaveBeenCalledOnce();
+  });
+
+  it.each<[string, (job: Parameters<Code>[0]) => Promise<unknown>]>([
+    ['job.progress', (job) => job.progress('halfway')],
+    ['job.writeFile', (job) => job.writeFile('report', 'text', { contentType: 'text/plain' })],
+  ])('causes no unhandled rejection if it calls %s once the job waits', async (_, call) => {
+    const lookup = Promise.withResolvers<void>();
+    const onRejection = vi.fn();
+    const { deliver } = await submitSteps(async (job) => {
+      const branch = lookup.promise.then(() => call(job)).catch(onRejection);
+      await job.sleep('pause', timeout);
+      await branch;
+    });
+    expect(await deliver()).toMatchObject({ status: 'waiting' });
+
+    lookup.resolve();
+    await setImmediate();
+
+    expect(onRejection).not.toHaveBeenCalled();
+  });
+
+  const child = defineJob({ name: 'child', input: v.null(), async run() {} });
+  type Read = (job: Attempt<null, typeof own | typeof child>) => Promise<unknown>;
+
+  it.each<[string, Read]>([
+    ['job.tables.get', (job) => job.tables.get(own, { pk: 'a', sk: 'b' })],
+    ['job.tables.query', (job) => job.tables.query(own, { pk: 'a' }).toArray()],
+    ['job.jobs.list', (job) => job.jobs.list(child, { status: 'failed' }).toArray()],
+    [
+      'the results of job.all',
+      async (job) => (await job.all('children', child, [{ input: null }])).results().toArray(),
+    ],
+  ])('with %s wins a race against a deadline', async (_, read) => {
+    const race = defineJob({
+      name: 'race',
+      input: v.null(),
+      uses: [own, child],
+      run: (job) =>
+        Promise.race([
+          read(job).then(() => 'read'),
+          job.sleep('deadline', timeout).then(() => 'too late'),
+        ]),
+    });
+    await using local = startEnvironment(
+      assembleParts({ jobs: [race, child] }, { latency: () => seconds(0.01) }),
+    );
+
+    await local.jobs.submit(race, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(await local.jobs.get(race, 'a')).toMatchObject({ output: 'read' });
   });
 
   it('that never ends does not keep the job from waiting', async () => {
