@@ -25,7 +25,7 @@ export function isTimeForAudit(now: Instant): boolean {
 /** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken. */
 export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   try {
-    const ids = await findBlockedJobs(run);
+    const ids = await findLongWaitingJobs(run);
     // If there are too many for one run, each run checks others.
     const shuffled = ids.map((id) => ({ id, order: run.random.fraction() }));
     shuffled.sort((a, b) => a.order - b.order);
@@ -38,8 +38,8 @@ export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   }
 }
 
-/** Returns the first blocked job of each line, and the blocked jobs that are in no line, which are parents. */
-async function findBlockedJobs(run: FollowUpRun): Promise<readonly JobId[]> {
+/** Of the jobs that have waited for over an hour, returns the first of each line, and all parents. */
+async function findLongWaitingJobs(run: FollowUpRun): Promise<readonly JobId[]> {
   const endAt = subtractDuration(run.clock.now(), durations.auditInterval);
   const dueKeys = Object.keys(run.deployed).flatMap((name) => listDueKeys(`behind#${name}`));
   const firstJobs = new Map<string, { readonly id: JobId; readonly position: string }>();
@@ -65,7 +65,7 @@ async function auditJob(run: FollowUpRun, id: JobId): Promise<void> {
   await followUp(run, job);
 }
 
-/** Reports one failed job that holds up its group, if there is any. */
+/** Reports one failed job that blocks its group, if there is any. */
 export async function reportBlockedGroups(run: FollowUpRun): Promise<void> {
   const { store, clock, observe } = run;
   try {

@@ -24,8 +24,8 @@ import { interpretCommit, type Superseded } from './write-results.ts';
  * Renews the lease of an attempt under `startWorker`. On Lambda, the claim's lease outlasts the attempt instead.
  *
  * An attempt *holds* its job while its lease is confirmed, or while SQS hides its command, because a FIFO queue delivers
- * no copy of it then. So it survives an outage of either service. If it has neither, for example after a
- * freeze, its requests wait for one last renewal. The job's generation protects the row whatever happens here.
+ * no copy of it then. So it survives an outage of either service. If neither is true, for example after a freeze, its
+ * requests wait for one last renewal. The conditions of its writes protect the row whatever happens here.
  */
 export class Lease {
   /** Resolves a grace period after the job was lost, so that code that ignores its signal can't block the group. */

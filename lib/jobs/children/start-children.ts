@@ -83,11 +83,11 @@ async function checkChildren(
       `${requests.length - others.length} children of step "${name}" have the key of an earlier one or of their parent. Give each its own key, or leave the keys out`,
     );
   const groups = listFamilyGroups(parent);
-  const blocked = checked.find(({ group }) => group !== undefined && groups.includes(group));
-  if (blocked === undefined) return checked;
+  const deadlocked = checked.find(({ group }) => group !== undefined && groups.includes(group));
+  if (deadlocked === undefined) return checked;
   throw permanent(
     'child-in-parent-group',
-    `a child of step "${name}" is in the group ${JSON.stringify(blocked.groupId)} of "${definition.group?.name}", in which its parent or an ancestor has the turn, so each would wait for the other. Give the child another group, or start it with job.submit`,
+    `a child of step "${name}" is in the group ${JSON.stringify(deadlocked.groupId)} of "${definition.group?.name}", in which its parent or an ancestor has the turn, so each would wait for the other. Give the child another group, or start it with job.submit`,
   );
 }
 

@@ -101,5 +101,5 @@ export function forgetCalls(job: JobRow, calls: readonly SavedCall[], force: boo
 export const hasStartedJobs = (job: JobRow, stepName: string): boolean =>
   findRecord(job, 'children', toStepKey(stepName)) !== undefined;
 
-/** The field with the job's generation when this step's success was last forgotten. It is part of the step's idempotency key. */
+/** Names the field that gives a step a new idempotency key. It holds the job's generation at the last retry that forgot its success. */
 export const keyGenerationField = (stepName: string): string => `redo#${toStepKey(stepName)}`;

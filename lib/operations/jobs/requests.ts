@@ -31,7 +31,7 @@ export type JobAction =
       readonly id: string;
       readonly data: unknown;
     }
-  /** `retry` also ends the delay before a retry or a start. `force` takes a running job from its worker. */
+  /** `retry` also ends the delay before a retry or a start. `force` is as in `jobs.retry` and `jobs.cancel`. */
   | {
       readonly kind: 'retry' | 'cancel';
       readonly job: JobReference;
