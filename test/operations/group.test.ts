@@ -156,7 +156,7 @@ describe('a group that waits for an event', () => {
     project.local.faults.outage('events', minutes(7));
     for (const key of ['first', 'second']) await project.submit(key);
     const [{ event = '' } = {}] = (await readBacklog(project.source, 1)).value;
-    const explanation = `The group waits until the event "payout.succeeded" is published, whose last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop ${event} --stack shop".`;
+    const explanation = `The group waits until the event "payout.succeeded" is published. The last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop ${event} --stack shop".`;
     return { ...project, explanation };
   }
 

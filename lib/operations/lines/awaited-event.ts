@@ -18,5 +18,5 @@ export function describeAwaitedEvent(source: JobSource, job: JobRow): Text | und
   if (event === undefined) return undefined;
   const retry = code(formatCommand(source, 'outbox retry'));
   const drop = code(formatCommand(source, 'outbox drop', [event.id]));
-  return say`The group waits until the event ${code(event.type)} is published, whose last error was ${code(String(job.publishError))}. If you do nothing, the timer keeps trying. Fix the topic and run ${retry}, or give the event up with ${drop}.`;
+  return say`The group waits until the event ${code(event.type)} is published. The last error was ${code(String(job.publishError))}. If you do nothing, the timer keeps trying. Fix the topic and run ${retry}, or give the event up with ${drop}.`;
 }
