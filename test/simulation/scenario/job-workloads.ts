@@ -21,21 +21,21 @@ export function generateZombieWorker(pick: Picker): Workload {
   return {
     actions,
     faults: [
-      { kind: 'freeze', target, thawAt: seconds(pick.oneOf([3, 10, 20, 365, 375, 480])) },
+      { kind: 'freeze', target, thawAt: seconds(pick.oneOf([3, 10, 20, 185, 245, 480])) },
       { kind: 'slow', point: 'handle', start: seconds(1), delay: seconds(pick.oneOf([5, 30])) },
     ],
   };
 }
 
-/** A completion arrives in the middle of its job's next attempt, which began after the first had counted as crashed. */
+/** A completion arrives in the middle of its job's next attempt, which begins when the timer finds the crash after 3 or 4 minutes. */
 export function generateStaleCompletion(pick: Picker): Workload {
   return {
     actions: [
       { ...pick.submitAction('a'), behaviour: pick.oneOf(['complete', 'no-result', 'fail']) },
     ],
     faults: [
-      { kind: 'freeze', target: { at: 'complete', when: 'before' }, thawAt: seconds(380) },
-      { kind: 'slow', point: 'handle', start: minutes(5), delay: seconds(40) },
+      { kind: 'freeze', target: { at: 'complete', when: 'before' }, thawAt: seconds(pick.oneOf([200, 260])) },
+      { kind: 'slow', point: 'handle', start: minutes(2), delay: seconds(40) },
     ],
   };
 }

@@ -44,6 +44,14 @@ export function generateCancelUnderRate(pick: Picker): Workload {
   return { actions, faults: pickFaults(pick, job) };
 }
 
+/** Jobs under a rate run for longer than the time between their starts. */
+export function generateSlowJobsUnderRate(pick: Picker): Workload {
+  return {
+    actions: [...'abc'].map((key) => ({ ...pick.submitAction(key, zero), job: 'child' })),
+    jobDelay: { probability: 1, maxMs: seconds(40) },
+  };
+}
+
 /** Workers crash around the claims of jobs under a rate, while more jobs wait and an operator acts on one. */
 export function generateCrashUnderRate(pick: Picker): Workload {
   const submissions = [...'abcde'].map(

@@ -149,7 +149,6 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
     'rate-takes-no-start-time',
     'start-time-not-awaited',
     'counter-ignores-interval',
-    'start-never-noted',
     'retry-keeps-slot',
   ],
   [1, lines.generateCancelUnderRate],
@@ -181,6 +180,7 @@ const generators: readonly [weight: number, generator: Generator, ...mutants: st
   [1, lines.generateCrashUnderRate, 'crash-keeps-slot'],
   [1, containers.generateExpiredLeases, 'timer-ends-container-attempt'],
   [1, queues.generateRepeatedFailure],
+  [1, lines.generateSlowJobsUnderRate, 'start-never-noted'],
 ];
 
 export const turns = generators.flatMap(([weight, generate, ...mutants]) =>
