@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   type Attempt,
   days,
@@ -172,5 +172,27 @@ describe('a topic that is down for hours', () => {
 
     // The relay comes half a second after the job's end, and each delay is twice the time since that end.
     expect(times).toEqual([2.5, 7, 20.5, 61]);
+  });
+
+  it('costs a few wake-ups for each sleep of a retried job whose failure is unpublished', async () => {
+    const poll = defineBook({
+      group: { key: byCustomer, onFailure: 'block' },
+      async run(job) {
+        await failFirstAttempt(job);
+        for (const n of range(6)) await job.sleep(`pause-${n}`, seconds(15));
+      },
+    });
+    await using local = startMetered({ jobs: [poll] });
+    const send = vi.spyOn(local.parts.wakeUpQueue, 'send');
+    local.faults.outage('events', hours(3));
+    await submitEach(local, poll, 'ada', [0]);
+    await local.clock.advance(minutes(2));
+    send.mockClear();
+
+    await local.jobs.retry(poll, 'ada-0');
+    await local.clock.advance(seconds(85));
+
+    expect(await describeJob(local, poll, 'ada-0')).toBe('waiting for time');
+    expect(send.mock.calls.length).toBeLessThanOrEqual(6 * 3);
   });
 });
