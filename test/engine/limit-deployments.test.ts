@@ -6,9 +6,10 @@ import {
   hours,
   type LimitSettings,
   minutes,
+  permanent,
   seconds,
 } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { crashWorker, startLocal } from '../../lib/local/index.ts';
 import { countMostStarts, createWork, defineLimited, listStarts } from '../support/limited-job.ts';
 import {
   byCustomer,
@@ -171,5 +172,38 @@ describe('a deployment that adds a limit', () => {
       status: 'failed',
       failure: { code: 'limit-key-invalid' },
     });
+  });
+});
+
+describe.each([
+  ['throws', () => Promise.reject(permanent('refused', 'the bank said no'))],
+  ['keeps crashing', () => crashWorker()],
+])('a deployment that changes onFailure reaches a waiting job that then %s', (_, fail) => {
+  const defineBook = (onFailure: 'block' | 'continue') =>
+    defineJob({
+      name: 'book',
+      input: task,
+      group: { key: byCustomer, onFailure },
+      async run(job) {
+        if (job.input.n > 0) return;
+        await job.sleep('pause', hours(1));
+        await fail();
+      },
+    });
+
+  it.each([
+    ['continue', 'block', 'waiting for turn'],
+    ['block', 'continue', 'succeeded'],
+  ] as const)('from %s to %s', async (before, after, next) => {
+    const { job: book, deploy } = createDeployable(defineBook(before));
+    await using local = await startLocal({ jobs: [book] });
+    await submitEach(local, book, 'ada', [0, 1]);
+    await local.clock.advance(minutes(1));
+
+    await deploy(local, defineBook(after));
+    await local.clock.advance(hours(4));
+
+    expect(await local.jobs.get(book, 'ada-0')).toMatchObject({ status: 'failed' });
+    expect(await describeJob(local, book, 'ada-1')).toBe(next);
   });
 });
