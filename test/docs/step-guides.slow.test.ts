@@ -182,6 +182,20 @@ describe('"Clean up however the job ends"', () => {
     expect(requests[5]?.key).toBe(requests[3]?.key);
   });
 
+  it('refunds a second charge with other keys, after a retry from the first', async () => {
+    const { local, purchase } = await startShop((text) =>
+      text.replace('try {', "throw new Error('a bug'); try {"),
+    );
+    const requests = fakePartner(200, cancelled(), 200, 200, cancelled(), 200);
+    await runJob(local, purchase);
+
+    await local.jobs.retry(purchase, 'order-1', { from: 'charge' });
+    await local.runUntilIdle();
+
+    expect(listPaths(requests)).toBe('charges cancellations refunds charges cancellations refunds');
+    expect(new Set(requests.map(({ key }) => key)).size).toBe(6);
+  });
+
   it('asks again if the warehouse has not yet decided on the cancellation', async () => {
     const { local, purchase } = await startShop((text) =>
       text.replace('try {', "throw new Error('a bug'); try {"),

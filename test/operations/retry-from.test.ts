@@ -50,6 +50,7 @@ describe('a job that would only replay its error', () => {
     expect(preview.effects.slice(1).map(toWords)).toEqual([
       'What it forgets, and runs again if its code gets there: "charge", "pack", "label", "ship", "refund".',
       'What had succeeded gets a new idempotency key, so a partner does it a second time: "charge", "pack", "label", "refund".',
+      'Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.',
       'Its step "check" is saved, and won\'t run again.',
     ]);
     expect(preview.command).toBe(`lanekeeper jobs retry ${job.id} --from charge --stack shop`);

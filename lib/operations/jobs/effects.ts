@@ -80,6 +80,8 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
       say`What it forgets, and runs again if its code gets there: ${listNames(calls)}.`,
     succeeded.length > 0 &&
       say`What had succeeded gets a new idempotency key, so a partner does it a second time: ${listNames(succeeded)}.`,
+    succeeded.length > 0 &&
+      say`Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.`,
     starters.length > 0 &&
       say`The jobs of ${listNames(starters)} are not started again. It goes on with them as they are now.`,
   );
