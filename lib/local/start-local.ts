@@ -1,8 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { inspect } from 'node:util';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { type Config, configNames } from '../config/config.ts';
 import { parseEnvelope } from '../core/cloud-event.ts';
+import { settingFailure } from '../core/failure.ts';
 import type { Json } from '../core/json.ts';
 import { dueIndex, tables, targets } from '../core/resources.ts';
 import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
@@ -222,7 +224,11 @@ function createManualClock(
   driver: TimeDriver,
   postgres?: LocalPostgres,
 ): ManualClock {
-  function advance(duration: Duration): Promise<void> {
+  async function advance(duration: Duration): Promise<void> {
+    if (!(Number.isFinite(duration) && duration >= 0))
+      throw settingFailure(
+        `clock.advance needs a duration such as days(2), got ${inspect(duration)}`,
+      );
     postgres?.wakeRelay();
     return driver.advance(duration);
   }

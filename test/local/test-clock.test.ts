@@ -42,6 +42,18 @@ describe('the start time of the manual clock', () => {
     expect(local.events(report)[0]?.time).toBeGreaterThanOrEqual(+startAt);
   });
 
+  it.each([
+    ['2d', "'2d'"],
+    [undefined, 'undefined'],
+    [-5, '-5'],
+  ])('cannot be advanced by %j', async (duration, shown) => {
+    await using local = await startLocal({});
+
+    await expect(local.clock.advance(duration as never)).rejects.toThrow(
+      `such as days(2), got ${shown}`,
+    );
+  });
+
   it('can be set for a simulation', async () => {
     const starts = new Set<number>();
 
