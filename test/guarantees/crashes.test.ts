@@ -59,6 +59,23 @@ describe.each(['lambda', 'container'] as const)('a job whose worker crashes on %
     expect(await findLineRows(local)).toEqual([]);
   });
 
+  it('shows operators the crash, and not the error of an earlier attempt', async () => {
+    const call = defineJob({
+      name: 'call',
+      input: task,
+      run: (job) => (job.generation === 1 ? Promise.reject(new Error('broken')) : crashWorker()),
+    });
+    await using local = await startLocal({ jobs: [call], runOn });
+    const { id } = await local.jobs.submit(call, request('ada', 0));
+
+    await awaitCrash(local, 2);
+
+    expect(local.row('jobs', { pk: `job#${id}`, sk: 'job' })).toMatchObject({
+      reason: 'retry',
+      failure: { code: 'crashed' },
+    });
+  });
+
   it('starts again under its rate', async () => {
     const { starts, run } = createCrashes(1);
     const limit = { rate: { count: 1, per: minutes(10) } };
