@@ -34,7 +34,11 @@ export function generateStaleCompletion(pick: Picker): Workload {
       { ...pick.submitAction('a'), behaviour: pick.oneOf(['complete', 'no-result', 'fail']) },
     ],
     faults: [
-      { kind: 'freeze', target: { at: 'complete', when: 'before' }, thawAt: seconds(pick.oneOf([200, 260])) },
+      {
+        kind: 'freeze',
+        target: { at: 'complete', when: 'before' },
+        thawAt: seconds(pick.oneOf([200, 260])),
+      },
       { kind: 'slow', point: 'handle', start: minutes(2), delay: seconds(40) },
     ],
   };
