@@ -85,8 +85,8 @@ export const mutants: Mutants = {
   'crash-keeps-slot': [
     {
       file: 'lib/jobs/attempt/crash.ts',
-      find: 'return retryLater(job,',
-      replace: 'return retryLater({ ...job, slot: undefined },',
+      find: 'retryLater(job,',
+      replace: 'retryLater({ ...job, slot: undefined },',
     },
   ],
 
