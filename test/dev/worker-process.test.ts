@@ -43,7 +43,7 @@ describe('a process with the project’s code', () => {
   it('starts although the config calls process.send', async () => {
     const code = `for (const message of [null, 0, 'ready', [], { kind: 'failed' }]) process.send(message);`;
 
-    expect(await load(code)).toMatchObject({ catalog: { queues: [{ name: 'own' }] } });
+    expect(await load(code)).toMatchObject({ queues: [{ name: 'own' }, { name: 'wake-ups' }] });
   });
 
   it('gives up if the config never finishes loading', async () => {

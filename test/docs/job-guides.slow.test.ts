@@ -194,7 +194,7 @@ describe('"React to a finished job"', () => {
 });
 
 describe('"Projections"', () => {
-  const settings = { jobs: [invoice], tables: ['customers'] };
+  const settings = { jobs: [invoice] };
   const readCents = (local: LocalEnvironment) =>
     ['invoice#order-1', 'invoice#order-2', 'total'].map(
       (sk) => local.row('customers', { pk: 'customer-7', sk })?.['cents'],

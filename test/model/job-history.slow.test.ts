@@ -115,9 +115,9 @@ describe('a random history of a job', () => {
       'running: committed',
       'running: committed earlier',
       'running: row-changed',
+      'running: superseded (attempt-ended)',
       'running: superseded (cancelled)',
       'running: superseded (deleted)',
-      'running: superseded (attempt-ended)',
       'running: unconfirmed',
     ]);
   });
