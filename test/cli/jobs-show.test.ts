@@ -70,7 +70,7 @@ describe('the output of "jobs show"', () => {
     await local.jobs.cancel(payout, 'a', { force: true });
 
     expect((await show(source, id)).output).toMatch(
-      /Attempt 1 +stopped +stopped by an operator.*from attempt 1, by an operator/s,
+      /Attempt 1 +stopped +stopped by an operator.*Stopped by an operator +in attempt 1/s,
     );
   });
 

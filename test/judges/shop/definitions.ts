@@ -131,6 +131,7 @@ export const webhooks = defineQueue({
       writes: [
         { put: stock, item: { id: 'webhook', count: 1 } },
         { delete: stock, key: { id: 'gone' } },
+        { check: stock, key: { id: 'closed' }, when: 'absent' },
         { submit: label, key: 'of-write', input: createInput('of-write', 'right') },
       ],
     });
