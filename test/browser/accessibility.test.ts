@@ -77,9 +77,6 @@ describe('the keyboard alone', () => {
     const button = page.getByRole('button', { name: 'Cancel po-20931' });
 
     await keyboard.type('/seller-4821\n');
-    await page.getByRole('link', { name: 'Open group' }).waitFor();
-    await tabTo(page, 'Open group');
-    await keyboard.press('Enter');
     await button.waitFor();
     await tabTo(page, 'Cancel po-20931…');
     await keyboard.press('Enter');

@@ -189,11 +189,14 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
       overview: [key, seller],
       jobs: [key, seller],
       [payouts.toJobPage(key)]: [key, `rejected ${note}`, `BankError ${note}`, `"note": "${note}"`],
-      [`group?${new URLSearchParams({ name: 'seller', key: seller })}`]: [key, seller, note],
+      [`group?${new URLSearchParams({ name: 'seller', key: seller })}`]: [key, seller],
+      'queue?name=mails': [seller, note],
     };
 
     for (const [address, texts] of Object.entries(expected)) {
       await page.goto(payouts.url + address);
+      if (address.startsWith('queue'))
+        await page.getByRole('button', { name: 'Show failures and bodies' }).click();
       for (const text of texts)
         await expect
           .poll(() => page.getByRole('main').textContent(), { timeout: 90_000 })

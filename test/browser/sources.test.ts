@@ -82,7 +82,6 @@ describe('a deployment on an emulator', () => {
     });
     const withData = [
       ...['paid', 'busy', 'rejected'].map((key) => payouts.toJobPage(key)),
-      `group?name=seller&key=${seller}`,
       'queue?name=mails',
     ];
     const others = [
@@ -91,6 +90,7 @@ describe('a deployment on an emulator', () => {
       'jobs?tab=failed',
       `search?text=${seller}`,
       'groups',
+      `group?name=seller&key=${seller}`,
       'limits',
       'queues',
       'schedules',

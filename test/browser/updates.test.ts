@@ -13,7 +13,7 @@ describe('a page that updates itself', () => {
     const page = await openTab({ viewport: { width: 1360, height: 500 } });
     await page.goto(url + sceneAddresses.job);
     const panel = page.getByRole('region', { name: 'Details' });
-    await panel.getByText('upload: Attempt 6').waitFor();
+    await panel.getByText('upload: Attempt 5').waitFor();
     await page.getByRole('button', { name: 'add-totals' }).click();
     await page.evaluate('scrollTo(0, 150)');
 
