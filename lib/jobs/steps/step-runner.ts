@@ -54,7 +54,8 @@ export class StepRunner {
   readonly requests = new JobRequests({
     hasBegunToWait: () => this.#end?.kind === 'waiting',
     onRequestEnd: () => {
-      // A step may send many notes. Its own end is a change, so they need not be.
+      // A running step may call `job.progress` in a loop. If each call counted as a change, `#advance` would keep
+      // starting over. So we ignore requests while a task runs: the end of that task wakes the runner anyway.
       if (this.#tasks.size === 0) this.#markChanged();
     },
   });
