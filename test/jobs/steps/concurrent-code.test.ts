@@ -25,6 +25,7 @@ function slowDown({ store, bucket, clock }: TestBackend): void {
 describe.each<[string, Code]>([
   ['job.progress', (job) => job.progress(1)],
   ['job.writeFile', (job) => job.writeFile('draft', 'text', text)],
+  ['job.tables.get', (job) => job.tables.get(own, key)],
   ['job.tables.get in a step', (job) => job.step('read', () => job.tables.get(own, key).then(one))],
 ])('%s between steps', (_, request) => {
   it('is not cut off by a wait that the job awaits later', async () => {
