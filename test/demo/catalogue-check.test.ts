@@ -1,6 +1,6 @@
 import type { Store } from 'lanekeeper/backend';
 import { describe, expect, it } from 'vitest';
-import { checkCatalogue, type ExportView } from '../../demo/catalogue-check.ts';
+import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
 import type { Row } from '../../lib/ports/store.ts';
 
 const identity = { key: 'a', groupId: 'g', generation: 1, version: 3 };

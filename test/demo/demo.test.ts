@@ -11,15 +11,15 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { Report } from '../../demo/report.ts';
-import { writeAtomically } from '../../demo/save.ts';
+import type { Report } from '../../scripts/demo/report.ts';
+import { writeAtomically } from '../../scripts/demo/save.ts';
 import { withoutProgress } from '../support/cli.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-demo-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const runDemo = (...args: string[]) =>
-  spawnSync(process.execPath, ['--conditions=lanekeeper-source', 'demo/main.ts', ...args], {
+  spawnSync(process.execPath, ['--conditions=lanekeeper-source', 'scripts/demo/main.ts', ...args], {
     encoding: 'utf8',
   });
 

@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-lambda';
 import { GetQueueAttributesCommand, ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { checkCatalogue, type ExportView } from '../../demo/catalogue-check.ts';
+import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
 import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { Answer } from '../../lib/console/answer.ts';

@@ -59,13 +59,13 @@ export function convertPlan(planned: readonly PlannedResource[]): Template {
 /** Names the address of a subject, and the files of the blocks along it. */
 export function locateSubject(planned: readonly PlannedResource[], subject: string): string {
   const resource = planned.find((other) => getLogicalId(other) === subject);
-  if (resource === undefined) return 'examples/terraform/modules/lanekeeper';
+  if (resource === undefined) return 'infra/terraform/modules/lanekeeper';
   const modules = resource.address.match(/(?<=module\.)(?!lanekeeper)\w+/g) ?? [];
   const headers = [
     ...modules.map((name) => `module "${name}"`),
     `resource "${resource.type}" "${resource.name}"`,
   ];
-  const files = globSync('examples/terraform/**/*.tf');
+  const files = globSync('infra/terraform/**/*.tf');
   const paths = headers.map((header) =>
     files.find((file) => readFileSync(file, 'utf8').includes(header)),
   );

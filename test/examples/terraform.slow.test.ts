@@ -61,7 +61,7 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
 
   it('has the same resources, settings and rights as the CDK template', async () => {
     const hint =
-      'Most settings come from lib/plan/manifest.ts. A new argument also needs a line in test/examples/terraform-plan.ts';
+      'Most settings come from lib/plan/manifest.ts. A new argument also needs a line in test/infra/terraform-plan.ts';
 
     expect(await compare(), hint).toEqual([]);
   });

@@ -1,5 +1,5 @@
 import type { LocalEnvironment } from 'lanekeeper/local';
-import { exportJob } from '../functions/export/job.ts';
+import { exportJob } from '../../functions/export/job.ts';
 import { checkCatalogue, type ExportView } from './catalogue-check.ts';
 import type { ScenarioResult } from './scenario.ts';
 

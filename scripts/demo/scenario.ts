@@ -3,13 +3,13 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { minutes, type TelemetryEvent } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
-import { catalogue } from '../functions/export/catalogue.ts';
-import { createExportJob } from '../functions/export/job.ts';
+import { catalogue } from '../../functions/export/catalogue.ts';
+import { createExportJob } from '../../functions/export/job.ts';
 import { LostMessage } from './lost-message.ts';
 import { demoRequests, type ExportRequest, lateExport } from './requests.ts';
 
 export const vegaFolder = fileURLToPath(
-  new URL('../node_modules/vega-datasets/data', import.meta.url),
+  new URL('../../node_modules/vega-datasets/data', import.meta.url),
 );
 
 interface ScenarioSettings {

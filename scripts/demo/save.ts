@@ -1,6 +1,6 @@
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { exportJob } from '../functions/export/job.ts';
+import { exportJob } from '../../functions/export/job.ts';
 import type { ScenarioResult } from './scenario.ts';
 
 /** Saves each result in a file that is named after its job key, and returns the paths. */

@@ -1,5 +1,5 @@
 import type { JobRequest } from 'lanekeeper';
-import type { ExportInput } from '../functions/export/input.ts';
+import type { ExportInput } from '../../functions/export/input.ts';
 
 export type ExportRequest = JobRequest<
   Partial<ExportInput> & Pick<ExportInput, 'dataset'> & { groupId: string }

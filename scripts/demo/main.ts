@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { withProgress } from '../lib/cli/progress.ts';
+import { withProgress } from '../../lib/cli/progress.ts';
 import { formatEvent, formatReport, introduction } from './format.ts';
 import { runPayouts } from './payouts.ts';
 import { buildReport } from './report.ts';
@@ -67,7 +67,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   });
   const report = await buildReport(result);
   print(`\n${formatReport(report)}`);
-  print('\nNext: read demo/payouts.ts, or run "npm start" to see jobs in the console.');
+  print('\nNext: read scripts/demo/payouts.ts, or run "npm start" to see jobs in the console.');
 
   if (out !== undefined) {
     const paths = await saveResults(result, out).catch((error: Error) => {

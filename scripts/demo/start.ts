@@ -1,7 +1,7 @@
 // `npm start`: runs `lanekeeper dev` on the sample, and submits a few exports so that its console isn't empty.
 
-import { runCommand } from '../lib/cli/commands.ts';
-import { withProgress } from '../lib/cli/progress.ts';
+import { runCommand } from '../../lib/cli/commands.ts';
+import { withProgress } from '../../lib/cli/progress.ts';
 
 /** The inputs by key. The first two are in one group, and the last one fails. */
 const examples = {
