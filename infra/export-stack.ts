@@ -12,7 +12,7 @@ import {
   Stack,
   Tags,
 } from 'aws-cdk-lib';
-import { Lanekeeper, type LanekeeperProps } from 'lanekeeper/infra';
+import { Lanekeeper } from 'lanekeeper/infra';
 import type { Stage } from './stage.ts';
 
 /** These files of the package `vega-datasets` are bundled with the worker. */
@@ -37,8 +37,6 @@ export interface ExportStackOptions {
   readonly config?: string;
   /** The timeout of the worker and the consumer. @default 1 minute */
   readonly timeout?: Duration;
-  /** @default on in the stage `prod` */
-  readonly canary?: LanekeeperProps['canary'];
 }
 
 /**
@@ -47,7 +45,7 @@ export interface ExportStackOptions {
 export function createExportStack(
   app: App,
   stage: Stage,
-  { timeout, canary, config = 'lanekeeper.config.ts' }: ExportStackOptions = {},
+  { timeout, config = 'lanekeeper.config.ts' }: ExportStackOptions = {},
 ): Stack {
   const stack = new Stack(app, `lanekeeper-export-${stage}`, {
     description: 'The lanekeeper sample, which exports datasets as durable jobs',
@@ -60,7 +58,6 @@ export function createExportStack(
     removalPolicy: getRemovalPolicy(stage),
     tracing: stage === 'prod',
     monitoring: stage === 'prod',
-    ...(canary && { canary }),
     functionDefaults: { bundling, ...(environment && { environment }) },
     functions: {
       export: { environment: { DATASETS_FOLDER: 'datasets' }, bundling: withDatasets() },

@@ -5,7 +5,6 @@ import {
   findSymptom,
   type MetricDimensions,
   metricsNamespace,
-  slowCanary,
   thresholds,
 } from '../core/metrics.ts';
 import { environmentVariables, targets } from '../core/resources.ts';
@@ -47,8 +46,6 @@ function readDimensions(): MetricDimensions | undefined {
 
 function measure(event: TelemetryEvent): readonly Measurement[] {
   const { kind: name } = event;
-  if (event.kind === 'canary')
-    return event.latency < slowCanary ? [] : [{ name, value: event.latency, unit: 'Milliseconds' }];
   if (event.kind === 'timer-ran') return [{ name, value: 1, unit: 'None' }];
   if (event.kind === 'outbox-measured')
     return [
@@ -81,7 +78,7 @@ function findSource(event: TelemetryEvent): string | undefined {
  * A metric is billed for the hours in which it gets data, so a count of 0 is left out. An age of 0 is written, because
  * its alarm fires on silence.
  */
-export function writeMetric(measurement: Measurement, time: Instant): void {
+function writeMetric(measurement: Measurement, time: Instant): void {
   const { name, value, unit = 'Count', source } = measurement;
   const dimensions = readDimensions();
   if (dimensions === undefined || (value === 0 && unit !== 'Milliseconds')) return;

@@ -4,7 +4,6 @@
  */
 
 export { createHandler } from './create-handler.ts';
-export { checkResources } from './doctor/check-resources.ts';
 export { type BackoffSettings, exponentialBackoff } from './exponential-backoff.ts';
 export { onAws } from './on-aws.ts';
 export type { AwsSettings } from './settings.ts';

@@ -52,22 +52,18 @@ export interface ResourceCheckSettings
 export interface DoctorSettings extends ResourceCheckSettings {
   /** The ids of event source mappings, by name. @default the JSON object in `LANEKEEPER_MAPPINGS`, or none */
   readonly mappings?: NameMap;
-  /** Whether to look for overdue jobs, unpublished events and blocked groups, which have alarms too. @default false */
-  readonly checkJobs?: boolean;
-  /** @default alarms, waiting messages, dead letters and the metrics of functions are not checked */
+  /** @default the alarms are not checked */
   readonly monitoring?: MonitoringSettings | undefined;
   /** Leaves out the findings that every stack has on this emulator. @default none are left out */
   readonly emulator?: Emulator | undefined;
 }
 
-/** Makes the doctor also check waiting messages, dead letters and the metrics of functions. */
+/** Tells the command line the alarms of a deployment. */
 export interface MonitoringSettings {
   /** The stack and the construct, as in `shop/Lanekeeper`. */
   readonly construct: string;
   /** The names of the alarms, after `construct` and a slash. @default no alarm is checked */
   readonly alarms?: readonly string[];
-  /** In milliseconds, by the target name of each queue that containers read. @default 0 */
-  readonly attemptTimeouts?: Readonly<Record<string, number>>;
 }
 
 /** The output that a `Lanekeeper` or a `QueueFunction` adds to its stack. */

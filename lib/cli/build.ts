@@ -20,8 +20,7 @@ export const build = defineCommand({
   async run(shell, options) {
     const environment = shell.env as Record<string, string>;
     const project = readProject(findConfigFile(options.config, shell.cwd), { environment });
-    const settings = { monitoring: true, canary: true, eventBus: false };
-    const plan = createPlan(project, settings);
+    const plan = createPlan(project);
     const manifest = createManifest(plan);
     const functions = [...plan.workers, ...Object.values(plan.builtIns)];
 

@@ -58,7 +58,6 @@ async function checkDeployment(
   const settings: DoctorSettings = {
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
-    checkJobs: true,
   };
   const report = await runDoctor(settings);
   if (config === undefined && !hasPostgres(settings)) return [report];

@@ -1,5 +1,5 @@
 import { type Failure, permanent } from '../core/failure.ts';
-import { busConsumerName, canaryJobName, targets } from '../core/resources.ts';
+import { busConsumerName, targets } from '../core/resources.ts';
 import type { Consumer, Queue } from '../definitions/definition.ts';
 import type { Job } from '../jobs/define/define-job.ts';
 import { describeJobs } from '../jobs/define/deployment.ts';
@@ -99,7 +99,7 @@ function checkList(list: string, entries: unknown, kind: string, factory: string
 function checkNames(definitions: readonly Listed[], format: FormatName): void {
   const byName = new Map<string, Listed>();
   for (const definition of definitions) {
-    if ([canaryJobName, busConsumerName].includes(definition.name))
+    if (definition.name === busConsumerName)
       throw configFailure(`the name of ${format(definition)} is reserved. Choose another`);
     const other = byName.get(definition.name);
     if (other === definition)

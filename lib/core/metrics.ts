@@ -1,6 +1,6 @@
-// The metrics that functions write, and that alarms, the dashboard and the doctor read.
+// The metrics that functions write, and that alarms and the dashboard read.
 
-import { type Duration, milliseconds, minutes, seconds } from './time.ts';
+import { type Duration, milliseconds, minutes } from './time.ts';
 
 export const metricsNamespace = 'lanekeeper';
 
@@ -34,7 +34,6 @@ export const symptoms = {
   EventsAreLate: ['event-late', 'event-rejected'],
   RelayMissesWork: ['relay-missed'],
   TimerLeavesWork: ['timer-failed', 'ticks-skipped'],
-  DoctorFindsProblem: ['doctor-finding'],
 } as const;
 
 export type Symptom = keyof typeof symptoms;
@@ -59,9 +58,6 @@ export const thresholds = {
   /** In one run of the sweeper. */
   orphans: 100,
 } as const;
-
-/** The latency of a faster canary is only logged, because a metric that always has data is billed for the whole month. */
-export const slowCanary: Duration = seconds(10);
 
 /** The age of a message includes the time that it has been running, so work that may run long gets that time on top. */
 export function getMaxMessageAge(runTime: Duration): Duration {

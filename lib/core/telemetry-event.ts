@@ -148,8 +148,6 @@ export interface TelemetryEvents {
   'jobs-deleted': { count: number };
   /** The sweeper could not clean up after a job. The next run tries again. */
   'sweep-failed': { job: JobId; failure: Failure };
-  /** How long the previous canary's event took to arrive, or how long it has been missing. */
-  canary: { latency: Duration; hasArrived: boolean };
 }
 
 /** Identifies the message of a {@link TelemetryEvent}. */

@@ -1,20 +1,14 @@
 import {
-  ArnFormat,
   Duration,
   type aws_dynamodb as dynamodb,
-  aws_iam as iam,
-  aws_lambda as lambda,
-  Names,
-  Stack,
+  type aws_iam as iam,
+  type aws_lambda as lambda,
   type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import type { DoctorEvent } from '../aws/doctor/doctor-handler.ts';
-import { readEmulator } from '../aws/emulator/emulators.ts';
 import type { NameMap } from '../aws/settings.ts';
 import {
-  canaryJobName,
   environmentVariables,
   jobIndexes,
   storedNames,
@@ -29,9 +23,6 @@ import { Addresses } from './lambda/addresses.ts';
 import { createRelay, createTimer, type Reader } from './lambda/engine.ts';
 import { addSchedule, createBuiltInFunction } from './lambda/node-function.ts';
 import { Settings } from './lambda/settings.ts';
-import { Canary } from './monitoring/canary.ts';
-import { getConstructName } from './monitoring/metrics.ts';
-import { getMonitoringSettings, isMonitored } from './monitoring/settings.ts';
 import type { HandlerTable, LanekeeperProps } from './props.ts';
 import { createFifoTopic, subscribe } from './queues/consumers.ts';
 import { LambdaQueue } from './queues/lambda-queue.ts';
@@ -49,14 +40,12 @@ export class Deployment {
   readonly tables: Readonly<Record<string, HandlerTable>>;
   readonly bucket: s3.IBucket;
   readonly topic: LanekeeperProps['topic'];
-  /** The workers of jobs, queues and consumers, without that of the canary. */
+  /** The workers of jobs, queues and consumers. */
   readonly workers: readonly Worker[];
-  readonly canary: Canary | undefined;
   readonly relay: Reader | undefined;
   readonly timer: ReturnType<typeof createTimer> | undefined;
   readonly sweeper: lambda.Function | undefined;
   readonly schedules: lambda.Function | undefined;
-  readonly doctor: lambda.Function;
   readonly settings: Settings;
   readonly addresses: Addresses;
   /** The ids of the event source mappings, by the target name of their queue, and that of the relay. */
@@ -69,7 +58,7 @@ export class Deployment {
   constructor(scope: Construct, plan: Plan, props: LanekeeperProps, config: string) {
     this.scope = scope;
     this.plan = plan;
-    const { relay, timer, sweeper, schedules, doctor } = plan.builtIns;
+    const { relay, timer, sweeper, schedules } = plan.builtIns;
     // Only the jobs table has a stream, so writes to the other never invoke the relay.
     const tableScope = new Construct(scope, 'Tables');
     this.jobsTable = relay && provideJobsTable(tableScope, props);
@@ -90,11 +79,9 @@ export class Deployment {
       ...props,
       storage: { tables: this.listTableNames(planned), bucket: this.bucket.bucketName },
     });
-    this.workers = plan.workers
-      .filter(({ kind }) => kind !== 'canary')
-      .map((planned) => createWorker(scope, planned, plan, withStorage(planned)));
-    const canary = plan.workers.find(({ kind }) => kind === 'canary');
-    this.canary = canary && new Canary(scope, 'Canary', canary, withStorage(canary));
+    this.workers = plan.workers.map((planned) =>
+      createWorker(scope, planned, plan, withStorage(planned)),
+    );
     this.settings = new Settings(scope, 'Settings', this.bucket, props);
 
     const create = (id: string, planned: PlannedFunction) =>
@@ -103,28 +90,19 @@ export class Deployment {
     this.timer = timer && createTimer(scope, timer, props);
     this.sweeper = sweeper && create('Sweeper', sweeper);
     this.schedules = schedules && create('Schedules', schedules);
-    this.doctor = create('Doctor', doctor);
 
     this.#resources = this.#listResources(props);
     this.addresses = new Addresses(plan, this.#resources, this.settings);
-    this.mappings = listMappings(plan, (id) =>
-      String(this.#resources.readers?.[id]?.mapping.eventSourceMappingId),
-    );
-    const { [canaryJobName]: canaryJob, ...userJobs } = formatDeployedJobs(plan.deployedJobs);
-    this.#jobs = { [canaryJobName]: canaryJob, ...this.settings.store('Jobs', userJobs) };
+    this.mappings = listMappings(plan, (id) => this.#getMappingId(id));
+    this.#jobs = this.settings.store('Jobs', formatDeployedJobs(plan.deployedJobs));
     this.#connectWorkers();
-    this.#connectBuiltIns(props);
+    this.#connectBuiltIns();
   }
 
   /** The built-in functions other than workers, by their names. */
   get builtIns(): Readonly<Record<keyof Plan['builtIns'], lambda.Function | undefined>> {
-    const { relay, timer, sweeper, schedules, doctor } = this;
-    return { relay: relay?.function, timer: timer?.function, sweeper, schedules, doctor };
-  }
-
-  /** The workers, with that of the canary. */
-  get allWorkers(): readonly Worker[] {
-    return [...this.workers, ...(this.canary ? [this.canary.worker] : [])];
+    const { relay, timer, sweeper, schedules } = this;
+    return { relay: relay?.function, timer: timer?.function, sweeper, schedules };
   }
 
   listTableNames({ tables: names }: Pick<PlannedFunction, 'tables'>): NameMap {
@@ -148,29 +126,26 @@ export class Deployment {
   }
 
   #listResources(props: LanekeeperProps): Resources {
-    const { scope, relay, timer } = this;
-    const byId = this.allWorkers.map(({ planned, construct }) => [planned.id, construct] as const);
-    const functions = byId.filter(([, construct]) => construct instanceof LambdaQueue);
+    const byId = this.workers.map(({ planned, construct }) => [planned.id, construct] as const);
     return {
       tables: this.tables,
       bucket: this.bucket,
-      queues: { ...Object.fromEntries(byId), [targets.wakeUps]: timer },
-      topics: { [targets.events]: this.topic, [targets.canary]: this.canary?.topic },
-      readers: { ...(Object.fromEntries(functions) as Record<string, LambdaQueue>), relay, timer },
+      queues: { ...Object.fromEntries(byId), [targets.wakeUps]: this.timer },
+      topics: { [targets.events]: this.topic },
       outside: describeOutsideTargets(props),
       busArn: props.eventBus?.eventBusArn,
-      alarmsArn: Stack.of(scope).formatArn({
-        service: 'cloudwatch',
-        resource: 'alarm',
-        resourceName: `${getConstructName(scope)}/*`,
-        arnFormat: ArnFormat.COLON_RESOURCE_NAME,
-      }),
     };
+  }
+
+  #getMappingId(id: string): string {
+    const worker = this.workers.find(({ planned }) => planned.id === id)?.construct;
+    const builtIn = id === 'relay' ? this.relay : this.timer;
+    return String((worker instanceof LambdaQueue ? worker : builtIn)?.mapping.eventSourceMappingId);
   }
 
   /** Call this once all queues exist, because a worker may send to those of other jobs. */
   #connectWorkers(): void {
-    for (const worker of this.allWorkers) {
+    for (const worker of this.workers) {
       const { planned, construct } = worker;
       const topic = planned.topic && this.#resources.topics?.[planned.topic];
       if (topic) subscribe(construct, topic);
@@ -178,24 +153,16 @@ export class Deployment {
         construct.addTargets(this.addresses.listForFunction(planned.targets, construct.function));
         this.#addDeployedJobs(planned, construct.function);
         this.grantWork(worker, construct.function);
-        this.#addSchedule(planned, construct.function);
       } else construct.addTargets(this.addresses.listForContainer(planned.targets));
     }
   }
 
-  #connectBuiltIns(props: LanekeeperProps): void {
-    const stack = Stack.of(this.scope);
-    const mappings = this.settings.store('Mappings', this.mappings);
-    this.doctor.addEnvironment(environmentVariables.mappings, stack.toJsonString(mappings));
-    this.settings.grantRead(this.doctor);
-    const monitoring = isMonitored(props) ? getMonitoringSettings(this) : undefined;
-    const doctorEvent = { monitoring, emulator: readEmulator() };
-
+  #connectBuiltIns(): void {
     for (const [name, planned] of Object.entries(this.plan.builtIns)) {
       const handler = this.builtIns[name as keyof Plan['builtIns']] as lambda.Function;
       this.#addVariables(planned, handler);
       this.#grantBuiltIn(planned, handler);
-      this.#addSchedule(planned, handler, handler === this.doctor ? doctorEvent : undefined);
+      if (planned.interval) addSchedule(this.scope, handler, Duration.millis(planned.interval));
     }
   }
 
@@ -217,18 +184,8 @@ export class Deployment {
   }
 
   #grantBuiltIn({ statements }: PlannedFunction, handler: lambda.Function): void {
-    const onFunctions = statements.filter(({ resources }) =>
-      resources.some(({ kind }) => kind === 'function' || kind === 'mapping'),
-    );
-    const others = statements.filter((statement) => !onFunctions.includes(statement));
-    const merged = this.#hasRelayRole(handler) ? mergeIndexStatements(others) : others;
+    const merged = this.#hasRelayRole(handler) ? mergeIndexStatements(statements) : statements;
     grantStatements(handler, merged, this.#resources);
-    if (onFunctions.length > 0)
-      grantStatements(chooseInspectionGrantee(handler, this.scope), onFunctions, this.#resources);
-  }
-
-  #addSchedule({ interval }: PlannedFunction, handler: lambda.Function, event?: DoctorEvent): void {
-    if (interval) addSchedule(this.scope, handler, Duration.millis(interval), event);
   }
 }
 
@@ -249,21 +206,4 @@ function mergeIndexStatements(statements: readonly Statement[]): readonly Statem
   return statements.map((statement) =>
     statement.resources[0]?.kind === 'index' ? allowIndexes(tables.jobs, jobIndexes) : statement,
   );
-}
-
-/**
- * Returns who gets the doctor's permissions to inspect other functions. A function depends on its role's default policy,
- * so if these functions share the doctor's role, naming them there would be circular. A separate policy avoids that.
- */
-function chooseInspectionGrantee(handler: lambda.Function, { node }: Construct): iam.IGrantable {
-  const { role } = handler;
-  const roleSharers = node
-    .findAll()
-    .filter((child) => child instanceof lambda.Function && child.role === role);
-  if (role === undefined || roleSharers.length === 1) return handler;
-  // The default name is the same in every stack, so two stacks would overwrite each other's policy.
-  const policyName = Names.uniqueResourceName(handler, { maxLength: 128 });
-  const policy = new iam.Policy(handler, 'Inspection', { policyName });
-  role.attachInlinePolicy(policy);
-  return policy;
 }

@@ -43,7 +43,7 @@ export function adaptToEmulator<Props extends MonitoringProps>(
     return props;
   }
   Annotations.of(scope).addInfo(
-    `Built for ${emulator}, without monitoring (alarms, metrics, the dashboard and the default canary) and without the function that empties the bucket. Its functions include the AWS SDK. ${differences[emulator]}.`,
+    `Built for ${emulator}, without monitoring (alarms, metrics and the dashboard) and without the function that empties the bucket. Its functions include the AWS SDK. ${differences[emulator]}.`,
   );
   keepOffAws(scope, emulator);
   return { ...props, monitoring: false, alarmTopic: undefined, dashboard: undefined };
@@ -60,8 +60,8 @@ function keepOffAws(scope: Construct, emulator: Emulator): void {
   );
 }
 
-/** The relay and the doctor load these. The others are needed only for monitoring, an event bus or the command line. */
-const neededClients: readonly string[] = ['@aws-sdk/client-lambda', '@aws-sdk/client-sns'];
+/** The relay loads this. The others are needed only for an event bus or the command line. */
+const neededClients: readonly string[] = ['@aws-sdk/client-sns'];
 const otherClients: readonly string[] = [
   '@aws-sdk/client-cloudformation',
   '@aws-sdk/client-cloudwatch',

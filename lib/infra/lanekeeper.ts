@@ -14,7 +14,7 @@ import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { permanent } from '../core/failure.ts';
 import { environmentVariables, targets } from '../core/resources.ts';
 import type { MetricName } from '../core/telemetry-event.ts';
-import { formatEnvironment } from '../plan/environment.ts';
+import { formatEnvironment, listOperatedResources } from '../plan/environment.ts';
 import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
 import type { Project } from '../plan/project.ts';
 import {
@@ -36,9 +36,8 @@ import {
   ImportedLanekeeper,
   lookUpLanekeeper,
 } from './imported-lanekeeper.ts';
-import { formatDimensions, getTotal } from './monitoring/metrics.ts';
+import { formatDimensions, getConstructName, getTotal } from './monitoring/metrics.ts';
 import { addMonitoring } from './monitoring/monitoring.ts';
-import { getMonitoringSettings, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
 import { readConstructProject } from './project.ts';
 import type { LanekeeperAttributes, LanekeeperProps } from './props.ts';
@@ -81,8 +80,6 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     this.#config = project.file;
     this.formerEncryptionKeys = props.formerEncryptionKeys;
     const plan = createPlan(project, {
-      monitoring: isMonitored(props),
-      canary: (props.canary ?? isMonitored(props)) !== false,
       eventBus: props.eventBus !== undefined,
       outsideTargets: describeOutsideTargets(props),
     });
@@ -141,8 +138,8 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   /**
-   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules`,
-   * `doctor` or `postgres`, which is the relay of your database.
+   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules`
+   * or `postgres`, which is the relay of your database.
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if it runs in containers
    */
   function(name: string): lambda.Function {
@@ -279,8 +276,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const worker = this.#findWorker(name);
     if (worker !== undefined) return worker;
     const { jobs, workers } = this.deployment.plan;
-    const named = [...jobs, ...workers.filter(({ kind }) => kind !== 'canary')];
-    const names = named.map((each) => each.name);
+    const names = [...jobs, ...workers].map((each) => each.name);
     throw unknownName(method, name, this.#config, [...new Set(names)]);
   }
 
@@ -295,18 +291,18 @@ export class Lanekeeper extends Construct implements ILanekeeper {
 
   #addOutput(): void {
     const { deployment } = this;
-    const { plan, addresses, workers, mappings } = deployment;
-    const queues = workers.map(({ planned, construct }) => [planned.id, construct.queue.queueUrl]);
+    const { plan, addresses, mappings } = deployment;
+    const operated = listOperatedResources(plan);
     addResourcesOutput(this, {
-      tables: deployment.listTableNames(plan.builtIns.doctor),
+      tables: deployment.listTableNames(operated),
       bucket: this.bucket.bucketName,
-      targets: { ...addresses.list(plan.builtIns.doctor.targets), ...Object.fromEntries(queues) },
+      targets: addresses.list(operated.targets),
       mappings,
       ...(plan.jobs.length > 0 && {
         jobs: formatDeployedJobs(plan.deployedJobs),
         catalog: plan.catalog,
       }),
-      monitoring: getMonitoringSettings(deployment),
+      monitoring: { construct: getConstructName(this) },
     });
   }
 }

@@ -59,14 +59,8 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   /** How the relay reads the stream. docs/reference/scale.md says when to change it. @default one batch of 100 per shard */
   readonly relay?: RelayProps;
   /**
-   * Submits an empty job every 5 minutes, and raises an alarm if its event is late. This detects a broken stack even
-   * while there are no real jobs, for about $0.70 a month. `false` turns it off.
-   * @default on if monitoring is on
-   */
-  readonly canary?: CanaryProps | false;
-  /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
-   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper`, `schedules` and `doctor`
+   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper` and `schedules`
    * have no definition, so they take these two here. They take no settings of a queue. Nor does `postgres`, the
    * relay of your database, which takes only `memorySize` of the two.
    * @default `functionDefaults`
@@ -122,7 +116,7 @@ export interface SharedProps {
 export interface MonitoringProps {
   /**
    * Makes the functions write metrics, and creates alarms.
-   * @default true, unless `removalPolicy` is `DESTROY` and none of `alarmTopic`, `dashboard` and `canary` is set
+   * @default true, unless `removalPolicy` is `DESTROY` and neither `alarmTopic` nor `dashboard` is set
    */
   readonly monitoring?: boolean;
   /**
@@ -191,13 +185,4 @@ export type HandlerTable = Pick<
 export interface RelayProps {
   /** Concurrent invocations per shard, from 1 to 10. No order depends on the stream. @default 1 */
   readonly parallelizationFactor?: number;
-}
-
-/** Settings of the canary. */
-export interface CanaryProps {
-  /**
-   * How long its event may take to arrive, from 10 seconds to 15 minutes.
-   * @default 4 minutes, which allows for one crash
-   */
-  readonly timeout?: Duration;
 }

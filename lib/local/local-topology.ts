@@ -13,7 +13,7 @@ type Settings = SharedParts['settings'];
 
 /** Returns the topology that a deployment would have, with the changes that the settings of `startLocal` ask for. */
 export function createLocalTopology(settings: Settings): Topology {
-  const { timeout, runOn, canary, handlers = {} } = settings;
+  const { timeout, runOn, handlers = {} } = settings;
   if (timeout !== undefined && !(timeout >= 0))
     throw permanent(
       'mapping-invalid',
@@ -28,7 +28,7 @@ export function createLocalTopology(settings: Settings): Topology {
     timeout: timeout ?? worker.timeout,
     runOn: runOn === 'container' ? runOn : worker.runOn,
   }));
-  const topology = createTopology({ ...description, workers }, { engine: true, canary });
+  const topology = createTopology({ ...description, workers }, { engine: true });
   checkUniqueNames(topology.queues.map(({ localName }) => toFunctionName(localName)));
   return {
     ...topology,

@@ -1,10 +1,8 @@
 import type { SQSEvent } from 'aws-lambda';
-import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { assertNever } from '../core/assert-never.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { type Job, wrapRun } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import { canaryHandler } from '../outbox/canary.ts';
 import { findDefinition } from '../plan/describe-config.ts';
 import type { WorkerQueue } from '../plan/topology.ts';
 import type { Backend } from '../ports/backend.ts';
@@ -40,9 +38,6 @@ export function chooseHandler(shared: SharedParts, queue: WorkerQueue): CreateHa
       const readDeployedJobs = async () => topology.deployedJobs;
       return (backend) => postgresRelayHandler(postgres, { ...backend, readDeployedJobs });
     }
-    case 'canary':
-      // The cast is safe: for messages from a queue, the handler always returns a batch response.
-      return (backend) => canaryHandler(backend) as SqsHandler;
     default:
       return assertNever(queue.kind);
   }

@@ -71,8 +71,6 @@ export interface LocalSettings<Queues extends string, ClockKind> extends Config 
   readonly maxReceiveCount?: number;
   /** Receives each telemetry event immediately. `local.telemetry` records the events either way. @default none */
   readonly observe?: Observer;
-  /** Sends a canary every 5 minutes, as a deployed stack does. See `telemetry('canary')`. @default false */
-  readonly canary?: boolean;
 }
 
 const settingNames: SettingNames<LocalSettings<string, unknown>> = {
@@ -88,7 +86,6 @@ const settingNames: SettingNames<LocalSettings<string, unknown>> = {
   timeout: true,
   maxReceiveCount: true,
   observe: true,
-  canary: true,
 };
 
 /** A backend in memory, with the functions that run on it. Dispose of it to stop them. */

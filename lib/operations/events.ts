@@ -7,7 +7,6 @@ import { elapsed, type Instant } from '../core/time.ts';
 import { readDeployedJobs } from '../jobs/define/deployment.ts';
 import { listDueKeys } from '../jobs/due.ts';
 import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
-import { getEventTarget } from '../jobs/follow-up/messages.ts';
 import { type JobRow, parseJobId } from '../jobs/job-row.ts';
 import { SharedFills } from '../jobs/lines/shared-fills.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
@@ -92,7 +91,7 @@ export async function readBacklog(
     if (!event) return [];
     const { id, key, dueAt: nextTry, publishError: error } = job;
     const { type, time } = event;
-    const target = getEventTarget(job);
+    const target = targets.events;
     return { event: event.id, job: id, key, type, target, time, nextTry, error };
   });
   return { kind, value: events.sort((a, b) => a.time - b.time) };

@@ -1,4 +1,4 @@
-// What `lanekeeper doctor` says about the database. The scheduled doctor has no connection, so it leaves this out.
+// What `lanekeeper doctor` says about the database.
 
 import { thresholds } from '../core/metrics.ts';
 import { type Duration, minutes } from '../core/time.ts';

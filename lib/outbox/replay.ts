@@ -1,10 +1,10 @@
 import { createEnvelope } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
 import { isName, type JobId } from '../core/ids.ts';
-import { tables } from '../core/resources.ts';
+import { tables, targets } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { type Instant, milliseconds, parseIsoTime } from '../core/time.ts';
-import { createMessage, getEventTarget } from '../jobs/follow-up/messages.ts';
+import { createMessage } from '../jobs/follow-up/messages.ts';
 import type { Send } from '../jobs/follow-up/send-batches.ts';
 import { isJobRow, type JobRow, jobRowKey } from '../jobs/job-row.ts';
 import { parseJobRowOrReport, readWellFormedJob } from '../jobs/malformed-rows.ts';
@@ -277,7 +277,7 @@ async function sendEvent(
     ...(settings.as && { replayas: settings.as }),
   });
   // With the event's own deduplication id, SQS and SNS could drop it.
-  const { kind } = await send(getEventTarget(job), { ...message, id: random.ulid() });
+  const { kind } = await send(targets.events, { ...message, id: random.ulid() });
   if (kind === 'sent') counts.sent += 1;
   return kind === 'sent';
 }

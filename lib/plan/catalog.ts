@@ -8,7 +8,7 @@ export interface Catalog {
 }
 
 export interface CatalogQueue extends Pick<PlannedQueue, 'name' | 'jobs'> {
-  readonly kind: Exclude<PlannedQueue['kind'], 'timer' | 'canary'>;
+  readonly kind: Exclude<PlannedQueue['kind'], 'timer'>;
   /** Its URL, ARN or name in SQS. */
   readonly address: string;
 }
@@ -50,7 +50,7 @@ export function createCatalog(
 ): Catalog {
   const describe = (queue: PlannedQueue): CatalogQueue[] => {
     const { kind, name, id, jobs } = queue;
-    if (kind === 'timer' || kind === 'canary') return [];
+    if (kind === 'timer') return [];
     return [{ name: kind === 'outside' ? id : name, kind, address: getAddress(queue), jobs }];
   };
   return { jobs: catalog, queues: queues.flatMap(describe) };

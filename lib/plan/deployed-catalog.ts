@@ -5,7 +5,7 @@ import {
   resolveTargets,
 } from '../aws/settings.ts';
 import { tryParseJson } from '../core/json.ts';
-import { canaryJobName, environmentVariables, targets } from '../core/resources.ts';
+import { environmentVariables, targets } from '../core/resources.ts';
 import type { Duration } from '../core/time.ts';
 import type { Backend, DeployedJob } from '../ports/backend.ts';
 import type { Catalog, CatalogJob, CatalogQueue } from './catalog.ts';
@@ -53,9 +53,7 @@ async function inferJobs(backend: Backend, env: EnvironmentVariables, addresses:
   const names = deployed
     ? Object.keys(deployed)
     : Object.keys(addresses).flatMap((target) => removePrefix(target, targets.commands('')) ?? []);
-  return names
-    .filter((name) => name !== canaryJobName)
-    .map((name) => describeJob(name, deployed?.[name]));
+  return names.map((name) => describeJob(name, deployed?.[name]));
 }
 
 function describeJob(name: string, { limit }: DeployedJob = {}): CatalogJob {

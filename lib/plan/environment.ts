@@ -1,13 +1,10 @@
 // What a function is told about its deployment. The construct fills in references, and the manifest placeholders.
 
-import type { MonitoringSettings, NameMap } from '../aws/settings.ts';
-import {
-  canaryJobName,
-  containerMapping,
-  environmentVariables,
-  targets,
-} from '../core/resources.ts';
-import type { Plan, PlannedFunction } from './plan.ts';
+import type { NameMap } from '../aws/settings.ts';
+import { containerMapping, environmentVariables, tables, targets } from '../core/resources.ts';
+import { listTopicTargets } from './built-ins.ts';
+import type { Plan } from './plan.ts';
+import type { Targets } from './statements.ts';
 
 export const sourceMapEnvironment = { NODE_OPTIONS: '--enable-source-maps' } as const;
 
@@ -30,11 +27,6 @@ export function formatEnvironment(
   return environment;
 }
 
-/** Returns the name under which a function writes its metrics. */
-export function getMetricsSource({ id }: PlannedFunction): string {
-  return id === targets.commands(canaryJobName) ? 'canary' : id;
-}
-
 /**
  * Returns the entries of `LANEKEEPER_MAPPINGS`: the id of each event source mapping by the target name of its queue,
  * and that of the relay.
@@ -54,9 +46,14 @@ export function listMappings(
   };
 }
 
-/** Returns what the doctor needs to check a monitored deployment. `construct` is the deployment's name in metrics. */
-export function describeMonitoring({ workers }: Plan, construct: string): MonitoringSettings {
-  const containers = workers.filter(({ runOn }) => runOn === 'container');
-  const timeouts = containers.map(({ id, timeout }) => [id, Math.ceil(timeout)]);
-  return { construct, attemptTimeouts: Object.fromEntries(timeouts) };
+/** Returns the tables and targets that the command line is told of. */
+export function listOperatedResources({ workers, topics, builtIns: { relay } }: Plan): {
+  readonly tables: readonly string[];
+  readonly targets: Targets;
+} {
+  const queues = workers.map(({ id }) => [id, { kind: 'queue', name: id }]);
+  return {
+    tables: relay?.tables ?? [tables.messages],
+    targets: { ...listTopicTargets(topics), ...relay?.targets, ...Object.fromEntries(queues) },
+  };
 }

@@ -17,7 +17,7 @@ type Jobs = readonly JobDescription[];
 const anyHash = '?'.repeat(32);
 
 /** Matches the ids of the jobs with one name. `copy-*` would also match the jobs of `copy-all`. */
-export const getJobIdPattern = (jobName: string): string => `${jobName}-${anyHash}`;
+const getJobIdPattern = (jobName: string): string => `${jobName}-${anyHash}`;
 
 export const jobRows: readonly string[] = ['job#*'];
 

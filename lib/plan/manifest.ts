@@ -8,10 +8,9 @@ import { wakeUpGroup } from '../postgres/waker.ts';
 import { relayMapping, timerMapping } from './built-ins.ts';
 import { formatCatalogJobs } from './deployed-catalog.ts';
 import {
-  describeMonitoring,
   formatEnvironment,
-  getMetricsSource,
   listMappings,
+  listOperatedResources,
   sourceMapEnvironment,
 } from './environment.ts';
 import { allowAllCalls, listCommandTargets } from './job-access.ts';
@@ -98,24 +97,15 @@ function describeWorker(worker: PlannedWorker, plan: Plan) {
     mapping: {
       eventSourceArn: refer('queues', worker.id, 'arn'),
       batchSize: worker.limits.batchSize,
-      maximumConcurrency: shareConcurrency(
-        worker.kind === 'canary' ? 1 : countSharingFunctions(plan),
-      ),
+      maximumConcurrency: shareConcurrency(countSharingFunctions(plan)),
       functionResponseTypes: ['ReportBatchItemFailures'],
     },
   };
 }
 
 function describeBuiltIn(builtIn: PlannedFunction, plan: Plan) {
-  const isDoctor = builtIn.id === 'doctor';
-  const environment = formatEnvironment({
-    ...listVariables(builtIn, plan),
-    mappings: isDoctor ? referToMappings(plan) : undefined,
-  });
-  const payload = isDoctor
-    ? { monitoring: describeMonitoring(plan, refer('deployment')) }
-    : undefined;
-  return { ...describeFunction(builtIn, environment, payload), mapping: chooseMapping(builtIn) };
+  const environment = formatEnvironment(listVariables(builtIn, plan));
+  return { ...describeFunction(builtIn, environment), mapping: chooseMapping(builtIn) };
 }
 
 function chooseMapping({ id }: PlannedFunction) {
@@ -129,11 +119,7 @@ function chooseMapping({ id }: PlannedFunction) {
   };
 }
 
-function describeFunction(
-  planned: PlannedFunction,
-  environment: Readonly<Record<string, string>>,
-  payload?: object,
-) {
+function describeFunction(planned: PlannedFunction, environment: Readonly<Record<string, string>>) {
   const { id, timeout, memorySize, allowsRecursion, interval, statements } = planned;
   return {
     timeoutSeconds: toSeconds(timeout),
@@ -141,9 +127,7 @@ function describeFunction(
     allowsRecursion,
     environment: { ...sourceMapEnvironment, ...environment },
     statements: statements.map((statement) => formatStatement(statement, id)),
-    schedule: interval
-      ? { minutes: interval / minutes(1), payload: payload ? JSON.stringify(payload) : null }
-      : null,
+    schedule: interval ? { minutes: interval / minutes(1) } : null,
   };
 }
 
@@ -170,15 +154,13 @@ function listVariables(planned: PlannedFunction, plan: Plan) {
     ...referToStorage(planned.tables),
     targets: formatAddresses(planned.targets),
     jobs: planned.needsDeployedJobs ? formatDeployedJobs(plan.deployedJobs) : undefined,
-    metrics: { construct: refer('deployment'), source: getMetricsSource(planned) },
+    metrics: { construct: refer('deployment'), source: planned.id },
   };
 }
 
 function referToStorage(tableNames: readonly string[]) {
   return { bucket: refer('bucket', 'name'), tables: formatTableNames(tableNames) };
 }
-
-const referToMappings = (plan: Plan) => listMappings(plan, (id) => refer('mappings', id, 'id'));
 
 /** What the user's own code needs for `createJobs(onAws())`, and to wake the relay of `postgres`. */
 function describeCallers({ jobs, postgres }: Plan) {
@@ -199,15 +181,14 @@ function describeCallers({ jobs, postgres }: Plan) {
 }
 
 function describeCommandLine(plan: Plan) {
-  const { doctor } = plan.builtIns;
-  const queues = byId(plan.workers, ({ id }) => refer('queues', id, 'url'));
+  const operated = listOperatedResources(plan);
   return {
     environment: formatEnvironment({
-      ...referToStorage(doctor.tables),
-      targets: { ...formatAddresses(doctor.targets), ...queues },
+      ...referToStorage(operated.tables),
+      targets: formatAddresses(operated.targets),
       jobs: formatDeployedJobs(plan.deployedJobs),
       catalog: formatCatalogJobs(plan.catalog),
-      mappings: referToMappings(plan),
+      mappings: listMappings(plan, (id) => refer('mappings', id, 'id')),
     }),
   };
 }

@@ -40,8 +40,6 @@ function formatArn(resource: Resource): string {
     case 'table':
     case 'queue':
     case 'topic':
-    case 'function':
-    case 'mapping':
       return refer(`${resource.kind}s`, resource.name, 'arn');
     case 'dead-letters':
       return refer('deadLetters', resource.name, 'arn');
@@ -55,7 +53,6 @@ function formatArn(resource: Resource): string {
       return `${refer('bucket', 'arn')}/${resource.pattern}`;
     case 'bucket':
     case 'bus':
-    case 'alarms':
       return refer(resource.kind, 'arn');
     case 'any':
       return '*';

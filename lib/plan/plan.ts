@@ -1,6 +1,6 @@
 import { tables, targets } from '../core/resources.ts';
 import type { Duration } from '../core/time.ts';
-import { planBusConsumer, planCanary, planDoctor, planEngine } from './built-ins.ts';
+import { planBusConsumer, planEngine } from './built-ins.ts';
 import {
   allowCalls,
   allowWork,
@@ -29,13 +29,13 @@ import {
 /**
  * What a project needs on AWS, as plain data. The construct and `lanekeeper build` are both made from it, so all
  * permissions are derived here. Every deployment also has the bucket and the table `messages`. Without jobs there is no
- * table `jobs`, and no relay, timer, sweeper or canary.
+ * table `jobs`, and no relay, timer or sweeper.
  */
 export interface Plan extends Topology {
   /** The functions and containers that read a queue of their own. */
   readonly workers: readonly PlannedWorker[];
   /** The other functions. The relay reads the stream of the table `jobs`, and the timer the standard queue `wake-ups`. */
-  readonly builtIns: { readonly doctor: PlannedFunction } & Partial<
+  readonly builtIns: Partial<
     Readonly<Record<'relay' | 'timer' | 'sweeper' | 'schedules', PlannedFunction>>
   >;
 }
@@ -70,33 +70,28 @@ export interface PlannedWorker extends PlannedFunction, WorkerQueue {
 }
 
 export interface PlanSettings extends TopologySettings {
-  /** Whether the doctor watches metrics and alarms. */
-  readonly monitoring: boolean;
   /** The service of each of the `outsideTargets` of `postgres`. @default unknown */
   readonly outsideTargets?: Readonly<Record<string, { readonly kind: 'queue' | 'topic' | 'bus' }>>;
 }
 
 /** @throws Failure `setting-invalid` if a function's permissions don't fit into its policy */
-export function createPlan(project: Project, settings: PlanSettings): Plan {
-  const hasJobs = project.jobs.length > 0;
-  const topology = createTopology(project, { ...settings, canary: settings.canary && hasJobs });
-  const { queues, topics } = topology;
+export function createPlan(project: Project, settings: PlanSettings = {}): Plan {
+  const topology = createTopology(project, settings);
+  const { queues } = topology;
   const workers = queues.filter(hasWorker).map((queue) => {
     if (queue.kind === 'postgres') return planPostgresRelay(queue, queues, project, settings);
-    if (queue.kind === 'canary') return planCanary(queue);
     // The only other worker that is not in the config is the consumer for `eventBus`.
     const worker = project.workers.find(({ name }) => name === queue.name);
     return worker ? planWorker(queue, worker, project) : planBusConsumer(queue);
   });
-  const engine = hasJobs ? planEngine(project, topology) : {};
-  const doctor = planDoctor({ workers, topics, relay: engine.relay }, settings);
-  return { ...topology, workers, builtIns: { ...engine, doctor } };
+  const builtIns = project.jobs.length > 0 ? planEngine(project, topology) : {};
+  return { ...topology, workers, builtIns };
 }
 
 /** Names a worker in errors. */
 export function formatWorker({ kind, name }: Pick<PlannedWorker, 'kind' | 'name'>): string {
   if (kind === 'postgres') return 'the relay of postgres';
-  return kind === 'canary' ? 'the canary' : `${kind} "${name}"`;
+  return `${kind} "${name}"`;
 }
 
 function planWorker(
@@ -160,9 +155,9 @@ function findHandlerAccess(worker: WorkerDescription, jobs: Project['jobs']): Ac
   };
 }
 
-/** Counts the functions that get an equal share of the concurrency. The canary needs hardly any. */
+/** Counts the functions that get an equal share of the concurrency. */
 export function countSharingFunctions({ workers }: Plan): number {
-  return workers.filter(({ kind, runOn }) => kind !== 'canary' && runOn === 'lambda').length;
+  return workers.filter(({ runOn }) => runOn === 'lambda').length;
 }
 
 export function selectJobs(jobs: Project['jobs'], names: readonly string[]): Project['jobs'] {

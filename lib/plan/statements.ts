@@ -1,17 +1,15 @@
 // IAM statements whose resources have logical names. The constructs and `lanekeeper build` replace these with ARNs.
 
 /**
- * `name` is the logical name of a table or a topic. For a queue, its dead letters, a function or a mapping, it is the
- * `id` of a planned function. `outside` is a target of `postgres` that the config has no queue for. `alarms` are those of
- * the deployment, and `any` is `*`.
+ * `name` is the logical name of a table or a topic. For a queue or its dead letters, it is the `id` of a planned function.
+ * `outside` is a target of `postgres` that the config has no queue for, and `any` is `*`.
  */
 export type Resource =
   | { readonly kind: 'table' | 'stream'; readonly name: string }
   | { readonly kind: 'index'; readonly name: string; readonly index: string }
   | { readonly kind: 'objects'; readonly pattern: string }
   | { readonly kind: 'queue' | 'dead-letters' | 'topic' | 'outside'; readonly name: string }
-  | { readonly kind: 'function' | 'mapping'; readonly name: string }
-  | { readonly kind: 'bucket' | 'bus' | 'alarms' | 'any' };
+  | { readonly kind: 'bucket' | 'bus' | 'any' };
 
 /** Allows actions. Whoever turns it into a policy adds the use of the resources' KMS keys. */
 export interface Statement {
@@ -97,7 +95,7 @@ export function allowObjects(
 /** Returns no statement for an empty list, which IAM would refuse. */
 export function allowNamed(
   actions: readonly string[],
-  kind: 'queue' | 'dead-letters' | 'topic' | 'function' | 'mapping',
+  kind: 'queue' | 'dead-letters' | 'topic',
   names: readonly string[],
 ): Statement[] {
   const resources = [...new Set(names)].map((name) => ({ kind, name }));

@@ -2,13 +2,7 @@
 // `startLocal` and `dev` all create what is listed here, so this is the place to add a kind of queue.
 
 import type { FunctionLimits } from '../core/queue-limits.ts';
-import {
-  busConsumerName,
-  canaryJobName,
-  durations,
-  postgresRelayLimits,
-  targets,
-} from '../core/resources.ts';
+import { busConsumerName, durations, postgresRelayLimits, targets } from '../core/resources.ts';
 import { add, type Duration, seconds } from '../core/time.ts';
 import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
 import { buildFunctionLimits, containerLimits } from './queue-access.ts';
@@ -51,7 +45,7 @@ export interface PlannedQueue extends Pick<WorkerDescription, 'runOn' | 'fifo'> 
 
 /** A queue with a function or containers of its own. */
 export interface WorkerQueue extends PlannedQueue {
-  readonly kind: WorkerDescription['kind'] | 'postgres' | 'canary';
+  readonly kind: WorkerDescription['kind'] | 'postgres';
 }
 
 /** What a deployment can have beyond its config. */
@@ -63,31 +57,26 @@ export interface TopologySettings {
    * @default whether the config has jobs
    */
   readonly engine?: boolean;
-  /** @default false */
-  readonly canary?: boolean | undefined;
   /** Whether a built-in consumer forwards the events to a bus. @default false */
   readonly eventBus?: boolean;
 }
 
 export function createTopology(
   { workers, ...description }: ConfigDescription,
-  { engine = description.jobs.length > 0, canary, eventBus }: TopologySettings = {},
+  { engine = description.jobs.length > 0, eventBus }: TopologySettings = {},
 ): Topology {
-  const { postgres, deployedJobs } = description;
+  const { postgres } = description;
   const queues = [
     ...workers.map((worker) => addOutboxTarget(planQueue(worker), postgres)),
     ...(postgres ? planPostgresQueues(postgres) : []),
     ...(eventBus ? [planQueue({ kind: 'consumer', name: busConsumerName })] : []),
-    ...(canary ? [planCanaryQueue()] : []),
     ...(engine ? [planWakeUpQueue()] : []),
   ];
   const subscribed = queues.flatMap(({ topic }) => topic ?? []);
-  const canaryJob = { [canaryJobName]: { retention: undefined, limit: undefined } };
   return {
     ...description,
     queues,
     topics: [...new Set([...(engine ? [targets.events] : []), ...subscribed])],
-    deployedJobs: { ...(canary && canaryJob), ...deployedJobs },
   };
 }
 
@@ -97,7 +86,6 @@ export const formatQueueId: Readonly<Record<PlannedQueue['kind'], (name: string)
   queue: targets.queue,
   consumer: targets.consumer,
   postgres: () => targets.postgres,
-  canary: targets.commands,
   timer: () => targets.wakeUps,
   outside: targets.outbox,
 };
@@ -147,13 +135,6 @@ function planPostgresQueues({ interval, runOn, outsideTargets }: PostgresDescrip
     { ...queue, limits, wakeUpInterval: interval },
     ...outsideTargets.map((name) => planQueue({ kind: 'outside', name })),
   ];
-}
-
-/** It receives both the canary's command and its event. */
-function planCanaryQueue(): PlannedQueue {
-  // After a crash the message stays invisible for six times this, which must fit into the canary's own timeout.
-  const timeout = seconds(30);
-  return { ...planQueue({ kind: 'canary', name: canaryJobName, timeout }), topic: targets.canary };
 }
 
 /** It needs no dead-letter queue, because the timer also finds each job in the table. */

@@ -82,7 +82,6 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'orphans-collected': { level: 'warn', unit: 'Count', value: 'count' },
   'jobs-deleted': { level: 'debug', unit: 'Count', value: 'count' },
   'sweep-failed': { level: 'warn', unit: 'Count', dimension: 'job' },
-  canary: { level: 'warn', unit: 'Milliseconds', value: 'latency' },
 };
 
 /** Returns the name of the queue, stream, table or cluster in an ARN. Any other text is returned unchanged. */

@@ -28,7 +28,6 @@ export interface LogEntry {
 
 const alwaysLogged: ReadonlySet<TelemetryEvent['kind']> = new Set([
   ...metricNames,
-  'canary',
   'early-send-failed',
   'events-replayed',
   'lease-expired',

@@ -1,5 +1,5 @@
 import type { Template } from 'aws-cdk-lib/assertions';
-import { jobUsage, perMillion, perMonth, type Unit } from './prices.ts';
+import { perMillion, perMonth, type Unit } from './prices.ts';
 
 type CostItem = readonly [item: string, dollars: number];
 
@@ -45,8 +45,8 @@ function calculateSchedules(template: Template): readonly CostItem[] {
     const [, count, unit] = /rate\((\d+) (minute|hour)/.exec(ScheduleExpression) ?? [];
     if (count === undefined) continue;
     const runs = minutesPerMonth / Number(count) / (unit === 'hour' ? 60 : 1);
-    for (const { Arn, Input = '{}' } of Targets) {
-      const [item, dollars] = calculateRun(template, Arn['Fn::GetAtt'][0], JSON.parse(Input));
+    for (const { Arn } of Targets) {
+      const [item, dollars] = calculateRun(template, Arn['Fn::GetAtt'][0]);
       costs.set(item, (costs.get(item) ?? 0) + runs * dollars);
     }
   }
@@ -54,7 +54,7 @@ function calculateSchedules(template: Template): readonly CostItem[] {
 }
 
 /** The durations and the units of DynamoDB are estimates. */
-function calculateRun(template: Template, id: string, event: Record<string, unknown>): CostItem {
+function calculateRun(template: Template, id: string): CostItem {
   const { MemorySize, Environment } = template.toJSON()['Resources'][id].Properties;
   const gigabytes = MemorySize / 1_024;
   const invoke = (seconds: number) =>
@@ -63,47 +63,14 @@ function calculateRun(template: Template, id: string, event: Record<string, unkn
       gigabyteSeconds: (startSeconds + seconds) * gigabytes,
       logKilobytes: 0.5,
     });
-  if (id.includes('Canary')) return ['the canary’s jobs', invoke(0.1) + calculateCanaryJob()];
   if (id.includes('Timer')) {
     // It queries the keys check, send and blocked, and for each job name the keys run and wake.
     const names = Object.keys(JSON.parse(Environment.Variables.LANEKEEPER_JOBS)).length;
     return ['the timer', invoke(0.2) + price({ readUnits: (3 + 2 * names) * readUnitsPerDueKey })];
   }
-  if (id.includes('Doctor')) {
-    const { seconds, ...requests } = estimateDoctorRun(template, 'monitoring' in event);
-    return ['the doctor', invoke(seconds) + price(requests)];
-  }
   if (id.includes('Sweeper'))
     return ['the sweeper', invoke(0.1) + price({ readUnits: readUnitsPerDueKey })];
   throw new Error(`the cost of the scheduled function ${id} is unknown. Add it to calculateRun`);
-}
-
-/** The job has no result, but records its times and deletes its row. SNS needs a new data key each time. */
-function calculateCanaryJob(): number {
-  const usage = jobUsage.filter(([item]) => !/result/.test(item));
-  const job = sum(usage.map(([, unit, alone]) => price({ [unit]: alone })));
-  return (
-    job +
-    price({ readUnits: 1, writeUnits: 3, keyRequests: 2, gigabyteSeconds: 4 * startSeconds * 0.5 })
-  );
-}
-
-/** It leaves out the requests that are free, such as those that describe tables, functions and alarms. */
-function estimateDoctorRun(template: Template, isMonitored: boolean) {
-  const queueIds = Object.keys(template.findResources('AWS::SQS::Queue'));
-  const count = (kind: string) => queueIds.filter((id) => id.includes(kind)).length / 2;
-  const [jobs, consumers, canaries] = [count('Job'), count('Consumer'), count('Canary')];
-  const watched = isMonitored ? jobs + consumers : 0;
-  return {
-    seconds: 1 + 0.25 * (jobs + consumers + canaries),
-    queueRequests: 5 * jobs + 3 * canaries + 4 * consumers,
-    metricRequests: watched,
-    topicRequests: 3 + canaries + consumers,
-    objectPutsAndLists: 1,
-    objectGets: 1,
-    readUnits: 1.5,
-    logKilobytes: 1.5,
-  };
 }
 
 function listProperties(template: Template, type: string) {

@@ -21,7 +21,6 @@ const changes: readonly Change[] = [
   ['one more job', withThirdJob('lambda')],
   ["one more job with `runOn: 'container'`, without its containers", withThirdJob('container')],
   ['one more consumer, or `eventBus`', { eventBus }],
-  ['`canary: false`', { canary: false }],
   ['`monitoring: false`', { monitoring: false }, { monitoring: false }],
   ['`removalPolicy: DESTROY`, which turns monitoring off', temporary, temporary],
 ];

@@ -15,7 +15,6 @@ export const perMillion = {
   objectPutsAndLists: 5,
   objectGets: 0.4,
   logKilobytes: 0.5,
-  metricRequests: 10,
   keyRequests: 3,
 } as const;
 

@@ -8,11 +8,11 @@ const vitest = ['node_modules/vitest/vitest.mjs', 'run'];
 /** These files of test/aws would show nothing on LocalStack without Docker that they don't show on MiniStack. */
 export const testsForOneEmulator = [
   // They use no emulator.
-  ...['access-errors', 'check-workers', 'clients', 'deployed-catalog', 'deployed-jobs'],
+  ...['access-errors', 'clients', 'deployed-catalog', 'deployed-jobs'],
   ...['doctor-rules', 'early-send', 'mapping-rules', 'own-errors', 'queue-rules'],
-  ...['reset-alarms', 's3-upload', 'sender-faults', 'settings', 'store-errors'],
+  ...['s3-upload', 'sender-faults', 'settings', 'store-errors'],
   // They test DynamoDB, for which LocalStack uses MiniStack.
-  ...['check-due-work', 'job-differential', 'store-differential', 'transaction-conflict'],
+  ...['job-differential', 'store-differential', 'transaction-conflict'],
   ...['job-delay', 'job-limit', 'job-order', 'job-steps'],
   // They test our own sockets and processes.
   ...['cold-start', 'frozen-process', 'groups-without-relay', 'slow-network'],
@@ -48,7 +48,7 @@ export async function runSampleTests(endpoint: string, signal: AbortSignal): Pro
   return waitForExit(child);
 }
 
-/** Runs the CDK CLI for LocalStack. Its app is the sample with a canary and short timeouts. */
+/** Runs the CDK CLI for LocalStack. Its app is the sample with short timeouts. */
 export async function runCdk(
   command: readonly string[],
   endpoint: string,

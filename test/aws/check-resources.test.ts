@@ -7,7 +7,7 @@ import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { buildJobsTableInput } from '../../lib/aws/emulator/create-resources.ts';
-import { checkResources } from '../../lib/aws/index.ts';
+import { checkResources } from '../../lib/aws/doctor/check-resources.ts';
 import type { ResourceCheckSettings } from '../../lib/aws/settings.ts';
 import { uniqueName } from './support/queues.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';

@@ -31,7 +31,7 @@ describe('the catalog of a deployment', () => {
   });
 
   it('takes the names and limits of jobs from the variables of the timer if none is published', async () => {
-    const jobs = { welcome: 'limit=smtp concurrency=3', 'lanekeeper-canary': 'defaults' };
+    const jobs = { welcome: 'limit=smtp concurrency=3' };
     const env = { LANEKEEPER_TARGETS, LANEKEEPER_JOBS: JSON.stringify(jobs) };
 
     expect((await readDeployedCatalog(onAws({ jobs }), env)).jobs).toMatchObject([

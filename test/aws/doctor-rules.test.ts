@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkClock, evaluateCanary } from '../../lib/aws/doctor/check-health.ts';
+import { checkClock } from '../../lib/aws/doctor/check-clock.ts';
 import { checkUnmappedSources } from '../../lib/aws/doctor/check-mappings.ts';
 import { formatReportAsJsonLines } from '../../lib/aws/doctor/finding.ts';
 import { parseStackOutputs } from '../../lib/aws/stack-outputs.ts';
@@ -93,33 +93,6 @@ describe('the local clock', () => {
     expect(check()).toEqual({
       findings: [],
       checked: ["this machine's clock: skipped, because no response had a Date header"],
-    });
-  });
-});
-
-describe('a canary', () => {
-  const [sentAt, arrivedAt] = ['1000000', '1002300'];
-
-  it.each([
-    [{ sentAt, arrivedAt }, 1_200_000, 'the last canary arrived 3 min ago, after 2300 ms'],
-    [{ sentAt, arrivedAt: undefined }, 1_060_000, 'a canary was sent 1 min ago and is on its way'],
-  ])('passes if it is recent: %j', (row, now, expected) => {
-    expect(evaluateCanary(row.sentAt, row.arrivedAt, now)).toEqual({
-      findings: [],
-      checked: [expected],
-    });
-  });
-
-  it.each([
-    [{ sentAt: undefined, arrivedAt: undefined }, 'warning', 'canary-never-sent'],
-    [{ sentAt, arrivedAt: undefined }, 'error', 'canary-overdue'],
-    [{ sentAt, arrivedAt }, 'error', 'canary-stopped'],
-  ])('is reported if none has arrived for 15 minutes: %j', (row, level, code) => {
-    const now = Number(row.arrivedAt ?? sentAt) + 15 * 60_000;
-
-    expect(evaluateCanary(row.sentAt, row.arrivedAt, now)).toMatchObject({
-      findings: [{ level, code }],
-      checked: [],
     });
   });
 });

@@ -7,8 +7,6 @@ import { SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
 import type { DoctorSettings } from '../../lib/aws/settings.ts';
-import type { Instant } from '../../lib/core/time.ts';
-import { buildCanarySentWrite } from '../../lib/outbox/canary.ts';
 import {
   createCommandQueue,
   createDeployment,
@@ -16,7 +14,6 @@ import {
   createMapping,
   queueMappingSettings,
   readStreamArn,
-  runDoctorFunction,
   streamMappingSettings,
   type TestDeployment,
 } from './support/deployment.ts';
@@ -53,7 +50,6 @@ describe('the doctor', () => {
       `bucket: ${deployment.settings.bucket}`,
       'targets: events, commands-count, dead-letters, wake-ups',
       '3 event source mappings, with their queues and functions',
-      'the sweeper is not behind',
       "this machine's clock: within 2 s of that of AWS",
     ]);
   });
@@ -83,19 +79,6 @@ describe('the doctor', () => {
 
     expect(findings).toEqual([]);
     expect(checked).toContain('no event source mappings, because none are configured');
-  });
-
-  it('reports an overdue canary only if the deployment has a canary', async () => {
-    const settings = withMapping(
-      'commands-lanekeeper-canary',
-      deployment.settings.mappings?.['commands-count'] ?? '',
-    );
-    const sentAt = (deployment.backend.clock.now() - 20 * 60_000) as Instant;
-
-    expect(await findCodes(settings)).toEqual(['warning canary-never-sent']);
-    await deployment.backend.store.commit([buildCanarySentWrite(sentAt)]);
-    expect(await findCodes(settings)).toEqual(['error canary-overdue']);
-    expect(await findCodes(deployment.settings)).toEqual([]);
   });
 
   it('reports a mapping that is disabled or deleted', async () => {
@@ -252,20 +235,6 @@ describe('the doctor', () => {
       findings: [{ level: 'error', code: 'endpoint-unreachable' }],
       checked: [],
     });
-  });
-
-  it('prints JSON lines when it runs as a Lambda function', async () => {
-    const lines = await runDoctorFunction(withMapping('commands-count', 'gone'));
-    const logLines = lines.filter((line) => !line.startsWith('{"_aws"'));
-
-    expect(logLines.map((line) => JSON.parse(line))).toMatchObject([
-      { kind: 'doctor-finding', level: 'error', code: 'mapping-missing' },
-      {
-        kind: 'doctor-ran',
-        errors: 1,
-        warnings: 0,
-      },
-    ]);
   });
 
   it('reports each missing table once', async () => {

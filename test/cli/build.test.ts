@@ -60,7 +60,7 @@ describe('lanekeeper build', () => {
       ['messages'],
       [],
       ['queue-orders'],
-      ['queue-orders', 'doctor'],
+      ['queue-orders'],
     ]);
     expect(callers).toEqual({ environment: {}, statements: [] });
   });
@@ -71,7 +71,7 @@ describe('lanekeeper build', () => {
     await runCli(['build'], { cwd });
 
     const { functions, containers } = readManifest();
-    expect(Object.keys(functions)).toEqual(['doctor']);
+    expect(Object.keys(functions)).toEqual([]);
     expect(containers['queue-orders']?.environment['LANEKEEPER_QUEUE']).toBe(
       `\${queues.queue-orders.url}`,
     );

@@ -84,8 +84,6 @@ describe('lanekeeper doctor for a stack', () => {
       `checked  bucket: ${deployment.settings.bucket}`,
       'checked  targets: events, commands-count, dead-letters, wake-ups',
       'checked  3 event source mappings, with their queues and functions',
-      'checked  the sweeper is not behind',
-      'checked  overdue jobs, unpublished events and blocked groups',
       "checked  this machine's clock: within 2 s of that of AWS",
       'errors: 0, warnings: 0',
     ]);
@@ -144,7 +142,7 @@ describe('lanekeeper doctor for a stack', () => {
     const { stdout } = await doctor([], env);
 
     expect(stdout).toMatch(/^error {4}setting-malformed: .*LANEKEEPER_MAPPINGS must be/);
-    expect(stdout).toContain('checked  the sweeper is not behind');
+    expect(stdout).toContain('checked  tables: ');
     expect(splitLines(stdout).at(-1)).toBe('errors: 1, warnings: 0');
   });
 

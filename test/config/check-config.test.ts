@@ -60,11 +60,6 @@ describe('a config is refused', () => {
       'the names "payout" and "Payout" differ only in case',
     ],
     [
-      'the name of the canary',
-      { jobs: [job('lanekeeper-canary')] },
-      'the name of job "lanekeeper-canary" is reserved',
-    ],
-    [
       'the name of the consumer for EventBridge',
       { queues: [queue('lanekeeper-bus')] },
       'the name of queue "lanekeeper-bus" is reserved',

@@ -12,7 +12,6 @@ import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { Answer } from '../../lib/console/answer.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
-import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs, type JobClient } from '../../lib/index.ts';
 import type { Overview } from '../../lib/operations/jobs/views.ts';
 import type { QueueView } from '../../lib/operations/queues/views.ts';
@@ -157,32 +156,15 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
     expect(totals.map((total) => total.exports)).toEqual(Array.from({ length: 60 }, () => 5));
   });
 
-  it('runs its canary job, and deletes its row afterwards', async () => {
-    const [canary] = [...(await listResources('AWS::Lambda::Function'))]
-      .filter(([id]) => id.includes('Canary'))
-      .map(([, name]) => name);
-    const readCanary = () => backend.store.read('messages', canaryKey);
-    const earlier = Number((await readCanary())?.['arrivedAt'] ?? 0);
+  it('leaves no slot and no waiting entry in the table', async () => {
+    const countRows = async () => {
+      let count = 0;
+      // A group keeps its counter for a week.
+      for await (const { sk } of backend.store.scan('jobs')) if (sk !== 'counter') count++;
+      return count;
+    };
 
-    // Its schedule invokes it only every 5 minutes.
-    await new LambdaClient({}).send(new InvokeCommand({ FunctionName: canary, Payload: '{}' }));
-
-    await vi.waitFor(
-      async () => expect(Number((await readCanary())?.['arrivedAt'])).toBeGreaterThan(earlier),
-      { timeout: 120_000, interval: 1_000 },
-    );
-    // LocalStack runs the schedule too, so a second canary may still be on its way.
-    await vi.waitFor(
-      async () => {
-        const rows: string[] = [];
-        // A group keeps its counter for a week, but no slot or entry may be left.
-        for await (const { pk, sk } of backend.store.scan('jobs'))
-          if (sk !== 'counter') rows.push(String(pk));
-        expect(rows.filter((pk) => pk.includes('canary'))).toEqual([]);
-        expect(rows).toHaveLength(300);
-      },
-      { timeout: 120_000, interval: 1_000 },
-    );
+    await expect.poll(countRows, { timeout: 120_000, interval: 1_000 }).toBe(300);
   });
 
   it('leaves no message in any queue, and no dead letter', async () => {

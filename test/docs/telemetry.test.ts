@@ -31,7 +31,7 @@ function readDescriptions(): ReadonlyMap<string, string> {
 
 const descriptions = readDescriptions();
 const kinds = Object.keys(telemetryFormats) as readonly TelemetryEvent['kind'][];
-const builtInKinds: readonly string[] = [...metricNames, 'timer-ran', 'canary', 'outbox-measured'];
+const builtInKinds: readonly string[] = [...metricNames, 'timer-ran', 'outbox-measured'];
 
 function formatRow(kind: TelemetryEvent['kind']): string {
   const { level, unit, value, dimension } = telemetryFormats[kind];

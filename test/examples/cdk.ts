@@ -52,6 +52,5 @@ function shortenId(path: string): string {
     .replace(/^Relaypostgres/, 'Postgres')
     .replace(/^PostgresSchedule$/, 'PostgresRule')
     .replace(/^Events$/, 'EventsTopic')
-    .replace(/^CanaryEvents$/, 'CanaryTopic')
     .replace(/^WakeUps$/, 'WakeUpsQueue');
 }

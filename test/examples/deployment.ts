@@ -1,7 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { greet } from '../../examples/greet.ts';
 import { onAws } from '../../lib/aws/index.ts';
-import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs } from '../../lib/index.ts';
 import { readText } from '../../lib/ports/bucket.ts';
 import { type Account, patiently } from '../stacks/account.ts';
@@ -21,22 +20,12 @@ export function testDeployment(getAccount: () => Account): void {
     expect(await readText(backend.bucket, job.file?.key ?? '')).toBe('Hello Ada');
   });
 
-  it('runs its scheduled functions, and the doctor finds no error', async () => {
-    const account = getAccount();
-    const { store } = connect(account);
-
-    await account.runSchedules();
-
-    expect(await waitForLine(account, '{"kind":"doctor-ran"')).toMatchObject({ errors: 0 });
-    await expect
-      .poll(() => store.read('messages', canaryKey), patiently)
-      .toHaveProperty('arrivedAt');
-  });
-
   it('allows each call that its functions have made', async () => {
     const account = getAccount();
 
-    expect(account.functions.size).toBe(8);
+    await account.runSchedules();
+
+    expect(account.functions.size).toBe(6);
     for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
     expect(await account.findRefusedCalls()).toEqual([]);
   });

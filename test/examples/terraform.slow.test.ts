@@ -19,9 +19,7 @@ const functionNames = {
   Audit: 'shop-consumer-audit',
   Relay: 'shop-relay',
   Sweeper: 'shop-sweeper',
-  Doctor: 'shop-doctor',
   Timer: 'shop-timer',
-  Canary: 'shop-commands-lanekeeper-canary',
 };
 
 let project: string;

@@ -223,26 +223,3 @@ describe('a replay of events that are 40 days old', () => {
       await store.commit([{ kind: 'delete', table, key: { pk: `${pk}`, sk: `${sk}` }, when: [] }]);
   }
 });
-
-describe('the canary', () => {
-  const isLate = ({ latency }: { readonly latency: number }) => latency >= minutes(4);
-
-  it('is late during an outage of the stream, and on time afterwards', async () => {
-    await using local = await startLocal({ canary: true });
-    await local.clock.advance(minutes(16));
-    local.faults.outage('stream', minutes(33));
-
-    await local.clock.advance(minutes(33));
-    const duringOutage = local.telemetry('canary').slice(3);
-    await local.clock.advance(minutes(11));
-
-    // The timer stands in for the relay, but it sends the command after 3 minutes and the event after 2 more.
-    expect(duringOutage.map(({ latency }) => latency)).toEqual(Array(5).fill(minutes(5)));
-    expect(duringOutage.every(isLate)).toBe(true);
-    expect(local.telemetry('canary').at(-1)).toMatchObject({ hasArrived: true });
-    expect(local.telemetry('canary').filter(isLate).length).toBeLessThan(
-      local.telemetry('canary').length,
-    );
-    expect(isLate(local.telemetry('canary').at(-1) ?? { latency: hours(1) })).toBe(false);
-  });
-});

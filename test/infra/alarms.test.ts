@@ -49,10 +49,7 @@ describe('the alarms of a Lanekeeper', () => {
         RelayMissesWork: `${total('RelayMissesWork')} >= 1 in 3 of 3 × 300 s`,
         TimerDoesNotRun: `${total('timer-ran')} < 1 in 300 s, ${orMissing}`,
         TimerLeavesWork: `${total('TimerLeavesWork')} >= 1 in 300 s`,
-        DoctorFindsProblem: `${total('DoctorFindsProblem')} >= 1 in 1 of 3 × 300 s`,
         SweeperFails: 'Sum(AWS/Lambda Errors SweeperFunction) >= 1 in 1200 s',
-        DoctorDoesNotRun: `${successes('Doctor')} < 1 in 3 of 3 × 300 s, ${orMissing}`,
-        CanaryIsLate: `${total('canary', 'Maximum')} >= 240000 in 600 s`,
       });
     },
   );
@@ -73,17 +70,15 @@ describe('the alarms of a Lanekeeper', () => {
     const actions = ['arn:aws:sns:eu-west-1:123456789012:on-call'];
 
     expect(listAlarms(customStack().template)).toMatchObject(
-      Array(13).fill({ AlarmActions: actions, OKActions: actions }),
+      Array(10).fill({ AlarmActions: actions, OKActions: actions }),
     );
   });
 
-  it('watch only queues, functions and the doctor if the config has no jobs', () => {
+  it('watch only queues and functions if the config has no jobs', () => {
     expect(Object.keys(describeAlarms(queueStack().template))).toEqual([
       'MessagesWait',
       'DeadLetters',
       'FunctionsFail',
-      'DoctorFindsProblem',
-      'DoctorDoesNotRun',
     ]);
   });
 });
@@ -138,10 +133,10 @@ const listDimensions = (template: Template) =>
 
 describe('monitoring', () => {
   it.each([
-    [defaultStack, ['commands-copy', 'consumer-audit', 'canary']],
-    [scheduleStack, ['commands-copy', 'canary', 'schedules']],
+    [defaultStack, ['commands-copy', 'consumer-audit']],
+    [scheduleStack, ['commands-copy', 'schedules']],
   ])('makes every function write metrics (%#)', (getStack, ownSources) => {
-    const sources = [...ownSources, 'relay', 'timer', 'sweeper', 'doctor'];
+    const sources = [...ownSources, 'relay', 'timer', 'sweeper'];
     const dimensions = listDimensions(getStack().template);
 
     expect(dimensions.toSorted((a, b) => a.source.localeCompare(b.source))).toEqual(
@@ -189,9 +184,8 @@ describe('monitoring', () => {
 
     expect(createLanekeeper({ removalPolicy })).toMatchObject({
       alarms: [],
-      deployment: { canary: undefined },
     });
-    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(13);
+    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(10);
   });
 
   it.each([

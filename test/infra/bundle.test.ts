@@ -79,14 +79,14 @@ describe('a small worker, as CDK deploys it', () => {
 
 describe('a function’s bundle', () => {
   it('imports only the AWS SDK, which Lambda provides, even with the flags of a new CDK project', () => {
-    const imported = listExternalImports(bundle(getBuiltInEntry('doctor'), { esbuildArgs }));
+    const imported = listExternalImports(bundle(getBuiltInEntry('relay'), { esbuildArgs }));
 
     expect(imported).toContain('@aws-sdk/client-dynamodb');
     expect(imported.filter((name) => !name.startsWith('@aws-sdk/'))).toEqual([]);
   });
 
   it('contains the AWS SDK on request', () => {
-    const file = bundle(getBuiltInEntry('doctor'), {
+    const file = bundle(getBuiltInEntry('relay'), {
       esbuildArgs,
       bundleAwsSDK: true,
       sourceMap: false,

@@ -53,7 +53,7 @@ describe('90 jobs on 61 queues, with a VPC, a key and given roles', () => {
       functions: {
         'own-0': { role: createRole(stack, 'Near') },
         'own-1': { role: createRole(platform, 'Far') },
-        doctor: { role: createRole(stack, 'Inspector') },
+        sweeper: { role: createRole(stack, 'Cleaner') },
       },
       jobsTable: importJobsTable(stack),
       encryptionKey: new kms.Key(platform, 'Key'),

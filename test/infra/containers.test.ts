@@ -21,7 +21,6 @@ function synthesize(runOn: 'lambda' | 'container') {
     jobs: [defineEmptyJob('copy', { runOn, uses: [ownTable] })],
     tables: { own: importTable(stack) },
     consumers: [],
-    canary: false,
     encryptionKey: new kms.Key(stack, 'Key', { enableKeyRotation: true }),
   } as const;
   const lanekeeper = createLanekeeper(props, stack);
@@ -47,14 +46,6 @@ describe("a job with runOn: 'container'", () => {
     expect(queues).toEqual(listJobResources(onLambda().template, 'AWS::SQS::Queue'));
     expect(listJobResources(template, 'AWS::Lambda::Function')).toEqual([]);
     expect(() => lanekeeper.function('copy')).toThrow('so it has no function');
-  });
-
-  it('tells the doctor how long an attempt may take', () => {
-    const rules = inContainer().template.findResources('AWS::Events::Rule');
-
-    expect(JSON.stringify(rules).replaceAll('\\', '')).toContain(
-      '"attemptTimeouts":{"commands-copy":60000}',
-    );
   });
 
   it('has no finding of cdk-nag', () => {

@@ -1,7 +1,7 @@
 import { RemovalPolicy } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { metricNames } from '../../lib/core/telemetry-event.ts';
-import { basicStack, createLanekeeper, customStack, temporaryStack } from './stacks.ts';
+import { defaultStack, createLanekeeper, customStack, temporaryStack } from './stacks.ts';
 
 interface Widget {
   readonly type: string;
@@ -12,7 +12,7 @@ interface Widget {
   };
 }
 
-function listWidgets({ template } = basicStack()) {
+function listWidgets({ template } = defaultStack()) {
   const [dashboard] = Object.values(template.findResources('AWS::CloudWatch::Dashboard'));
   const parts: readonly unknown[] = dashboard?.['Properties'].DashboardBody['Fn::Join'][1];
   const text = parts.map((part) => (typeof part === 'string' ? part : 'token')).join('');
@@ -91,7 +91,7 @@ describe('a dashboard', () => {
   });
 
   it.each([
-    ['is created by default', basicStack, 1],
+    ['is created by default', defaultStack, 1],
     ['is left out of a stack that deletes its data', temporaryStack, 0],
   ])('%s', (_, getStack, count) => {
     const { lanekeeper, template } = getStack();

@@ -28,7 +28,6 @@ describe('the jobs of a stack', () => {
           retention: days(30),
           limit: { name: 'bank', concurrency: 3, interval: 1_000 / 3 },
         },
-        'lanekeeper-canary': expect.any(Object),
       });
     }
   });

@@ -156,7 +156,7 @@ describe('existing resources of a Lanekeeper', () => {
     template.allResourcesProperties('AWS::SQS::Queue', { KmsMasterKeyId: {} });
   });
 
-  it('may be a table with its own KMS key, which a doctor with its own role can describe', () => {
+  it('may be a table with its own KMS key, which its functions may use', () => {
     const keyArn = arn('kms', 'key/table');
     const template = synthesize((stack) => ({
       jobsTable: dynamodb.Table.fromTableAttributes(stack, 'Table', {
@@ -166,7 +166,7 @@ describe('existing resources of a Lanekeeper', () => {
       }),
     }));
 
-    expect(listPermissions(template)['DoctorFunctionRole']).toContain(`kms:Decrypt on ${keyArn}`);
+    expect(listPermissions(template)['TimerFunctionRole']).toContain(`kms:Decrypt on ${keyArn}`);
   });
 
   it.each<[string, GetProps]>([

@@ -1,7 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { canaryKey } from '../../lib/core/table-keys.ts';
 import { defineJob } from '../../lib/index.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
@@ -45,10 +44,6 @@ const casesByRole: Readonly<Record<string, readonly Case[]>> = {
     ['UpdateItem', 'TablesJobs', jobRow('copy'), 'customer#1'],
     ['PutItem', 'TablesJobs', `group#copy#${'0'.repeat(32)}`, 'group#admins'],
   ],
-  CanaryWorker: [
-    ['DeleteItem', 'TablesJobs', jobRow('lanekeeper-canary'), jobRow('lanekeeper-canary-2')],
-  ],
-  Doctor: [['GetItem', 'TablesMessages', canaryKey.pk, history('copy')]],
 };
 
 describe.each(Object.entries(casesByRole))('the role of %s', (role, cases) => {

@@ -7,7 +7,7 @@ import { relayStreamFilter } from '../../lib/core/resources.ts';
 import { defineQueue } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
 import {
-  basicStack,
+  defaultStack,
   copyJob,
   createLanekeeper,
   createStack,
@@ -22,7 +22,7 @@ const { objectLike, stringLikeRegexp: like, absent, anyValue, arrayWith } = Matc
 
 describe('the Lanekeeper construct', () => {
   it('gives each job a high-throughput FIFO queue with a dead-letter queue', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.hasResourceProperties('AWS::SQS::Queue', {
       FifoQueue: true,
@@ -47,7 +47,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('reads the stream from its oldest record, and gives a batch up after two retries', () => {
-    basicStack().template.hasResourceProperties('AWS::Lambda::EventSourceMapping', {
+    defaultStack().template.hasResourceProperties('AWS::Lambda::EventSourceMapping', {
       StartingPosition: 'TRIM_HORIZON',
       MaximumRetryAttempts: 2,
       ParallelizationFactor: 1,
@@ -70,7 +70,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('creates the jobs table with a stream, its indexes, a TTL and point-in-time recovery', () => {
-    basicStack().template.hasResource('AWS::DynamoDB::Table', {
+    defaultStack().template.hasResource('AWS::DynamoDB::Table', {
       DeletionPolicy: 'Retain',
       Properties: {
         BillingMode: 'PAY_PER_REQUEST',
@@ -91,7 +91,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('gives the messages table a TTL and no stream', () => {
-    basicStack().template.resourcePropertiesCountIs(
+    defaultStack().template.resourcePropertiesCountIs(
       'AWS::DynamoDB::Table',
       {
         TimeToLiveSpecification: { AttributeName: 'ttl', Enabled: true },
@@ -102,7 +102,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('stores results in a private, versioned bucket whose current objects never expire', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.hasResourceProperties('AWS::S3::Bucket', {
       VersioningConfiguration: { Status: 'Enabled' },
@@ -126,7 +126,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('denies overwrites, plain HTTP, and deletes by any role but the sweeper’s', () => {
-    basicStack().template.hasResourceProperties('AWS::S3::BucketPolicy', {
+    defaultStack().template.hasResourceProperties('AWS::S3::BucketPolicy', {
       PolicyDocument: {
         Statement: arrayWith([
           objectLike({ Effect: 'Deny', Condition: { Bool: { 'aws:SecureTransport': 'false' } } }),
@@ -155,7 +155,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('runs functions on Node 24 and ARM64, and keeps their logs for 30 days', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.allResourcesProperties('AWS::Logs::LogGroup', { RetentionInDays: 30 });
     template.resourcePropertiesCountIs(
@@ -166,7 +166,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('passes resource names to all functions, and command queues only to those that use them', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
     const functions = Object.entries(template.findResources('AWS::Lambda::Function'));
     const environments = Object.fromEntries(
       functions.map(([id, { Properties }]) => [
@@ -190,7 +190,6 @@ describe('the Lanekeeper construct', () => {
       RelayFunction: [...builtIn, 'LANEKEEPER_METRICS'],
       TimerFunction: [...builtIn, 'LANEKEEPER_METRICS'],
       SweeperFunction: [...builtIn, 'LANEKEEPER_METRICS'],
-      DoctorFunction: ['LANEKEEPER_MAPPINGS', ...builtIn, 'LANEKEEPER_METRICS'],
     });
   });
 
@@ -201,10 +200,8 @@ describe('the Lanekeeper construct', () => {
       .filter((variables) => variables.LANEKEEPER_FUNCTION !== undefined)
       .map(readFunctionLimits);
 
-    const { workers, canary } = lanekeeper.deployment;
-    expect(environments).toEqual(
-      [...workers, canary?.worker].map((worker) => worker?.construct.limits),
-    );
+    const { workers } = lanekeeper.deployment;
+    expect(environments).toEqual(workers.map((worker) => worker.construct.limits));
     expect(environments.slice(0, 2)).toMatchObject([
       { timeout: 30_000, visibility: 180_000, maxReceiveCount: 1_000, margin: 3_000 },
       { timeout: 60_000, batchSize: 1, margin: 2_000 },
@@ -212,7 +209,7 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('subscribes each consumer’s queue to the FIFO topic with raw delivery and no filter', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.hasResourceProperties('AWS::SNS::Topic', { FifoTopic: true });
     template.hasResourceProperties('AWS::SNS::Subscription', {
@@ -258,29 +255,14 @@ describe('the Lanekeeper construct', () => {
   });
 
   it('lists its resources and mappings in one output', () => {
-    const outputs = Object.values(basicStack().template.findOutputs('*'));
+    const outputs = Object.values(defaultStack().template.findOutputs('*'));
 
     expect(outputs).toHaveLength(1);
     const text = JSON.stringify(outputs).replaceAll('\\', '');
     for (const name of ['commands-copy', 'consumer-audit', 'relay'])
       expect(text).toContain(`"${name}":`);
-  });
-
-  it('passes the doctor all mapping ids, and exposes its log group', () => {
-    const { stack, lanekeeper, template } = basicStack();
-    const [doctor] = Object.values(template.findResources('AWS::Lambda::Function')).filter(
-      ({ Properties }) => 'LANEKEEPER_MAPPINGS' in Properties.Environment.Variables,
-    );
-
-    const ids = Object.keys(template.findResources('AWS::Lambda::EventSourceMapping'));
-    const environments = JSON.stringify(
-      doctor?.['Properties'].Environment.Variables.LANEKEEPER_MAPPINGS,
-    );
-    expect(ids).toHaveLength(4);
-    for (const id of ids) expect(environments).toContain(`{"Ref":"${id}"}`);
-    expect(stack.resolve(lanekeeper.function('doctor').logGroup.logGroupName)).toEqual(
-      doctor?.['Properties'].LoggingConfig.LogGroup,
-    );
+    for (const id of Object.keys(template.findResources('AWS::Lambda::EventSourceMapping')))
+      expect(text).toContain(`{"Ref":"${id}"}`);
   });
 
   it('sets the environment of a function that may submit jobs', () => {
@@ -317,7 +299,7 @@ describe('the Lanekeeper construct', () => {
     ],
     [
       'a request for the function of an unknown job',
-      () => basicStack().lanekeeper.function('other'),
+      () => defaultStack().lanekeeper.function('other'),
       /has "other", which lanekeeper.config.ts doesn't have. Choose one of copy, audit/,
     ],
   ])('rejects %s', (_, create, message) => {
@@ -326,19 +308,18 @@ describe('the Lanekeeper construct', () => {
 });
 
 describe('a config with only a queue', () => {
-  it('gets no jobs table, topic, relay, timer, sweeper or canary', () => {
+  it('gets no jobs table, topic, relay, timer or sweeper', () => {
     const { template, lanekeeper } = queueStack();
 
     template.resourceCountIs('AWS::DynamoDB::Table', 1);
     template.resourceCountIs('AWS::SNS::Topic', 0);
     expect(Object.keys(template.findResources('AWS::Lambda::Function'))).toEqual([
       expect.stringContaining('QueueordersFunction'),
-      expect.stringContaining('DoctorFunction'),
     ]);
     expect(() => lanekeeper.jobsTable).toThrow('lanekeeper.config.ts has no jobs');
   });
 
-  it('tells the command line and the doctor of its queue', () => {
+  it('tells the command line of its queue', () => {
     const text = JSON.stringify(queueStack().template.findOutputs('*')).replaceAll('\\', '');
 
     expect(text.match(/"queue-orders":/g)).toHaveLength(2);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { basicStack } from './stacks.ts';
+import { defaultStack } from './stacks.ts';
 
 /** These resources hold data, or other systems know their names. */
 const stableIds = [
@@ -15,7 +15,7 @@ const stableIds = [
 
 describe('the logical ids of stateful resources', () => {
   it('never change, because CloudFormation would replace the resources and lose their data', () => {
-    const { Resources } = basicStack().template.toJSON() as { readonly Resources: object };
+    const { Resources } = defaultStack().template.toJSON() as { readonly Resources: object };
 
     expect(Object.keys(Resources)).toEqual(expect.arrayContaining(stableIds));
   });

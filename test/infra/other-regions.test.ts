@@ -40,7 +40,7 @@ describe('a resource from a stack in another region', () => {
     const stack = new Stack(app, 'Test', { env });
 
     expect(() => {
-      createLanekeeper({ canary: false, consumers: [], ...getProps(other) }, stack);
+      createLanekeeper({ consumers: [], ...getProps(other) }, stack);
       toTemplate(stack);
     }).toThrow(`${setting} is in the region us-east-1, but the stack is in eu-west-1`);
   });

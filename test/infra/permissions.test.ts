@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
-import { basicStack, createLanekeeper, customStack, toTemplate } from './stacks.ts';
+import { defaultStack, createLanekeeper, customStack, toTemplate } from './stacks.ts';
 
 const logs = (name: string) => [
   `logs:CreateLogStream on ${name}FunctionLogs`,
@@ -106,45 +106,8 @@ describe('IAM permissions', () => {
         listBucket,
       ],
     ],
-    [
-      'the doctor to describing resources and resetting its own alarms',
-      'DoctorFunctionRole',
-      [
-        ...['Jobs', 'Messages'].flatMap((name) =>
-          table(name, 'DescribeTable', 'DescribeTimeToLive'),
-        ),
-        'dynamodb:Query on TablesJobs/index/due',
-        'sqs:GetQueueAttributes on WakeUps',
-        'sqs:GetQueueUrl on WakeUps',
-        ...logs('Doctor'),
-        'cloudwatch:DescribeAlarms on *',
-        'cloudwatch:GetMetricStatistics on *',
-        'cloudwatch:ListMetrics on *',
-        'lambda:GetAccountSettings on *',
-        'cloudwatch:SetAlarmState on arn:AWS::Partition:cloudwatch:AWS::Region:AWS::AccountId:alarm:Test/Lanekeeper/*',
-        listBucket,
-        's3:GetLifecycleConfiguration on ResultsBucket',
-        'sns:GetSubscriptionAttributes on Events',
-        'sns:ListSubscriptionsByTopic on Events',
-        'sns:GetTopicAttributes on Events',
-        ...['Jobcopy', 'Consumeraudit'].flatMap((name) => [
-          `sqs:GetQueueAttributes on ${name}MessagesQueue`,
-          `sqs:GetQueueUrl on ${name}MessagesQueue`,
-          `sqs:GetQueueAttributes on ${name}MessagesDeadLetters`,
-          `sqs:GetQueueUrl on ${name}MessagesDeadLetters`,
-        ]),
-        ...['Jobcopy', 'Consumeraudit', 'Relay', 'Timer'].flatMap((name) => [
-          `lambda:GetFunctionConfiguration on ${name}Function`,
-          `lambda:GetFunctionRecursionConfig on ${name}Function`,
-        ]),
-        ...['Jobcopy', 'Consumeraudit', 'Relay', 'Timer'].map(
-          (name) =>
-            `lambda:GetEventSourceMapping on arn:AWS::Partition:lambda:AWS::Region:AWS::AccountId:event-source-mapping:${name}Mapping`,
-        ),
-      ],
-    ],
   ])('limit %s', (_, role, expected) => {
-    expect(listPermissions(basicStack().template)[role]).toEqual(expected.toSorted());
+    expect(listPermissions(defaultStack().template)[role]).toEqual(expected.toSorted());
   });
 
   it('let no function scan a table, so that no cost grows with the number of ended jobs', () => {
@@ -163,11 +126,7 @@ describe('IAM permissions', () => {
     );
 
     expect(Object.keys(roles)).toEqual(
-      expect.arrayContaining(
-        ['Timer', 'Schedules', 'Sweeper', 'Doctor', 'CanaryWorker'].map(
-          (id) => `${id}FunctionRole`,
-        ),
-      ),
+      expect.arrayContaining(['Timer', 'Schedules', 'Sweeper'].map((id) => `${id}FunctionRole`)),
     );
     expect(actions.filter((action) => /^dynamodb:(Scan|PartiQL|.*\*)/.test(action ?? ''))).toEqual(
       [],
@@ -185,10 +144,10 @@ describe('IAM permissions', () => {
   });
 
   it('give each function its own role, without managed policies', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
     const roles = template.findResources('AWS::IAM::Role');
 
-    expect(Object.keys(roles)).toHaveLength(6);
+    expect(Object.keys(roles)).toHaveLength(5);
     expect(JSON.stringify(roles)).not.toContain('ManagedPolicyArns');
   });
 });

@@ -96,7 +96,7 @@ describe('a config with postgres', () => {
       ...['commands-copy', 'commands-invoice', 'dead-letters'],
       ...['outbox-news', 'outbox-orders', 'outbox-partners', 'outbox-warehouse', 'postgres'],
     ]);
-    expect(listKeys(relay, 'LANEKEEPER_JOBS')).toEqual(['copy', 'invoice', 'lanekeeper-canary']);
+    expect(listKeys(relay, 'LANEKEEPER_JOBS')).toEqual(['copy', 'invoice']);
   });
 
   it('gives the relay the settings of functions.postgres, and soon repeats a wake-up after a crash', () => {

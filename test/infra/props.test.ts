@@ -31,7 +31,6 @@ describe('an unknown setting', () => {
     ],
     ['functions.audit.table', { functions: { audit: { table: {} } } }, 'maxReceiveCount'],
     ['relay.retries', { relay: { retries: 5 } }, 'parallelizationFactor'],
-    ['canary.within', { canary: { within: Duration.minutes(1) } }, 'timeout'],
     ['functions.relay.batchSize', { functions: { relay: { batchSize: 1 } } }, 'memorySize'],
   ])('is refused at %s, with the settings that exist there', (path, props, known) => {
     expect(() => createLanekeeper(props)).toThrow(`unknown setting "${path}".`);
@@ -146,7 +145,6 @@ describe('a value that AWS would refuse', () => {
       'memorySize must be an integer from 128 to 10240',
       { functions: { relay: { memorySize: 16_384 } } },
     ],
-    ['canary.timeout must be a Duration of aws-cdk-lib', { canary: { timeout: minutes(1) } }],
     ['removalPolicy must be', { removalPolicy: RemovalPolicy.SNAPSHOT }],
   ])('is refused by a Lanekeeper: %s', (message, props) => {
     expect(() => createLanekeeper(props)).toThrow(message);

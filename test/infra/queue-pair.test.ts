@@ -3,7 +3,7 @@ import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
 import { formatValue } from './permissions.ts';
 import {
-  basicStack,
+  defaultStack,
   createLanekeeper,
   createStack,
   memoize,
@@ -54,7 +54,7 @@ describe('dead letters', () => {
     );
 
   it('outlive the stack whenever the tables do', () => {
-    expect(listRetained(basicStack().template)).toEqual([
+    expect(listRetained(defaultStack().template)).toEqual([
       'JobcopyMessagesDeadLetters',
       'ConsumerauditMessagesDeadLetters',
     ]);
@@ -64,7 +64,7 @@ describe('dead letters', () => {
 
 describe('the topic that feeds the queues', () => {
   it('is encrypted without a key of the user', () => {
-    const topics = Object.values(basicStack().template.findResources('AWS::SNS::Topic'));
+    const topics = Object.values(defaultStack().template.findResources('AWS::SNS::Topic'));
 
     expect(topics.map(({ Properties }) => formatValue(Properties.KmsMasterKeyId))).toEqual([
       expect.stringMatching(/alias\/aws\/sns$/),

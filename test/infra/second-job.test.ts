@@ -91,12 +91,12 @@ describe("the sample's second job", () => {
     const config = join(folder, 'lanekeeper.config.ts');
     const template = toTemplate(createExportStack(createApp(), 'prod', { config }));
 
-    // The two jobs, the catalogue and the canary have two queues each, and the timer has one.
-    template.resourceCountIs('AWS::SQS::Queue', 9);
+    // The two jobs and the catalogue have two queues each, and the timer has one.
+    template.resourceCountIs('AWS::SQS::Queue', 7);
     template.resourcePropertiesCountIs(
       'AWS::SQS::Queue',
       { RedrivePolicy: Match.objectLike({ maxReceiveCount: 1_000 }) },
-      4,
+      3,
     );
     const ids = Object.keys(template.findResources('AWS::Lambda::Function'));
     expect(ids.filter((id) => id.startsWith('LanekeeperJobgreet'))).toHaveLength(1);

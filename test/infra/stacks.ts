@@ -61,9 +61,6 @@ export const entry = 'functions/export/api.ts';
 /** One job and one consumer, with all defaults. */
 export const defaultStack = memoize(() => synthesize(createLanekeeper()));
 
-/** The default stack without the canary, which has tests of its own. */
-export const basicStack = memoize(() => synthesize(createLanekeeper({ canary: false })));
-
 export const temporaryStack = memoize(() =>
   synthesize(createLanekeeper({ removalPolicy: RemovalPolicy.DESTROY, monitoring: true })),
 );

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listDataAccess } from './permissions.ts';
-import { basicStack, copyJob, createLanekeeper, toTemplate } from './stacks.ts';
+import { defaultStack, copyJob, createLanekeeper, toTemplate } from './stacks.ts';
 
 const { absent, arrayWith, objectLike, stringLikeRegexp: like } = Match;
 const hash = '?'.repeat(32);
@@ -22,7 +22,7 @@ function withSchedule(cron = '0 2 * * *') {
 
 describe('the timer of a stack', () => {
   it('runs every minute, even if no job waits', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.hasResourceProperties('AWS::Events::Rule', {
       ScheduleExpression: 'rate(1 minute)',
@@ -32,7 +32,7 @@ describe('the timer of a stack', () => {
   });
 
   it('gets its wake-ups from a standard queue, without waiting to fill a batch', () => {
-    const { template } = basicStack();
+    const { template } = defaultStack();
 
     template.hasResourceProperties('AWS::SQS::Queue', {
       FifoQueue: absent(),
@@ -47,7 +47,7 @@ describe('the timer of a stack', () => {
   });
 
   it('is, like the workers, exempt from the loop detection that would stop a busy group', () => {
-    const exempt = basicStack().template.findResources('AWS::Lambda::Function', {
+    const exempt = defaultStack().template.findResources('AWS::Lambda::Function', {
       Properties: { RecursiveLoop: 'Allow' },
     });
 
@@ -68,7 +68,7 @@ describe('the timer of a stack', () => {
 
 describe('the function for schedules', () => {
   it('does not exist unless a job has schedules', () => {
-    expect(basicStack().lanekeeper.deployment.schedules).toBeUndefined();
+    expect(defaultStack().lanekeeper.deployment.schedules).toBeUndefined();
   });
 
   it('runs every minute, and may submit only the jobs that have schedules', () => {

@@ -68,7 +68,6 @@ describe('jobs with a shared queue', () => {
 
   it.each([
     ['a b', 'sharedQueue of job "third" must have 1 to 64 letters'],
-    ['lanekeeper-canary', 'got "lanekeeper-canary"'],
     ['welcome', 'job "third" has the sharedQueue "welcome", but job "welcome" has "mail"'],
   ])('can’t call it "%s"', async (name, message) => {
     await expect(startLocal({ jobs: [...jobs, define('third', name)] })).rejects.toThrow(message);

@@ -16,7 +16,6 @@ import { expect, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { readStackResources } from '../../lib/aws/stack-outputs.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { canaryKey } from '../../lib/core/table-keys.ts';
 import { createJobs, type Job } from '../../lib/index.ts';
 import { Lanekeeper } from '../../lib/infra/index.ts';
 import { createRole, env, fromSources } from '../infra/company-stacks.ts';
@@ -77,7 +76,6 @@ const lastCalls = [
   ['Consumerlanekeeperbus', /PutEvents/],
   ['Relaypostgres', /^(?=.*PutEvents)(?=.*sns:Publish)(?=.*Jobchores)(?=.*s3:PutObject)/],
   ['Jobchores', /DeadLetters/],
-  ['CanaryWorker', /DeadLetters/],
 ] as const;
 
 export async function runShop(account: Account): Promise<void> {
@@ -94,9 +92,9 @@ export async function runShop(account: Account): Promise<void> {
     backend.sender.send('queue-returns', [
       { id: '1', groupId: parseGroupId('a'), body: '"large"' },
     ]),
-    ...['commands-chore', 'commands-lanekeeper-canary'].map((target) =>
-      backend.sender.send(target, [{ id: '1', groupId: parseGroupId('a'), body: 'no command' }]),
-    ),
+    backend.sender.send('commands-chore', [
+      { id: '1', groupId: parseGroupId('a'), body: 'no command' },
+    ]),
     // The function for schedules waits for the next full minute, and submits its tick.
     account.runSchedules(),
   ]);
@@ -105,7 +103,6 @@ export async function runShop(account: Account): Promise<void> {
   await vi.waitFor(async () => {
     expect(await listSucceeded(label)).toHaveLength(4);
     for (const job of [order, report, chore]) expect(await listSucceeded(job)).not.toEqual([]);
-    expect(await backend.store.read('messages', canaryKey)).toHaveProperty('arrivedAt');
     for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
     for (const [id, last] of lastCalls)
       expect(JSON.stringify(account.listRequests(id)), id).toMatch(last);

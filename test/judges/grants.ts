@@ -76,9 +76,7 @@ function removeKeys(statement: Statement, name: string): readonly Statement[] {
 
 function nameKey(pattern: string): string {
   if (pattern.startsWith('inbox#')) return pattern.includes('Queue') ? 'inbox#QUEUE' : 'inbox#NAME';
-  const known = /^(job|group|limit|children|history|failures|schedule|check|clean|canary)\b/.exec(
-    pattern,
-  );
+  const known = /^(job|group|limit|children|history|failures|schedule)\b/.exec(pattern);
   if (known) return `${known[1]}#`;
   return pattern.startsWith('*') ? '*#NAME#' : 'NAME#';
 }
@@ -103,10 +101,10 @@ const resourceKinds: Kinds = [
   [/:sqs:.*Dead/, 'dead letters'],
   [/:(sqs|sns):.*:Outside/, 'a target in $1'],
   [/:sqs:.*:LanekeeperRelaypostgres/, 'postgres queue'],
-  [/:sqs:.*:Lanekeeper(Job|Canary|WakeUps)/, '$1 queue'],
+  [/:sqs:.*:Lanekeeper(Job|WakeUps)/, '$1 queue'],
   [/:sqs:.*:(Lanekeeper)?(Queue|Consumer)/, 'handler queue'],
-  [/:sns:.*:Lanekeeper(Canary|Events)/, '$1 topic'],
-  [/:(function|event-source-mapping|alarm|log-group|key|task|event-bus)[:/]/, '$1'],
+  [/:sns:.*:Lanekeeper(Events)/, '$1 topic'],
+  [/:(log-group|key|task|event-bus)[:/]/, '$1'],
   [/:s3:::/, 'bucket'],
 ];
 

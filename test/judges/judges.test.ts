@@ -50,7 +50,7 @@ describe("the bundles in AWS's runtime client", () => {
     expect(new Set(runtime.results.map(({ functionArn }) => functionArn)).size).toBe(
       account.functions.size,
     );
-    for (const name of ['Relay', 'Joblabel', 'CanaryWorker', 'Settings'])
+    for (const name of ['Relay', 'Joblabel', 'Settings'])
       expect(runtime.results).toContainEqual(
         expect.objectContaining({ functionArn: expect.stringContaining(name), wasFrozen: true }),
       );
@@ -63,18 +63,13 @@ describe("the bundles in AWS's runtime client", () => {
     expect(metrics).not.toEqual([]);
     for (const line of metrics) expect(JSON.parse(line)).toHaveProperty('_aws.CloudWatchMetrics');
   });
-
-  it('have a doctor that finds no error, although some jobs share a queue', () => {
-    expect(runtime.lines.filter((line) => line.includes('"kind":"doctor-finding"'))).toEqual([]);
-    expect(runtime.lines).toContainEqual(expect.stringContaining('"doctor-ran","errors":0'));
-  });
 });
 
 describe('iam-simulate', { timeout: 300_000 }, () => {
   it.each([
     ['the fault simulation, with functions', 'functions'],
     ['the fault simulation, with containers', 'containers'],
-    ['a deployed stack, with its doctor, its canary and its callers', 'shop'],
+    ['a deployed stack, with its callers', 'shop'],
   ] as const)('allows every call of %s', async (_, name) => {
     expect(await findRefusedCalls(replays[name])).toEqual([]);
   });

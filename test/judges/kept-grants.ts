@@ -1,7 +1,6 @@
 const writers = [
   'caller of all jobs',
   'caller of some jobs',
-  'canary',
   'handler',
   'postgres',
   'relay',
@@ -12,20 +11,10 @@ const writers = [
   'worker',
 ];
 
-const ofLateCanary = [
-  'canary: dynamodb:GetItem on table jobs',
-  'canary: keys history# in table messages',
-  'canary: sqs:ChangeMessageVisibility on canary queue',
-  'canary: sqs:GetQueueUrl on canary queue',
-  'timer: sns:Publish on canary topic',
-  'timer: sqs:GetQueueAttributes on canary queue',
-  'timer: sqs:SendMessage on canary queue',
-];
-
 const ofBusyOutbox = ['postgres: sqs:SendMessage on postgres queue'];
 
 /** On a slow machine, the deployed stack can be so late that it needs these. */
-export const racingGrants: readonly string[] = [...ofLateCanary, ...ofBusyOutbox];
+export const racingGrants: readonly string[] = ofBusyOutbox;
 
 /** The grants that no replayed call needs, by the reason why they stay. */
 export const keptGrants: Readonly<Record<string, readonly string[]>> = {
@@ -37,8 +26,6 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
       ]),
       'sweeper: kms:GenerateDataKey* on key',
     ],
-  'The canary is a job like any other when an attempt fails or the relay misses it, but it is not in the simulation':
-    ofLateCanary,
   'The relay of PostgreSQL wakes itself if its time ends before the outbox is empty': ofBusyOutbox,
   'A container knows only the ARNs of queues and extends the visibility of its messages, and it gets the grants of a function':
     [
@@ -75,12 +62,6 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'sweeper: dynamodb:Query on table jobs',
     'sweeper: keys children# in table jobs',
   ],
-  'The doctor looks for the causes of an alarm that is firing, and resets it for a new one': [
-    'doctor: cloudwatch:ListMetrics on *',
-    'doctor: cloudwatch:SetAlarmState on alarm',
-  ],
-  'One statement has all queues that the doctor reads, and a second one would cost more than it protects':
-    ['doctor: sqs:GetQueueUrl on wakeups queue'],
   "ECS's agent makes this call with the role of the task": [
     'handler: ecs:UpdateTaskProtection on task',
     'worker: ecs:UpdateTaskProtection on task',

@@ -26,7 +26,7 @@ export function planRoles(config: Config): Roles {
   const description = describeDefinitions(config);
   const schedulesEntry = description.jobs.some((job) => job.hasSchedules) ? 'entry' : undefined;
   const project = { ...description, file: '', entries: {}, handWritten: [], schedulesEntry };
-  const { workers, builtIns } = createPlan(project, { monitoring: false });
+  const { workers, builtIns } = createPlan(project);
   return {
     ...builtIns,
     [targets.wakeUps]: builtIns.timer,

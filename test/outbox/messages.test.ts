@@ -1,11 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { sha256 } from '../../lib/core/ids.ts';
-import {
-  createCommand,
-  createEventMessage,
-  getEventTarget,
-} from '../../lib/jobs/follow-up/messages.ts';
+import { createCommand, createEventMessage } from '../../lib/jobs/follow-up/messages.ts';
 import { queuedJob, testTime } from '../support/job-rows.ts';
 
 const event: StoredEvent = {
@@ -25,11 +21,6 @@ describe('an outgoing event', () => {
     expect(message).toEqual({ groupId: 'A', id: sha256('j:i:1') });
     expect(JSON.parse(body)).toMatchObject({ id: 'j:i:1', type: event.type, data: { rows: 1 } });
     expect(JSON.parse(body)).not.toHaveProperty('replay');
-  });
-
-  it('goes to the topic of all jobs, unless it is the canary’s', () => {
-    expect(getEventTarget({ name: 'export' })).toBe('events');
-    expect(getEventTarget({ name: 'lanekeeper-canary' })).toBe('canary');
   });
 
   it('escapes the two characters that SQS would replace', () => {

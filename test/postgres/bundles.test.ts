@@ -20,7 +20,7 @@ it('gives a function that does not import lanekeeper/postgres none of its code, 
   const findIn = (pattern: RegExp) =>
     ids.filter((id) => listSources(id).some((path) => pattern.test(path)));
 
-  expect(ids).toEqual(expect.arrayContaining(['commands-greet', 'relay', 'timer', 'doctor']));
+  expect(ids).toEqual(expect.arrayContaining(['commands-greet', 'relay', 'timer']));
   expect(findIn(/lib\/postgres\/|prisma/)).toEqual([
     'commands-invoice',
     'queue-orders',

@@ -29,7 +29,6 @@ const repairTest: TestReference = [
   'go on, with a report, after an entry was deleted by hand',
 ];
 const edgeCaseFile = 'test/engine/edge-cases.test.ts';
-const canaryFile = 'test/outbox/canary.test.ts';
 
 /** The cases that the simulation does not reach, each with a test that does. */
 export const coveredByTests: Readonly<Record<string, TestReference>> = {
@@ -37,12 +36,6 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'result jobs/client/client submission': tracingTest,
   'result invocation/handler invocation': tracingTest,
   'result batch/telemetry message': tracingTest,
-
-  // It has no canary, because one every five minutes would dominate a run of several days.
-  'guard canary-awaited': [canaryFile, 'does not count as the arrival of a later one'],
-  'guard canary-pending': [canaryFile, 'keeps its latency if its event arrives twice'],
-  'result outbox/canary canary': [canaryFile, 'reports its latency when the next one is sent'],
-  'result outbox/canary done': [canaryFile, 'deletes its job when its event arrives'],
 
   // No consumer of it cleans up after a job.
   'result jobs/steps/read-step saved': readStepTest,

@@ -1,7 +1,6 @@
 // Lists calls with the functions that may make them. Every other function of the stack must be refused.
 
 import type { ConstructResources } from '../../lib/aws/settings.ts';
-import { canaryJobName } from '../../lib/core/resources.ts';
 import { historyKey } from '../../lib/jobs/history.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { arn } from '../infra/company-stacks.ts';
@@ -44,7 +43,6 @@ function listTargetRules(names: Names, target: string, url: string): readonly Ru
   const [, kind, name] = /^(commands|consumer)-(.+)/.exec(target) ?? [];
   if (target === 'wake-ups') return listQueueRules(url, 'Timer', publishers);
   if (name === undefined || !hasRules(name)) return [];
-  if (name === canaryJobName) return listQueueRules(url, 'CanaryWorker', publishers);
   if (kind === 'commands') return listJobRules(names, name, url);
   return listConsumerRules(names, toFunctionId('Consumer', name), name, url);
 }

@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { readStackResources } from '../../lib/aws/stack-outputs.ts';
 import { type JobId, parseGroupId } from '../../lib/core/ids.ts';
-import { canaryKey } from '../../lib/core/table-keys.ts';
 import { type Backend, createJobs, days, type Job, minutes } from '../../lib/index.ts';
 import { createJobId, jobRowKey, readJobRow } from '../../lib/jobs/job-row.ts';
 import { readText } from '../../lib/ports/bucket.ts';
@@ -121,7 +120,7 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
       .toBe(consumers.length * jobs.length);
   });
 
-  it('runs its scheduled functions, and the doctor finds no error', async () => {
+  it('runs its scheduled functions', async () => {
     const expiredId = createJobId(jobs[0]?.name ?? '', request.key);
 
     // The sweeper deletes a job's orphans in one run, and its result and its row in the next.
@@ -131,14 +130,6 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
     }
 
     expect(await readJobRow(backend.store, expiredId)).toBeUndefined();
-    expect(account.readLog().filter((line) => line.includes('"kind":"doctor-finding"'))).toEqual(
-      [],
-    );
-    expect(account.readLog()).toContainEqual(expect.stringContaining('"doctor-ran","errors":0'));
-    if (account.functions.has('CanaryWorker'))
-      await expect
-        .poll(() => backend.store.read('messages', canaryKey), patiently)
-        .toHaveProperty('arrivedAt');
   });
 
   it('allows each call that its functions have made', async () => {

@@ -133,7 +133,6 @@ export const sampleEvents: {
   'group-blocked': { at: testTime(7), kind: 'group-blocked', job: job.job },
   'relay-missed': { ...several, kind: 'relay-missed' },
   'sweep-failed': { at: testTime(7), kind: 'sweep-failed', job: job.job, failure },
-  canary: { at: testTime(7), kind: 'canary', latency: seconds(2), hasArrived: true },
 };
 
 const kinds = (...names: readonly TelemetryEvent['kind'][]) =>

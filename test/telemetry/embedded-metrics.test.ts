@@ -89,15 +89,7 @@ describe('a monitored function', () => {
   });
 
   it('writes no other metric while all is well', () => {
-    measure({ ...sampleEvents['ticks-skipped'], reason: 'overlap' });
-
-    expect(measure({ ...sampleEvents.canary, latency: seconds(9) })).toEqual([]);
-  });
-
-  it('reports a canary that reaches the shortest possible timeout', () => {
-    expect(measure({ ...sampleEvents.canary, latency: seconds(10) })).toEqual([
-      'canary shop 10000',
-    ]);
+    expect(measure({ ...sampleEvents['ticks-skipped'], reason: 'overlap' })).toEqual([]);
   });
 
   it.each([

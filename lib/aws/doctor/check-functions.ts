@@ -6,7 +6,7 @@ import {
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
 import { tryParseJson } from '../../core/json.ts';
-import { canaryJobName, environmentVariables, targets } from '../../core/resources.ts';
+import { environmentVariables, targets } from '../../core/resources.ts';
 import { isNameMap, resolveMappings, resolveTargets } from '../settings.ts';
 import { type DoctorContext, listJobNames, loadAllNames } from './context.ts';
 import {
@@ -75,7 +75,6 @@ export async function checkRecursion(
 }
 
 function sendsToItself(queueName: string): boolean {
-  if (queueName === targets.commands(canaryJobName)) return false;
   const isForWakeUps = queueName === targets.wakeUps || queueName === targets.postgres;
   return isForWakeUps || queueName.startsWith(targets.commands(''));
 }

@@ -9,16 +9,9 @@ import {
 } from '@aws-sdk/client-lambda';
 import { type Failure, permanent } from '../../core/failure.ts';
 import { sqsMaximum } from '../../core/queue-limits.ts';
-import {
-  canaryJobName,
-  containerMapping,
-  environmentVariables,
-  tables,
-  targets,
-} from '../../core/resources.ts';
-import { milliseconds, seconds } from '../../core/time.ts';
+import { containerMapping, environmentVariables, tables, targets } from '../../core/resources.ts';
 import { importOptional } from '../clients.ts';
-import { findDeadLetterArn } from '../queues.ts';
+import { findDeadLetterArn, type QueueAttributes } from '../queues.ts';
 import {
   hasJobs,
   type NameMap,
@@ -30,7 +23,6 @@ import {
 import { checkConcurrency } from './check-concurrency.ts';
 import { checkDeployedJobs, checkRecursion } from './check-functions.ts';
 import { queuePermissions } from './check-resources.ts';
-import type { WorkerState } from './check-workers.ts';
 import type { DoctorContext } from './context.ts';
 import {
   catchAsFindings,
@@ -44,14 +36,8 @@ import {
 import { checkMappingSettings, isQueueMapping } from './mapping-rules.ts';
 import { checkMessageSize, checkSourceQueue } from './queue-rules.ts';
 
-interface MappingContext extends DoctorContext {
-  /** Collects the queues and functions that were read, so that the check of their metrics needn't read them again. */
-  readonly workers: WorkerState[];
-}
-
 /** Checks each event source mapping and its queue, and that every source that needs a mapping has one. */
-export async function checkMappings(doctor: DoctorContext): Promise<DoctorReport> {
-  const context: MappingContext = { ...doctor, workers: [] };
+export async function checkMappings(context: DoctorContext): Promise<DoctorReport> {
   const lambda = new LambdaClient(context.config);
   const ids = resolveMappings(context.settings);
   const mappings = Object.entries(ids).filter(([, id]) => id !== containerMapping);
@@ -79,8 +65,6 @@ export async function checkMappings(doctor: DoctorContext): Promise<DoctorReport
     .map(([name, id]): Resource => ({ kind: 'queue', id, names: [name] }));
   for (const queue of containerQueues)
     findings.push(...(await readAndCheckContainerQueue(context, queue).catch(catchAsFindings)));
-  const sizeChecks = context.workers.map((worker) => readAndCheckMessageSizes(context, worker));
-  findings.push(...(await Promise.all(sizeChecks)).flat());
   findings.push(
     ...(await checkConcurrency(context, lambda, queueConcurrency).catch(catchAsWarnings)),
   );
@@ -90,16 +74,12 @@ export async function checkMappings(doctor: DoctorContext): Promise<DoctorReport
     findings.push(...checkUnmappedSources(resolveTargets(context.settings), readSources));
   findings.push(...(await loadAndCheckSubscriptions(context, sources).catch(catchAsFindings)));
   const summary = `${mappings.length} event source mappings, with their queues and functions`;
-  const monitoring = await loadAndCheckMonitoring(context);
-  return {
-    findings: [...findings, ...monitoring.findings],
-    checked: [summary, ...monitoring.checked],
-  };
+  return { findings, checked: [summary] };
 }
 
 /** Checks the function of a mapping, and the queue of a worker or consumer. */
 async function checkReader(
-  context: MappingContext,
+  context: DoctorContext,
   lambda: LambdaClient,
   mapping: EventSourceMappingConfiguration,
   name: string,
@@ -120,7 +100,7 @@ async function findJobsStreamArn({ dynamo, settings }: DoctorContext): Promise<s
 }
 
 async function readAndCheckSourceQueue(
-  context: MappingContext,
+  context: DoctorContext,
   lambda: LambdaClient,
   { EventSourceArn = '', FunctionArn = '' }: EventSourceMappingConfiguration,
   name: string,
@@ -133,41 +113,37 @@ async function readAndCheckSourceQueue(
     ),
     context.access(queue, queuePermissions, () => context.readQueue(queue.id)),
   ]);
-  const functionName = FunctionArn.split(':')[6];
-  context.workers.push({ name, attributes, functionName, runTime: seconds(Timeout) });
   const env = Environment?.Variables ?? {};
   const ownTargets = env[environmentVariables.targets] ? resolveTargets({}, env) : {};
   const deadLetters = ownTargets[targets.deadLetters];
   // The relay of `postgres` has a short visibility timeout on purpose, so that a crash doesn't hold up its one group.
   const timeout = name === targets.postgres ? 0 : Timeout;
-  return checkSourceQueue(attributes, queue, timeout, { ...readFunctionLimits(env), deadLetters });
+  return [
+    ...checkSourceQueue(attributes, queue, timeout, { ...readFunctionLimits(env), deadLetters }),
+    ...(await readAndCheckMessageSizes(context, attributes, queue)),
+  ];
 }
 
 /** A worker sets the visibility timeout with each receive, so that of its queue is never too short. */
 async function readAndCheckContainerQueue(
-  context: MappingContext,
+  context: DoctorContext,
   queue: Resource,
 ): Promise<readonly Finding[]> {
   const read = () => context.readQueue(queue.id);
   const attributes = await context.access(queue, queuePermissions, read);
-  const [name = ''] = queue.names;
-  const runTime = milliseconds(context.settings.monitoring?.attemptTimeouts?.[name] ?? 0);
-  context.workers.push({ name, attributes, functionName: undefined, runTime });
   const limits = { maxReceiveCount: sqsMaximum.receiveCount, retention: sqsMaximum.retention };
-  return checkSourceQueue(attributes, queue, 0, limits);
+  return [
+    ...checkSourceQueue(attributes, queue, 0, limits),
+    ...(await readAndCheckMessageSizes(context, attributes, queue)),
+  ];
 }
 
-/** Leaves out the canary, whose queues are always our own and carry only small messages. */
 async function readAndCheckMessageSizes(
   context: DoctorContext,
-  { name, attributes }: WorkerState,
+  attributes: QueueAttributes,
+  queue: Resource,
 ): Promise<readonly Finding[]> {
-  if (name === targets.commands(canaryJobName)) return [];
-  const findings = checkMessageSize(attributes, {
-    kind: 'queue',
-    id: attributes.QueueArn ?? '',
-    names: [name],
-  });
+  const findings = checkMessageSize(attributes, queue);
   const id = findDeadLetterArn(attributes);
   if (id === undefined) return findings;
   const deadLetters: Resource = { kind: 'queue', id, names: [] };
@@ -192,17 +168,6 @@ async function loadAndCheckSubscriptions(
     () => import('./check-subscriptions.ts'),
   );
   return checkSubscriptions(context, address, queues);
-}
-
-/** Leaves out the canary's queue, which is always active and has an alarm of its own. */
-async function loadAndCheckMonitoring(context: MappingContext): Promise<DoctorReport> {
-  const { monitoring } = context.settings;
-  if (monitoring === undefined) return { findings: [], checked: [] };
-  const workers = context.workers.filter(({ name }) => name !== targets.commands(canaryJobName));
-  return importOptional('@aws-sdk/client-cloudwatch', () => import('./check-monitoring.ts')).then(
-    ({ checkMonitoring }) => checkMonitoring(context, monitoring, workers),
-    (error: unknown) => ({ findings: catchAsFindings(error), checked: [] }),
-  );
 }
 
 /** Checks that the sources of the mappings include every command queue, the wake-up queue and a DynamoDB stream. */

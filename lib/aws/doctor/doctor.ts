@@ -1,18 +1,15 @@
-import { canaryJobName, targets } from '../../core/resources.ts';
 import { importOptional } from '../clients.ts';
 import type { Emulator } from '../emulator/emulators.ts';
 import {
   type DoctorSettings,
-  hasJobs,
   resolveBucket,
   resolveMappings,
   resolveTables,
   resolveTargets,
 } from '../settings.ts';
 import { clientSetupCodes } from './access-errors.ts';
-import { checkJobs, checkSweeper } from './check-due-work.ts';
 import { checkEncryption } from './check-encryption.ts';
-import { checkCanary, checkClock } from './check-health.ts';
+import { checkClock } from './check-clock.ts';
 import { checkLifecycle } from './check-lifecycle.ts';
 import { checkResources } from './check-resources.ts';
 import { checkTimeToLive } from './check-time-to-live.ts';
@@ -34,8 +31,8 @@ const emulatorCodes: Readonly<Record<Emulator, readonly string[]>> = {
 };
 
 /**
- * Checks a deployment without changing it: its resources, its event source mappings, the sweeper, the canary, the clock
- * of this machine and, on request, the work that jobs have left.
+ * Checks a deployment without changing it: its resources, its event source mappings, its alarms and the
+ * clock of this machine. What the user's work is doing is left to `lanekeeper status`.
  *
  * docs/reference/cli.md lists the permissions that it needs.
  */
@@ -45,16 +42,13 @@ export async function runDoctor(options: DoctorSettings = {}): Promise<DoctorRep
 
   const settings = await loadSettings(options, findings);
   const context = createDoctorContext(settings);
-  const canQueryJobs = hasJobs(settings) && !findings.some(({ code }) => code.startsWith('index-'));
   try {
     const reports = await Promise.all([
       checkLifecycle(context),
       loadAndCheckMappings(context),
+      loadAndCheckAlarms(context),
       checkEncryption(context),
       checkTimeToLive(context),
-      ...(canQueryJobs ? [checkSweeper(context)] : []),
-      ...(canQueryJobs && settings.checkJobs ? [checkJobs(context)] : []),
-      ...(hasCanary(settings) ? [checkCanary(context)] : []),
     ]);
     // The clock is checked last, because it uses the responses to the other checks.
     reports.push(checkClock(context.requestHandler.clockReadings));
@@ -102,8 +96,18 @@ async function loadAndCheckMappings(context: DoctorContext): Promise<DoctorRepor
   }
 }
 
-function hasCanary(settings: DoctorSettings): boolean {
-  return targets.commands(canaryJobName) in resolveMappings(settings);
+async function loadAndCheckAlarms(context: DoctorContext): Promise<DoctorReport> {
+  const { monitoring } = context.settings;
+  if (monitoring?.alarms === undefined) return { findings: [], checked: [] };
+  try {
+    const { checkAlarms } = await importOptional(
+      '@aws-sdk/client-cloudwatch',
+      () => import('./check-alarms.ts'),
+    );
+    return await checkAlarms(context, monitoring);
+  } catch (error) {
+    return { findings: catchAsFindings(error), checked: [] };
+  }
 }
 
 function listResources(settings: DoctorSettings): readonly string[] {

@@ -13,8 +13,6 @@ export interface Finding {
   readonly code: string;
   /** Says what is wrong and how to fix it. */
   readonly message: string;
-  /** The affected queue, if `code` is also the name of a metric. */
-  readonly source?: string;
 }
 
 export interface Resource {
@@ -53,11 +51,6 @@ export function formatAwsCommand(
       `--${name} ${quote(typeof value === 'string' ? value : JSON.stringify(value))}`,
   );
   return `aws ${operation} ${args.join(' ')}`;
-}
-
-export function formatAge(milliseconds: number): string {
-  const minutes = Math.floor(Math.max(0, milliseconds) / 60_000);
-  return minutes < 120 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
 }
 
 export function toFinding(level: Finding['level'], { code, message }: Failure): Finding {

@@ -9,7 +9,7 @@ import { missingResult, type Transport } from './transport.ts';
  * Loads the transport to classic EventBridge buses. They **neither order nor deduplicate** events, and have no attributes.
  *
  * AWS accepts events for a bus that doesn't exist, and drops them (recorded against AWS on 2024-06-19, in LocalStack's
- * test suite). So sending never reveals a deleted bus. Only `checkResources` does.
+ * test suite). So sending never reveals a deleted bus. Only `lanekeeper doctor` does.
  */
 export async function loadEventBridgeTransport(config: ClientConfig): Promise<Transport> {
   const { EventBridgeClient, PutEventsCommand } = await importOptional(

@@ -1,7 +1,6 @@
 import type {
   aws_iam as iam,
   aws_kms as kms,
-  aws_lambda as lambda,
   aws_s3 as s3,
   aws_sns as sns,
   aws_sqs as sqs,
@@ -21,13 +20,8 @@ export interface Resources {
   readonly bucket?: s3.IBucket | undefined;
   readonly queues?: ByName<{ readonly queue: sqs.IQueue; readonly deadLetters?: sqs.IQueue }>;
   readonly topics?: ByName<sns.ITopic>;
-  readonly readers?: ByName<{
-    readonly function: lambda.Function;
-    readonly mapping: lambda.EventSourceMapping;
-  }>;
   readonly outside?: ByName<OutsideTarget>;
   readonly busArn?: string | undefined;
-  readonly alarmsArn?: string;
   /** The queue that the grantee reads. */
   readonly ownQueue?: sqs.IQueue;
 }
@@ -68,7 +62,7 @@ export function getAddress(target: Resource, resources: Resources): string {
 
 export function findResource(
   resource: Resource,
-  { tables, bucket, queues, topics, readers, outside, busArn, alarmsArn }: Resources,
+  { tables, bucket, queues, topics, outside, busArn }: Resources,
 ): { readonly arn: string; readonly key?: kms.IKey | undefined } {
   const ofQueue = (queue: sqs.IQueue) => ({ arn: queue.queueArn, key: queue.encryptionMasterKey });
   switch (resource.kind) {
@@ -95,16 +89,10 @@ export function findResource(
       const { topicArn, masterKey } = pick(topics, resource.name);
       return { arn: topicArn, key: masterKey };
     }
-    case 'function':
-      return { arn: pick(readers, resource.name).function.functionArn };
-    case 'mapping':
-      return { arn: pick(readers, resource.name).mapping.eventSourceMappingArn };
     case 'outside':
       return pick(outside, resource.name);
     case 'bus':
       return { arn: requireResource(busArn, 'busArn') };
-    case 'alarms':
-      return { arn: requireResource(alarmsArn, 'alarmsArn') };
     case 'any':
       return { arn: '*' };
     default:
@@ -133,8 +121,6 @@ function grantKey(grantee: iam.IGrantable, key: kms.IKey | undefined, actions: r
 function explainWildcard(grantee: iam.IGrantable, kind: Resource['kind'], arn: string): void {
   const forObjects = 'Object keys are not known in advance. This covers one prefix of one bucket.';
   if (kind === 'objects') acknowledgeResource(grantee, arn, forObjects);
-  if (kind === 'alarms')
-    acknowledgeResource(grantee, arn, 'These are the alarms of this construct.');
   if (kind === 'any')
     acknowledgeWildcard(grantee, 'Resource::*', 'These actions only read, and take no ARN.');
 }

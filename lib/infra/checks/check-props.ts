@@ -7,7 +7,6 @@ import { checkSettingNames, type SettingNames } from '../../core/setting-names.t
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
 import { functionOptionNames } from '../lambda/function-options.ts';
 import type {
-  CanaryProps,
   ExistingQueueProps,
   LanekeeperAttributes,
   LanekeeperProps,
@@ -18,7 +17,6 @@ import type {
   SharedProps,
 } from '../props.ts';
 import {
-  checkDuration,
   checkFunctionValues,
   checkQueueType,
   checkResourceValues,
@@ -59,7 +57,6 @@ const lanekeeperNames: SettingNames<LanekeeperProps> = {
   eventBus: true,
   dashboard: true,
   relay: true,
-  canary: true,
   functions: true,
 };
 const queueFunctionNames: SettingNames<QueueFunctionProps> = {
@@ -76,11 +73,9 @@ const namesByKind = {
   job: { ...definitionNames, ...readerNames },
   consumer: { ...definitionNames, ...readerNames, maxReceiveCount: true },
   queue: { ...definitionNames, ...queueNames },
-  canary: {},
   postgres: { ...functionOptionNames, memorySize: true },
 } as const;
 const relayNames: SettingNames<RelayProps> = { parallelizationFactor: true };
-const canaryNames: SettingNames<CanaryProps> = { timeout: true };
 
 /**
  * Refuses settings that would be ignored or replaced. The options inside `bundling` are not checked, because they
@@ -89,7 +84,6 @@ const canaryNames: SettingNames<CanaryProps> = { timeout: true };
  * @throws Failure `setting-unknown`, `setting-invalid` or `setting-reserved`
  */
 export function checkLanekeeperProps(props: LanekeeperProps): void {
-  const canary = props.canary || {};
   checkSettings('', props, lanekeeperNames);
   if (props.config !== undefined && typeof props.config !== 'string')
     throw settingFailure(
@@ -99,8 +93,6 @@ export function checkLanekeeperProps(props: LanekeeperProps): void {
   refuseSize('functionDefaults.', props.functionDefaults ?? {}, 'each job, queue or consumer');
   checkFunction('functionDefaults.', props.functionDefaults ?? {}, functionOptionNames);
   checkSettings('relay.', props.relay ?? {}, relayNames);
-  checkSettings('canary.', canary, canaryNames);
-  checkDuration('canary.timeout', canary.timeout);
 }
 
 /**
@@ -116,7 +108,7 @@ export function checkPropsAgainstPlan(props: LanekeeperProps, plan: Plan, config
     if (settings !== undefined) checkNamedFunction(name, settings, plan, config);
   checkTargetNames(props, plan, config);
 
-  const forJobs = ['jobsTable', 'relay', 'canary', 'parameterName'] as const;
+  const forJobs = ['jobsTable', 'relay', 'parameterName'] as const;
   const forEvents = ['topic', 'eventBus'] as const;
   const hasConsumers = plan.workers.some(({ topic, name }) => topic && name !== busConsumerName);
   const withoutEffect =
@@ -164,7 +156,7 @@ function checkNamedFunction(
   config: string,
 ): void {
   const path = `functions.${name}.`;
-  const workers = plan.workers.filter(({ kind }) => kind !== 'canary');
+  const { workers } = plan;
   const worker = workers.find((other) => other.name === name);
   const builtIns = Object.keys(plan.builtIns);
   if (worker !== undefined && builtIns.includes(name))

@@ -112,7 +112,7 @@ function listTimeoutRules(path: string, timeout: number): Rule[] {
 }
 
 /** lanekeeper's own `minutes(2)` is a number, and is easily taken for CDK's `Duration.minutes(2)`. */
-export function checkDuration(setting: string, value: unknown): void {
+function checkDuration(setting: string, value: unknown): void {
   if (value === undefined || 'toMilliseconds' in Object(value)) return;
   throw settingFailure(
     `${setting} must be a Duration of aws-cdk-lib, such as Duration.minutes(2), got ${JSON.stringify(value)}`,

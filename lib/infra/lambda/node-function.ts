@@ -129,13 +129,11 @@ export function addSchedule(
   scope: Construct,
   handler: lambda.Function,
   interval: Duration,
-  payload?: object,
 ): events.Rule {
   const id = `Every${interval.toMinutes()}Minutes`;
   const rule =
     (scope.node.tryFindChild(id) as events.Rule | undefined) ??
     new events.Rule(scope, id, { schedule: events.Schedule.rate(interval) });
-  const targetProps = payload && { event: events.RuleTargetInput.fromObject(payload) };
-  rule.addTarget(new eventTargets.LambdaFunction(handler, targetProps));
+  rule.addTarget(new eventTargets.LambdaFunction(handler));
   return rule;
 }

@@ -6,13 +6,11 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { getMaxMessageAge, thresholds } from '../../core/metrics.ts';
-import { durations } from '../../core/resources.ts';
 import type { PostgresDescription } from '../../plan/project.ts';
 import type { Deployment } from '../deployment.ts';
 import type { MonitoringProps } from '../props.ts';
 import type { LambdaQueue } from '../queues/lambda-queue.ts';
 import { grantAlarmTopic } from './alarm-topic.ts';
-import type { Canary } from './canary.ts';
 import { getConstructName, getTotal } from './metrics.ts';
 
 /** Unless it says otherwise, an alarm fires when its metric reaches 1 in a period of 5 minutes. */
@@ -69,7 +67,7 @@ export function createAlarms(
 
 /** These alarms watch totals, so their number doesn't depend on the jobs and consumers. */
 export function defineAlarms(deployment: Deployment): AlarmDefinitions {
-  const { scope, topic, relay, timer, sweeper, schedules, doctor, canary } = deployment;
+  const { scope, topic, relay, timer, sweeper, schedules } = deployment;
   const { postgres } = deployment.plan;
   return {
     ...defineWorkerAlarms(scope, topic),
@@ -77,9 +75,7 @@ export function defineAlarms(deployment: Deployment): AlarmDefinitions {
     ...(timer && defineTimerAlarms(scope)),
     ...(schedules && defineScheduleAlarm(schedules)),
     ...(sweeper && defineSweeperAlarm(sweeper)),
-    ...defineDoctorAlarms(scope, doctor),
     ...(postgres && definePostgresAlarm(scope, postgres)),
-    ...(canary && defineCanaryAlarm(scope, canary)),
   };
 }
 
@@ -186,7 +182,6 @@ function countSuccesses(handler: lambda.Function): cloudwatch.IMetric {
   return new cloudwatch.MathExpression({ expression: 'invocations - errors', usingMetrics });
 }
 
-/** The doctor notices a sweeper that is never started, by the work that it leaves. */
 function defineSweeperAlarm(handler: lambda.Function): AlarmDefinitions {
   // Lambda dates an error by the start of its invocation, so the period must be longer than the timeout.
   const timeout = Math.floor(handler.timeout?.toMinutes({ integral: false }) ?? 0);
@@ -195,23 +190,6 @@ function defineSweeperAlarm(handler: lambda.Function): AlarmDefinitions {
       metric: handler.metricErrors({ period: Duration.minutes(Math.max(timeout + 5, 10)) }),
       runbook: 'sweeper',
       text: 'The sweeper failed, so old objects and jobs stay. Its next run continues the work.',
-    },
-  };
-}
-
-function defineDoctorAlarms(scope: Construct, doctor: lambda.Function): AlarmDefinitions {
-  return {
-    DoctorFindsProblem: {
-      ...holdFor(15),
-      metric: getTotal(scope, 'DoctorFindsProblem'),
-      runbook: 'doctor',
-      text: 'The doctor found a problem, such as a disabled mapping, or a scheduled task that does not run.',
-    },
-    DoctorDoesNotRun: {
-      ...whenMissingFor(15),
-      metric: countSuccesses(doctor),
-      runbook: 'doctor',
-      text: 'The doctor has not finished a run for 15 minutes, so problems of queues and workers raise no alarm.',
     },
   };
 }
@@ -234,19 +212,7 @@ function definePostgresAlarm(scope: Construct, postgres: PostgresDescription): A
   };
 }
 
-function defineCanaryAlarm(scope: Construct, { timeout }: Canary): AlarmDefinitions {
-  const period = Duration.millis(2 * durations.canaryInterval);
-  return {
-    CanaryIsLate: {
-      metric: getTotal(scope, 'canary', { statistic: 'max', period }),
-      threshold: timeout.toMilliseconds(),
-      runbook: 'canary',
-      text: 'The event of the canary job did not arrive in time. Real jobs and events probably don’t get through either.',
-    },
-  };
-}
-
-/** A `QueueFunction` has one queue and no doctor, so its alarms watch the metrics of SQS and Lambda. */
+/** A `QueueFunction` has one queue, so its alarms watch the metrics of SQS and Lambda. */
 export function defineQueueAlarms(worker: LambdaQueue, isFifo: boolean): AlarmDefinitions {
   const maxAge = Duration.millis(getMaxMessageAge(worker.limits.timeout));
   return {

@@ -75,7 +75,7 @@ function drawFunctions(workers: readonly LambdaQueue[]): cloudwatch.IWidget[] {
   ];
 }
 
-function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloudwatch.IWidget[] {
+function drawOutbox({ relay, timer, topic, workers }: Deployment): cloudwatch.IWidget[] {
   if (!relay || !timer || !topic) return [];
   const ofJobs = workers.filter(({ planned }) => planned.kind === 'job');
   const lag = [relay.function.metric('IteratorAge', { statistic: 'max' })];
@@ -93,7 +93,6 @@ function drawOutbox({ relay, timer, canary, topic, workers }: Deployment): cloud
       topic.metricNumberOfNotificationsFailed(),
     ]),
     drawGraph('Timer: failures', [timer.function.metricErrors(), timer.function.metricThrottles()]),
-    ...(canary ? [drawCanary(canary.worker.construct)] : []),
   ];
 }
 
@@ -109,17 +108,6 @@ function drawPostgres({ scope, plan }: Deployment): cloudwatch.IWidget[] {
     ),
     drawGraph('PostgreSQL: blocked groups and targets', [blocks]),
   ];
-}
-
-/** It reads the log, because only slow canaries write a metric. */
-function drawCanary(worker: LambdaQueue): cloudwatch.IWidget {
-  return new cloudwatch.LogQueryWidget({
-    title: 'Canary: latency in ms',
-    width: cloudwatch.GRID_WIDTH / 3,
-    view: cloudwatch.LogQueryVisualizationType.LINE,
-    logGroupNames: [worker.function.logGroup.logGroupName],
-    queryLines: ['filter kind = "canary"', 'stats max(latency) by bin(5m)'],
-  });
 }
 
 function drawGraph(

@@ -26,7 +26,7 @@ function toDimension(id: string): string {
 /** Returns the total of a metric over all functions of a construct. */
 export function getTotal(
   scope: Construct,
-  metricName: MetricName | Symptom | 'canary' | 'timer-ran' | 'outbox-measured' | 'outbox-blocks',
+  metricName: MetricName | Symptom | 'timer-ran' | 'outbox-measured' | 'outbox-blocks',
   options: cloudwatch.MetricOptions = {},
 ): cloudwatch.Metric {
   return new cloudwatch.Metric({

@@ -1,6 +1,5 @@
 import { type aws_cloudwatch as cloudwatch, RemovalPolicy } from 'aws-cdk-lib';
 import { environmentVariables } from '../../core/resources.ts';
-import { getMetricsSource } from '../../plan/environment.ts';
 import type { Deployment } from '../deployment.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { createAlarms, defineAlarms } from './alarms.ts';
@@ -26,11 +25,11 @@ export function addMonitoring(
   return { alarms, dashboard: hasDashboard ? createDashboard(deployment, alarms) : undefined };
 }
 
-function enableMetrics({ scope, builtIns, allWorkers }: Deployment): void {
+function enableMetrics({ scope, builtIns, workers }: Deployment): void {
   const sources = [
     ...Object.entries(builtIns),
-    ...allWorkers.flatMap(({ planned, construct }) =>
-      'function' in construct ? [[getMetricsSource(planned), construct.function] as const] : [],
+    ...workers.flatMap(({ planned, construct }) =>
+      'function' in construct ? [[planned.id, construct.function] as const] : [],
     ),
   ];
   for (const [name, handler] of sources)

@@ -1,20 +1,16 @@
 import { Annotations, RemovalPolicy } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { MonitoringSettings } from '../../aws/settings.ts';
 import { assertRules } from '../../core/queue-limits.ts';
-import { describeMonitoring } from '../../plan/environment.ts';
-import type { Plan } from '../../plan/plan.ts';
 import type { LanekeeperProps, MonitoringProps, SharedProps } from '../props.ts';
-import { getConstructName } from './metrics.ts';
 
 /**
  * Decides whether a construct gets metrics and alarms.
  * @throws Failure `settings-conflict` if they are turned off, but another setting needs them
  */
 export function isMonitored(
-  props: MonitoringProps & SharedProps & Pick<LanekeeperProps, 'dashboard' | 'canary'>,
+  props: MonitoringProps & SharedProps & Pick<LanekeeperProps, 'dashboard'>,
 ): boolean {
-  const { monitoring, removalPolicy, canary } = props;
+  const { monitoring, removalPolicy } = props;
   const neededBy = (['alarmTopic', 'dashboard'] as const).find((name) => props[name]);
   assertRules([
     {
@@ -22,7 +18,7 @@ export function isMonitored(
       message: `${neededBy} has no effect with monitoring: false. Remove one of them`,
     },
   ]);
-  return monitoring ?? (removalPolicy !== RemovalPolicy.DESTROY || Boolean(neededBy ?? canary));
+  return monitoring ?? (removalPolicy !== RemovalPolicy.DESTROY || neededBy !== undefined);
 }
 
 /** Makes the synthesis say that a construct has no alarms, unless the user has asked for that. */
@@ -31,15 +27,4 @@ export function explainMissingAlarms(scope: Construct, { monitoring }: Monitorin
   Annotations.of(scope).addInfo(
     'This construct has no alarms, because its removalPolicy is DESTROY. Set monitoring: true to get them, or false to hide this message.',
   );
-}
-
-/** Returns what the doctor needs to check a monitored `Lanekeeper`. */
-export function getMonitoringSettings({
-  scope,
-  plan,
-}: {
-  readonly scope: Construct;
-  readonly plan: Plan;
-}): MonitoringSettings {
-  return describeMonitoring(plan, getConstructName(scope));
 }

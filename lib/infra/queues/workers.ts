@@ -22,7 +22,6 @@ const idPrefixes = {
   job: 'Job',
   queue: 'Queue',
   consumer: 'Consumer',
-  canary: 'Canary',
   postgres: 'Relay',
 } as const;
 

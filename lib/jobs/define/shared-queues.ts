@@ -1,6 +1,5 @@
 import { settingFailure } from '../../core/failure.ts';
 import { isName } from '../../core/ids.ts';
-import { canaryJobName } from '../../core/resources.ts';
 import type { Job } from './define-job.ts';
 import { getDefinition } from './get-definition.ts';
 
@@ -22,9 +21,9 @@ export function groupByQueue(jobs: readonly Job[]): ReadonlyMap<string, readonly
 
 /** The command line takes the name of a job or a queue, so one name must not stand for two queues. */
 function checkSharedQueue(job: Job, name: string, jobs: readonly Job[]): void {
-  if (!isName(name) || name === canaryJobName)
+  if (!isName(name))
     throw settingFailure(
-      `sharedQueue of job "${job.name}" must have 1 to 64 letters, digits and dashes, and not be "${canaryJobName}", got ${JSON.stringify(name)}`,
+      `sharedQueue of job "${job.name}" must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name)}`,
     );
   const namesake = jobs.find((other) => other.name === name);
   if (namesake !== undefined && getQueueName(namesake) !== name)

@@ -1,10 +1,11 @@
+import { targets } from '../../core/resources.ts';
 import type { StoredEvent } from '../../core/cloud-event.ts';
 import { permanent, transient } from '../../core/failure.ts';
 import { elapsed, minutes } from '../../core/time.ts';
 import type { SendResult } from '../../ports/sender.ts';
 import type { JobRow } from '../job-row.ts';
 import type { Engine } from './engine.ts';
-import { createEventMessage, getEventTarget } from './messages.ts';
+import { createEventMessage } from './messages.ts';
 
 /** How far the events of a job have been published. */
 export interface Publication {
@@ -22,21 +23,17 @@ const lateAfter = minutes(10);
 export async function publishEvents({ send }: Engine, job: JobRow): Promise<Publication> {
   let { published } = job;
   for (const event of job.events.filter(({ sequence }) => sequence > job.published)) {
-    const result = await send(getEventTarget(job), createEventMessage(job, event));
+    const result = await send(targets.events, createEventMessage(job, event));
     if (result.kind !== 'sent') return { published, failure: { ...result, event } };
     published = event.sequence;
   }
   return { published: job.lastEvent };
 }
 
-export function reportUnpublished(
-  { observe, clock }: Engine,
-  job: JobRow,
-  { failure }: Publication,
-): void {
+export function reportUnpublished({ observe, clock }: Engine, { failure }: Publication): void {
   if (failure === undefined) return;
   const { kind, reason, event } = failure;
-  const fields = { at: clock.now(), target: getEventTarget(job), event: event.id };
+  const fields = { at: clock.now(), target: targets.events, event: event.id };
   if (kind === 'outage')
     observe({ ...fields, kind: 'publish-delayed', failure: transient('publish-delayed', reason) });
   else

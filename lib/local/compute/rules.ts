@@ -10,7 +10,7 @@ import type { Schedule } from '../../timer/schedule.ts';
 import { decideScheduleStep, parseScheduleRow, scheduleRowKey } from '../../timer/submit-ticks.ts';
 import type { LocalParts } from '../assemble.ts';
 import { AlarmSet } from '../time/virtual-clock.ts';
-import { LambdaFunction } from './lambda-function.ts';
+import type { LambdaFunction } from './lambda-function.ts';
 
 interface Rule {
   readonly interval: Duration;
@@ -31,12 +31,6 @@ export function startRules(parts: LocalParts): AlarmSet {
     store.listen(tables.messages, checkAgain);
   }
   alarms.repeat(hours(6), () => store.deleteExpired(clock.now() / 1_000));
-  // One function both sends the canary and receives it from the queue.
-  const canary = [...parts.queueWorkers.values()].find(
-    ({ planned }) => planned.kind === 'canary',
-  )?.lambda;
-  if (canary instanceof LambdaFunction)
-    alarms.repeat(durations.canaryInterval, () => invoke(canary));
   return alarms;
 }
 

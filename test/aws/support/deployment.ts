@@ -1,5 +1,3 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { CloudFormationClient, CreateStackCommand } from '@aws-sdk/client-cloudformation';
 import { DescribeTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import {
@@ -11,7 +9,6 @@ import {
 } from '@aws-sdk/client-lambda';
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
-import type { DoctorEvent } from '../../../lib/aws/doctor/doctor-handler.ts';
 import type { DoctorSettings } from '../../../lib/aws/settings.ts';
 import { relayStreamFilter } from '../../../lib/core/resources.ts';
 import { readQueueArn, uniqueName } from './queues.ts';
@@ -149,22 +146,4 @@ export async function createStack(outputs: Readonly<Record<string, unknown>>): P
   const client = new CloudFormationClient({});
   await client.send(new CreateStackCommand({ StackName, TemplateBody }));
   return StackName;
-}
-
-/** Invokes the doctor's function in its own process, and returns the lines that it prints. */
-export async function runDoctorFunction(settings: DoctorSettings, event: DoctorEvent = {}) {
-  const code = `
-    const { handler } = await import('./lib/infra/functions/doctor.ts');
-    await handler(${JSON.stringify(event)});`;
-  const env = {
-    ...process.env,
-    LANEKEEPER_TABLES: JSON.stringify(settings.tables),
-    LANEKEEPER_BUCKET: settings.bucket,
-    LANEKEEPER_TARGETS: JSON.stringify(settings.targets),
-    LANEKEEPER_MAPPINGS: JSON.stringify(settings.mappings),
-    LANEKEEPER_METRICS: '{"construct":"shop","source":"doctor"}',
-  };
-  const args = ['--input-type=module', '--eval', code];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { env });
-  return stdout.trim().split('\n');
 }

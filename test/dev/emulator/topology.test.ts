@@ -52,11 +52,8 @@ const everywhere: readonly Queue[] = [
   { targets: ['wake-ups'], fifo: false, maxReceiveCount: undefined },
 ];
 
-/** The props `canary` and `eventBus` of the construct add these. They are not in the config. */
-const onlyDeployed = [
-  fifoQueue('canary', 'commands-lanekeeper-canary'),
-  fifoQueue('consumer-lanekeeper-bus', 'events'),
-];
+/** The prop `eventBus` of the construct adds this. It is not in the config. */
+const onlyDeployed = [fifoQueue('consumer-lanekeeper-bus', 'events')];
 
 /** On AWS, the user provides a target of `postgres` that is outside the config. */
 const onlyLocal = [fifoQueue('outbox-warehouse')];
@@ -123,7 +120,7 @@ describe('a config with every feature has the same queues and targets', () => {
         .map(({ kind, name, jobs }) => `${kind} ${name} ${jobs}`)
         .toSorted();
 
-    expect(listQueues(deployed, 'lanekeeper-canary', 'lanekeeper-bus')).toEqual(
+    expect(listQueues(deployed, 'lanekeeper-bus')).toEqual(
       listQueues(createCatalog(devPlan), 'outbox-warehouse'),
     );
   });

@@ -198,11 +198,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'the relay passes a limit’s slot on although an event is not accepted',
     test: 'don’t hold up its limit while their target is down',
     edits: [
-      [
-        followUp,
-        'reportUnpublished(run, job, publication);',
-        'if (publication.failure) return false;',
-      ],
+      [followUp, 'reportUnpublished(run, publication);', 'if (publication.failure) return false;'],
     ],
   },
   {

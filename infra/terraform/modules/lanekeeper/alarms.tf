@@ -42,11 +42,6 @@ locals {
       periods     = 3
       datapoints  = 3
     }
-    DoctorFindsProblem = {
-      description = "The doctor found a problem, such as a disabled mapping, or a scheduled task that does not run."
-      runbook     = "doctor"
-      periods     = 3
-    }
     SweeperFails = {
       description = "The sweeper failed. Its next run continues the work."
       runbook     = "sweeper"
@@ -68,15 +63,6 @@ locals {
       description = "The timer could not handle an index or a line."
       runbook     = "timer-failures"
       needs       = "timer"
-    }
-    CanaryIsLate = {
-      description = "The event of the canary job did not arrive in time. Real jobs and events probably don't get through either."
-      runbook     = "canary"
-      needs       = "commands-lanekeeper-canary"
-      metric      = "canary"
-      statistic   = "Maximum"
-      period      = 600
-      threshold   = 240000
     }
     PostgresOutboxIsLate = {
       description  = "A row has waited in the outbox of PostgreSQL for 5 minutes, or the relay has not read the database for three intervals."
@@ -113,22 +99,11 @@ locals {
         errors      = { namespace = "AWS/Lambda", metric = "Errors", dimensions = { FunctionName = try(module.function["schedules"].name, null) } }
       }
     }
-    DoctorDoesNotRun = {
-      description = "The doctor has not finished a run for 15 minutes, so problems of queues and workers raise no alarm."
-      runbook     = "doctor"
-      periods     = 3
-      heartbeat   = true
-      expression  = "invocations - errors"
-      metrics = {
-        invocations = { namespace = "AWS/Lambda", metric = "Invocations", dimensions = { FunctionName = module.doctor.name } }
-        errors      = { namespace = "AWS/Lambda", metric = "Errors", dimensions = { FunctionName = module.doctor.name } }
-      }
-    }
   }
 }
 
 resource "aws_cloudwatch_metric_alarm" "single" {
-  for_each = { for name, alarm in local.single_alarms : name => alarm if contains(local.running, lookup(alarm, "needs", "doctor")) }
+  for_each = { for name, alarm in local.single_alarms : name => alarm if try(contains(local.running, alarm.needs), true) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"
@@ -147,7 +122,7 @@ resource "aws_cloudwatch_metric_alarm" "single" {
 }
 
 resource "aws_cloudwatch_metric_alarm" "sum" {
-  for_each = { for name, alarm in local.sum_alarms : name => alarm if contains(local.running, lookup(alarm, "needs", "doctor")) }
+  for_each = { for name, alarm in local.sum_alarms : name => alarm if try(contains(local.running, alarm.needs), true) }
 
   alarm_name          = "${local.construct}/${each.key}"
   alarm_description   = "${each.value.description} See docs/reference/alarms.md#${each.value.runbook}"

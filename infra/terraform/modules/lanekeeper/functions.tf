@@ -1,12 +1,11 @@
 locals {
-  function_ids        = setsubtract(keys(local.manifest.functions), ["doctor"])
   statement_templates = { for id, function in local.manifest.functions : id => jsonencode(function.statements) }
   mappings            = { for id, function in local.manifest.functions : id => function.mapping if function.mapping != null }
 }
 
 module "function" {
   source   = "../function"
-  for_each = { for id in local.function_ids : id => local.manifest.functions[id] }
+  for_each = local.manifest.functions
 
   name             = "${var.name}-${each.key}"
   source_dir       = "${var.build_dir}/${each.key}"
@@ -24,17 +23,6 @@ module "function" {
     jsondecode(templatestring(local.statement_templates[each.key], local.resources)),
     try(var.functions[each.key].statements, []),
   )
-}
-
-module "doctor" {
-  source = "../function"
-
-  name        = "${var.name}-doctor"
-  source_dir  = "${var.build_dir}/doctor"
-  timeout     = local.manifest.functions.doctor.timeoutSeconds
-  memory_size = local.manifest.functions.doctor.memorySize
-  environment = { for name, value in local.manifest.functions.doctor.environment : name => templatestring(value, local.all_resources) }
-  statements  = jsondecode(templatestring(local.statement_templates.doctor, local.all_resources))
 }
 
 resource "aws_lambda_event_source_mapping" "this" {

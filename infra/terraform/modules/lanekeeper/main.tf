@@ -7,7 +7,6 @@ locals {
   # The values of the manifest's placeholders, such as ${tables.jobs.arn}.
   resources = {
     deployment  = local.construct
-    alarms      = { arn = "arn:${local.location.partition}:cloudwatch:${local.location.region}:${local.location.account}:alarm:${local.construct}/*" }
     bucket      = { arn = aws_s3_bucket.results.arn, name = aws_s3_bucket.results.bucket }
     tables      = { for id, table in aws_dynamodb_table.this : id => { arn = table.arn, name = table.name, streamArn = table.stream_arn } }
     topics      = { for id, topic in aws_sns_topic.this : id => { arn = topic.arn } }
@@ -16,15 +15,8 @@ locals {
     deadLetters = { for id, queue in aws_sqs_queue.dead_letters : id => { arn = queue.arn, url = queue.url } }
   }
 
-  # Only the doctor and the command line refer to functions and mappings. For the other functions that would be a cycle.
+  # Only the command line refers to mappings. For a function that would be a cycle.
   all_resources = merge(local.resources, {
-    functions = { for id, function in module.function : id => { arn = function.arn } }
-    mappings  = { for id, mapping in aws_lambda_event_source_mapping.this : id => { arn = mapping.arn, id = mapping.uuid } }
+    mappings = { for id, mapping in aws_lambda_event_source_mapping.this : id => { id = mapping.uuid } }
   })
-
-  location = data.aws_arn.messages_table
-}
-
-data "aws_arn" "messages_table" {
-  arn = aws_dynamodb_table.this["messages"].arn
 }

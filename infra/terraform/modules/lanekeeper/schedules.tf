@@ -1,7 +1,6 @@
 locals {
-  tasks         = { for id, function in local.manifest.functions : id => function.schedule if function.schedule != null }
-  function_arns = merge({ for id, function in module.function : id => function.arn }, { doctor = module.doctor.arn })
-  rates         = { "1" = "1 minute", "60" = "1 hour" }
+  tasks = { for id, function in local.manifest.functions : id => function.schedule if function.schedule != null }
+  rates = { "1" = "1 minute", "60" = "1 hour" }
 }
 
 # Tasks share their rules, so that an alarm notices when one of the schedules is turned off.
@@ -17,15 +16,14 @@ resource "aws_cloudwatch_event_target" "this" {
 
   target_id = each.key
   rule      = aws_cloudwatch_event_rule.this[each.value.minutes].name
-  arn       = local.function_arns[each.key]
-  input     = each.value.payload == null ? null : templatestring(each.value.payload, { deployment = local.construct })
+  arn       = module.function[each.key].arn
 }
 
 resource "aws_lambda_permission" "this" {
   for_each = local.tasks
 
   statement_id  = each.key
-  function_name = local.function_arns[each.key]
+  function_name = module.function[each.key].arn
   action        = "lambda:InvokeFunction"
   principal     = "events.amazonaws.com"
   source_arn    = aws_cloudwatch_event_rule.this[each.value.minutes].arn

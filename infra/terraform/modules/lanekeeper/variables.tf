@@ -19,7 +19,7 @@ variable "alarm_topic_arn" {
 }
 
 variable "environment" {
-  description = "Your own variables, for all functions but the doctor."
+  description = "Your own variables, for all functions."
   type        = map(string)
   default     = {}
 }

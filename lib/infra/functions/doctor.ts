@@ -1,3 +1,0 @@
-import { doctorHandler } from '../../aws/doctor/doctor-handler.ts';
-
-export const handler = doctorHandler();
