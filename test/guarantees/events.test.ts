@@ -5,7 +5,6 @@ import {
   defineJob,
   deltaProjection,
   hours,
-  minutes,
   permanent,
   seconds,
   snapshotProjection,

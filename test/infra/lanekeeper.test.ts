@@ -261,7 +261,9 @@ describe('the Lanekeeper construct', () => {
     const text = JSON.stringify(outputs).replaceAll('\\', '');
     for (const name of ['commands-copy', 'consumer-audit', 'relay'])
       expect(text).toContain(`"${name}":`);
-    for (const id of Object.keys(template.findResources('AWS::Lambda::EventSourceMapping')))
+    for (const id of Object.keys(
+      defaultStack().template.findResources('AWS::Lambda::EventSourceMapping'),
+    ))
       expect(text).toContain(`{"Ref":"${id}"}`);
   });
 
