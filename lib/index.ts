@@ -25,7 +25,13 @@ export type { Projection } from './consumers/projection.ts';
 export { snapshotProjection } from './consumers/snapshot-projection.ts';
 export type { Cursor } from './core/cursor.ts';
 export { LongDecimal } from './core/dynamodb-number.ts';
-export { Failure, isFailure, permanent, transient, unavailable } from './core/failure.ts';
+export {
+  expectedFailure as permanent,
+  Failure,
+  isFailure,
+  transient,
+  unavailable,
+} from './core/failure.ts';
 export { httpFailure } from './core/http-failure.ts';
 export type { Json } from './core/json.ts';
 export type { Schema } from './core/schema.ts';

@@ -10,6 +10,8 @@ export interface FailureText {
   readonly code: string;
   readonly message: string;
   readonly facts: FailureFacts;
+  /** Set if your code has thrown it with `permanent`. */
+  readonly expected?: true;
 }
 
 /**
@@ -22,6 +24,7 @@ export function createFailureText(failure: Failure): FailureText {
     code: truncate(toWellFormed(failure.code), 128),
     message: truncate(toWellFormed(failure.message), sizeLimits.failure / 2),
     facts: readFacts(failure),
+    ...(failure.expected && { expected: failure.expected }),
   };
   const size = countBytes(JSON.stringify(text));
   if (size <= sizeLimits.failure) return text;

@@ -14,6 +14,8 @@ export class Failure extends Error {
   readonly facts: FailureFacts;
   /** The delay before the next attempt. It replaces the backoff. */
   readonly retryAfter?: Duration;
+  /** Set by {@link permanent}. A job that fails with an expected failure fires no alarm. */
+  readonly expected?: true;
 
   constructor(code: string, message: string, init: FailureInit) {
     super(message, init.cause === undefined ? undefined : { cause: init.cause });
@@ -24,6 +26,7 @@ export class Failure extends Error {
     this.action = init.action;
     this.facts = (init.facts ?? {}) as FailureFacts;
     if (init.retryAfter !== undefined) this.retryAfter = init.retryAfter;
+    if (init.expected) this.expected = true;
   }
 }
 
@@ -59,14 +62,26 @@ export interface FailureInit extends FailureDetails<object> {
   readonly action: FailureAction;
   /** The delay before the next attempt. @default the backoff */
   readonly retryAfter?: Duration;
+  /** Whether the failure is a normal result of the work, such as a declined card. @default false */
+  readonly expected?: boolean | undefined;
 }
 
 /**
- * Creates the error to throw if no retry can help. A job fails at once, and a message is poison at once.
+ * Creates the error to throw if no retry can help, as for a declined card. A job fails at once, and a message is not
+ * retried. The failure is *expected*: the job fires no alarm, and a bulk retry leaves it out.
  *
  * @param code - a stable name in kebab-case, such as `negative-total`
  * @param message - says what went wrong, shows the value, and says what to do
  */
+export function expectedFailure<Facts extends object>(
+  code: string,
+  message: string,
+  details: FailureDetails<Facts> = {},
+): Failure {
+  return new Failure(code, message, { ...details, action: 'give-up', expected: true });
+}
+
+/** Creates one of lanekeeper's own errors that no retry can help. Nobody expects it, so a job that fails with it fires an alarm. */
 export function permanent<Facts extends object>(
   code: string,
   message: string,

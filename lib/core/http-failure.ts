@@ -1,4 +1,4 @@
-import { type Failure, permanent, transient, unavailable } from './failure.ts';
+import { expectedFailure, type Failure, permanent, transient, unavailable } from './failure.ts';
 import { durations } from './resources.ts';
 import { type Duration, elapsed, min, parseIsoTime, seconds } from './time.ts';
 
@@ -31,7 +31,8 @@ const refusalStatuses: readonly number[] = [
  * - "Not yet" is {@link unavailable}: 202, 408, 409, 423, 425, 429, 502 to 504, the unofficial 521 to 524, 529 and
  *   530, 403 with `X-RateLimit-Remaining: 0`, and any response with `Retry-After`. The next try waits at least as long as
  *   that header says. Servers answer 409 while an earlier request with the same idempotency key is in progress.
- * - A refusal is {@link permanent}: 400, 402 to 406, 410 to 417, 422, 426, 428, 431 and 451.
+ * - A refusal is {@link permanent}: 400, 402 to 406, 410 to 417, 422, 426, 428, 431 and 451. Only 402, as for a
+ *   declined card, is expected. The others fire an alarm.
  * - All others are {@link transient}. A 500 often comes from one bad request, which must not block its group for a day.
  *
  * The error shows only the origin of the URL, because a path or query can hold a token or personal data.
@@ -52,6 +53,7 @@ export function httpFailure({ status, url, headers }: HttpResponse): Failure {
     const retryAfter = delay && min(delay, durations.maxVisibilityTimeout);
     return unavailable(code, message, { facts, ...(retryAfter && { retryAfter }) });
   }
+  if (status === 402) return expectedFailure(code, message, { facts });
   return (refusalStatuses.includes(status) ? permanent : transient)(code, message, { facts });
 }
 

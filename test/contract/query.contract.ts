@@ -72,11 +72,20 @@ export function queryContract(name: string, open: () => Promise<StoreFixture>): 
 
     it('returns from each index its keys and projected fields, and no others', async () => {
       const { pk, put, readRows } = await setUp();
-      const due = { dueKey: pk, dueAt: 1, entry: { pk: 'line', sk: 'waiting#1' } };
-      await put('a', { ...due, listKey: pk, group: pk, incarnation: '01', input: 'secret' });
+      const due = { dueKey: pk, dueAt: 1, errorAt: 2, entry: { pk: 'line', sk: 'waiting#1' } };
+      const error = { errorKey: pk, errorAt: 2, error: { id: 'declined' } };
+      await put('a', {
+        ...due,
+        ...error,
+        listKey: pk,
+        group: pk,
+        incarnation: '01',
+        input: 'secret',
+      });
       const key = { pk, sk: 'a' };
 
       expect(await readRows({ index: 'due' })).toEqual([{ ...key, ...due }]);
+      expect(await readRows({ index: 'errors' })).toEqual([{ ...key, ...error }]);
       expect(await readRows({ index: 'list' })).toEqual([
         { ...key, listKey: pk, incarnation: '01' },
       ]);

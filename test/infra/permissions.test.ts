@@ -44,7 +44,9 @@ describe('IAM permissions', () => {
       [
         ...table('Messages', 'PutItem'),
         ...jobs,
-        ...['due', 'group', 'list'].map((index) => `dynamodb:Query on TablesJobs/index/${index}`),
+        ...['due', 'errors', 'group', 'list'].map(
+          (index) => `dynamodb:Query on TablesJobs/index/${index}`,
+        ),
         ...logs('Jobcopy'),
         ...objects(`inputs/copy-${'?'.repeat(32)}`, 'GetObject', 'PutObject'),
         ...objects(

@@ -13,6 +13,7 @@ import {
   toStepKey,
 } from '../../lib/jobs/children/batches.ts';
 import { dueIn } from '../../lib/jobs/due.ts';
+import { recordFailure } from '../../lib/jobs/errors.ts';
 import { createJobId, getShard, type JobRow } from '../../lib/jobs/job-row.ts';
 import { buildPut, formatListKey } from '../../lib/jobs/job-writes.ts';
 import { buildCounterRaise } from '../../lib/jobs/lines/counter.ts';
@@ -159,7 +160,10 @@ function createJob(
     events: [],
     lastEvent: 0,
     published: 0,
-    listKey: formatListKey(name, fields.status === 'failed', getShard(id)),
+    listKey: formatListKey(name, getShard(id)),
+    ...(fields.status === 'failed' &&
+      fields.failure &&
+      recordFailure({ id, name }, 'failed', fields.failure, time)),
     ...fields,
   } as JobRow;
 }

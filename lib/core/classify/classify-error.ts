@@ -1,6 +1,6 @@
 // Classifies the errors of the user's code. classify-own-error.ts classifies those of lanekeeper's own requests.
 import { type ErrorFields, listErrors } from '../error-chain.ts';
-import { Failure, isFailure, transient, unavailable } from '../failure.ts';
+import { Failure, type FailureFacts, isFailure, transient, unavailable } from '../failure.ts';
 import { describeError } from '../failure-text.ts';
 import { isOwnError } from '../own-errors.ts';
 import { type Classification, classifyFailure, classifyOwnError } from './classify-own-error.ts';
@@ -50,8 +50,18 @@ function toFailure(error: unknown, classify: ClassifyError | undefined): Failure
   if (isFailure(wrapped)) return wrapped;
   const [message, details] = [describeError(error), { cause: error }];
   if (chosen === 'outage' || errors.some(showsOutage))
-    return unavailable('outage', message, details);
+    return unavailable('outage', message, { ...details, facts: describeConnection(errors) });
   return transient(isNotFound(Object(error)) ? 'not-found' : 'handler-threw', message, details);
+}
+
+/** `fetch` says only "fetch failed". Its cause knows which host it was, and what went wrong. */
+function describeConnection(errors: readonly ErrorFields[]): FailureFacts {
+  const findText = (...fields: string[]) =>
+    errors
+      .flatMap((error) => fields.map((field) => error[field]))
+      .find((value) => typeof value === 'string');
+  const host = findText('hostname', 'host', 'address');
+  return host === undefined ? {} : { host, code: findText('code') };
 }
 
 /** An error of the user's `classify` is ignored, because it would hide the original error. */

@@ -1,10 +1,18 @@
 import { settingFailure } from '../../core/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
-import { dueIndex, groupIndex, listIndex, shards, tables } from '../../core/resources.ts';
+import {
+  dueIndex,
+  errorsIndex,
+  groupIndex,
+  listIndex,
+  shards,
+  tables,
+} from '../../core/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { Row, Store } from '../../ports/store.ts';
 import { type DuePartition, listDueKeys } from '../due.ts';
+import { listErrorKeys } from '../errors.ts';
 import { type JobRow, jobRowKey, parseJobId } from '../job-row.ts';
 import { formatListKey } from '../job-writes.ts';
 import { formatLine } from '../lines/settings.ts';
@@ -102,9 +110,14 @@ async function* queryIndex(
   for (const key of dueKeys) yield* query(dueIndex.index, key);
   if (dueKeys.length > 0) return;
 
-  const areFailed = status === undefined ? [false, true] : [status === 'failed'];
-  const listKeys = areFailed.flatMap((each) => shards.map((n) => formatListKey(name, each, n)));
-  yield* mergeNewestFirst(listKeys.map((key) => query(listIndex.index, key)));
+  const [{ index, key }, keys] =
+    status === 'failed'
+      ? [errorsIndex, listErrorKeys(name, 'failed')]
+      : [listIndex, shards.map((shard) => formatListKey(name, shard))];
+  yield* mergeNewestFirst(
+    keys.map((pk) => query(index, pk)),
+    key.sk,
+  );
 }
 
 function listDuePartitions(name: string, status: JobFilter['status']): readonly DuePartition[] {
@@ -112,16 +125,19 @@ function listDuePartitions(name: string, status: JobFilter['status']): readonly 
   return status === 'queued' || status === 'running' ? ['check', `run#${name}`] : [];
 }
 
-/** Merges shards that are each sorted by `incarnation`, which begins with the time of the submission. */
-async function* mergeNewestFirst(sources: readonly AsyncIterable<Row>[]): AsyncGenerator<Row> {
+/** Merges shards that are each sorted by a time: that of the failure, or the `incarnation`, which begins with that of the submission. */
+async function* mergeNewestFirst(
+  sources: readonly AsyncIterable<Row>[],
+  sortKey: string,
+): AsyncGenerator<Row> {
   async function readHead(rest: AsyncIterator<Row>) {
     const { done, value } = await rest.next();
-    return done ? [] : [{ row: value, incarnation: String(value['incarnation']), rest }];
+    return done ? [] : [{ row: value, time: value[sortKey] as string | number, rest }];
   }
   const iterators = sources.map((source) => source[Symbol.asyncIterator]());
   const heads = (await Promise.all(iterators.map(readHead))).flat();
   for (;;) {
-    const newest = heads.sort((a, b) => (a.incarnation < b.incarnation ? -1 : 1)).pop();
+    const newest = heads.sort((a, b) => (a.time < b.time ? -1 : 1)).pop();
     if (newest === undefined) return;
     yield newest.row;
     heads.push(...(await readHead(newest.rest)));

@@ -1,4 +1,4 @@
-import { type Failure, permanent } from '../../core/failure.ts';
+import { Failure } from '../../core/failure.ts';
 import type { FailureText } from '../../core/failure-text.ts';
 import { type Call, createCall } from '../../invocation/call.ts';
 
@@ -32,6 +32,6 @@ export function rejectWith(call: Call, failure: FailureText): Settle {
 }
 
 /** The first run gets the error as it is saved too, so that every run can take the same branch. */
-export function restoreFailure({ code, message, facts }: FailureText): Failure {
-  return permanent(code, message, { facts });
+export function restoreFailure({ code, message, facts, expected }: FailureText): Failure {
+  return new Failure(code, message, { action: 'give-up', facts, expected });
 }

@@ -1,11 +1,11 @@
 // Reads the first entries of the indexes of the table `jobs`. The cost is the same for a table of any size.
 
 import type { JobId } from '../../core/ids.ts';
-import { dueIndex, listIndex, shards, tables } from '../../core/resources.ts';
+import { dueIndex, errorsIndex, tables } from '../../core/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
+import { listErrorKeys } from '../../jobs/errors.ts';
 import { parseJobId } from '../../jobs/job-row.ts';
-import { formatListKey } from '../../jobs/job-writes.ts';
 import type { Row, RowQuery, Store } from '../../ports/store.ts';
 import { found, readSection, type Section } from '../section.ts';
 
@@ -40,14 +40,12 @@ export function readDue(
 /** Reads the ids of the failed jobs with one name, newest first. */
 export function readFailed(store: Store, name: string): Promise<Section<readonly JobId[]>> {
   return readSection(async () => {
-    const keys = shards.map((shard) => formatListKey(name, true, shard));
+    const keys = listErrorKeys(name, 'failed');
     const { kind, value } = await readShards(store, keys, {
-      index: listIndex.index,
+      index: errorsIndex.index,
       descending: true,
     });
-    const newestFirst = value.toSorted((a, b) =>
-      String(a['incarnation']) < String(b['incarnation']) ? 1 : -1,
-    );
+    const newestFirst = value.toSorted((a, b) => Number(b['errorAt']) - Number(a['errorAt']));
     return { kind, value: newestFirst.map(parseJobId) };
   });
 }

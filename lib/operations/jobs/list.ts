@@ -1,7 +1,8 @@
 import { permanent } from '../../core/failure.ts';
 import type { JobId } from '../../core/ids.ts';
-import { dueIndex, groupIndex, listIndex, shards } from '../../core/resources.ts';
+import { dueIndex, errorsIndex, groupIndex, listIndex, shards } from '../../core/resources.ts';
 import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
+import { listErrorKeys } from '../../jobs/errors.ts';
 import { type JobRow, parseJobId } from '../../jobs/job-row.ts';
 import { formatListKey } from '../../jobs/job-writes.ts';
 import { formatLine } from '../../jobs/lines/settings.ts';
@@ -18,7 +19,7 @@ import type { JobsQuery, JobsView } from './views.ts';
 
 /** The partitions of an index that have the jobs of a query. */
 interface Partitions {
-  readonly index: typeof dueIndex | typeof listIndex | typeof groupIndex;
+  readonly index: typeof dueIndex | typeof errorsIndex | typeof listIndex | typeof groupIndex;
   readonly keys: readonly string[];
 }
 
@@ -111,12 +112,9 @@ function choosePartitions(
     // A project without jobs has no table for them.
     return { index: dueIndex, keys: names.length === 0 ? [] : partitions.flatMap(listDueKeys) };
   }
-  const listKeys = (each: string, hasFailed: boolean) =>
-    shards.map((shard) => formatListKey(each, hasFailed, shard));
-  const keys = names.flatMap((each) => [
-    ...listKeys(each, true),
-    ...(tab === 'all' ? listKeys(each, false) : []),
-  ]);
+  if (tab === 'failed')
+    return { index: errorsIndex, keys: names.flatMap((each) => listErrorKeys(each, 'failed')) };
+  const keys = names.flatMap((each) => shards.map((shard) => formatListKey(each, shard)));
   return { index: listIndex, keys };
 }
 
@@ -127,14 +125,17 @@ function choosePartitions(
  * page ends at the last entry of such a partition, even if it then has fewer than 50.
  */
 async function readPositions(store: Store, { index, keys }: Partitions, after: string | undefined) {
-  const isByDue = index === dueIndex;
-  const pageSize = isByDue ? pageSizes.due : pageSizes.other;
-  const compare = (a: string, b: string) => (isByDue ? 1 : -1) * (Number(a > b) - Number(a < b));
+  const descending = index !== dueIndex;
+  const isByTime = index.sortKeyType === 'N';
+  const pageSize = descending ? pageSizes.other : pageSizes.due;
+  const compare = (a: string, b: string) => (descending ? -1 : 1) * (Number(a > b) - Number(a < b));
   const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
-  const [from] = after?.split('/') ?? [];
-  const range: Partial<RowQuery> = isByDue
-    ? { startAt: from && Number(from) }
-    : { endAt: from, descending: true };
+  const [text] = after?.split('/') ?? [];
+  const from = text && isByTime ? Number(text) : text;
+  const range: Partial<RowQuery> = descending ? { endAt: from, descending } : { startAt: from };
+  /** Returns a position that comes before all jobs of a millisecond. */
+  const formatStartOf = (time: number) =>
+    `${String(time).padStart(16, '0')}/${descending ? '~' : '-'}`;
   const isAfter = (position: string) => after === undefined || compare(after, position) < 0;
   async function readPartition(pk: string, count = limit): Promise<Partition> {
     const rows = await queryRows(store, { index: index.index, pk, ...range, limit: count });
@@ -142,11 +143,13 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
       .map((row): Position => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);
     const last = positions[count - 1];
-    if (last === undefined || !isByDue) return { positions, last };
-    // DynamoDB returns the jobs that are due in the same millisecond in any order, so we may have only some of the last
+    if (last === undefined || !isByTime) return { positions, last };
+    // DynamoDB returns the jobs of one millisecond in any order, so we may have only some of the last
     // millisecond's. The page ends before those. If that leaves nothing, we read more.
-    const before = last.slice(0, last.indexOf('/') + 1);
-    const hasEarlier = positions.some((position) => isAfter(position) && position < before);
+    const before = formatStartOf(Number.parseInt(last, 10));
+    const hasEarlier = positions.some(
+      (position) => isAfter(position) && compare(position, before) < 0,
+    );
     if (hasEarlier) return { positions, last: before };
     return count === maxTies ? { positions, last, skipsJobs: true } : readPartition(pk, maxTies);
   }
@@ -163,10 +166,10 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
   const isLast = end === undefined && candidates.length <= pageSize;
   return {
     positions,
-    next: isLast ? undefined : (positions.at(-1) ?? skipMillisecond(Number(from))),
+    // The page is empty if a shard has more than `maxTies` jobs in one millisecond. We leave out the rest of them.
+    next: isLast
+      ? undefined
+      : (positions.at(-1) ?? formatStartOf(Number(from) + (descending ? -1 : 1))),
     skipsJobs: partitions.some(({ skipsJobs }) => skipsJobs),
   };
 }
-
-/** Leaves out the rest of the jobs that are due in this millisecond, because a shard has more than {@link maxTies}. */
-const skipMillisecond = (dueAt: number): string => `${String(dueAt + 1).padStart(16, '0')}/-`;
