@@ -93,7 +93,6 @@ function createApiFunction(stack: Stack, lanekeeper: Lanekeeper, stage: Stage): 
   const handler = new nodejs.NodejsFunction(stack, 'Api', {
     entry: 'functions/export/api.ts',
     runtime: lambda.Runtime.NODEJS_24_X,
-    architecture: lambda.Architecture.ARM_64,
     timeout: Duration.seconds(29),
     memorySize: 512,
     bundling: {

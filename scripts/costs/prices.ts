@@ -11,7 +11,7 @@ export const perMillion = {
   eventsDelivered: 0.01,
   eventKilobytes: 0.018,
   invocations: 0.2,
-  gigabyteSeconds: 13.33,
+  gigabyteSeconds: 16.67,
   objectPutsAndLists: 5,
   objectGets: 0.4,
   logKilobytes: 0.5,
@@ -33,7 +33,7 @@ export const jobUsage: readonly (readonly [item: string, Unit, alone: number, bu
   ["consumer's queue, requests: receive, delete", 'queueRequests', 2, 0.2],
   ['Lambda, calls: worker, relay twice, consumer', 'invocations', 4, 0.4],
   [
-    'Lambda on ARM, GB-s: 0.1 in the worker, 0.025 in each of the others',
+    'Lambda, GB-s: 0.1 in the worker, 0.025 in each of the others',
     'gigabyteSeconds',
     0.175,
     0.0175,

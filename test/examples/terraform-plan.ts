@@ -266,10 +266,7 @@ function convertMapping(mapping: Untyped): object {
 
 function convertFunction(handler: Untyped): object {
   return {
-    ...pick(
-      handler,
-      'role handler runtime architectures timeout memory_size reserved_concurrent_executions',
-    ),
+    ...pick(handler, 'role handler runtime timeout memory_size reserved_concurrent_executions'),
     Environment: pickBlock(handler.environment, 'variables'),
     LoggingConfig: pickBlock(handler.logging_config, 'log_group'),
   };

@@ -6,8 +6,9 @@ import {
   aws_logs as logs,
   Stack,
 } from 'aws-cdk-lib';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { seconds } from '../../lib/index.ts';
+import { QueueFunction } from '../../lib/infra/index.ts';
 import { arn, createRole, importVpc } from './company-stacks.ts';
 import { listPermissions } from './permissions.ts';
 import {
@@ -30,7 +31,7 @@ const getTemplate = memoize(() => {
     vpc: importVpc(stack, 'a'),
     securityGroups: [ec2.SecurityGroup.fromSecurityGroupId(stack, 'Group', 'sg-a')],
     layers: [lambda.LayerVersion.fromLayerVersionArn(stack, 'Layer', layerArn)],
-    architecture: lambda.Architecture.X86_64,
+    architecture: lambda.Architecture.ARM_64,
     logRetention: logs.RetentionDays.ONE_YEAR,
     environment: { STAGE: 'prod', LEVEL: 'info', NODE_OPTIONS: '--import /opt/telemetry.mjs' },
   };
@@ -61,7 +62,7 @@ describe('functionDefaults', () => {
   it('apply to every function, including the built-in ones', () => {
     getTemplate().allResourcesProperties('AWS::Lambda::Function', {
       Layers: [layerArn],
-      Architectures: ['x86_64'],
+      Architectures: ['arm64'],
       VpcConfig: {},
       Environment: { Variables: { STAGE: 'prod' } },
     });
@@ -98,6 +99,32 @@ describe('functionDefaults', () => {
     [{ vpcSubnets: {} }, 'without configuring a VPC'],
   ])('refuse %j', (functionDefaults: object, message) => {
     expect(() => createLanekeeper({ functionDefaults })).toThrow(message);
+  });
+});
+
+describe('native packages', () => {
+  const { ARM_64, X86_64 } = lambda.Architecture;
+  const nodeModules = ['sharp'];
+
+  it.each([
+    ['linux', 'x64', { bundling: { nodeModules } }, false],
+    ['linux', 'x64', { bundling: { nodeModules }, architecture: ARM_64 }, true],
+    ['linux', 'arm64', { bundling: { nodeModules }, architecture: X86_64 }, true],
+    ['darwin', 'arm64', { bundling: { nodeModules }, architecture: ARM_64 }, true],
+    ['darwin', 'arm64', { bundling: { nodeModules, forceDockerBundling: true } }, false],
+    ['darwin', 'arm64', {}, false],
+  ])('on %s-%s with %j get a warning: %s', (platform, arch, options, warns) => {
+    vi.spyOn(process, 'platform', 'get').mockReturnValue(platform as never);
+    vi.spyOn(process, 'arch', 'get').mockReturnValue(arch as never);
+    onTestFinished(() => void vi.restoreAllMocks());
+
+    const { node } = new QueueFunction(createStack(), 'Thumbs', { entry, ...options }).function;
+
+    const warnings = node.metadata.filter(({ type }) => type === 'aws:cdk:warning');
+    const text = new RegExp(
+      `\\(sharp\\) are installed on ${platform}-${arch}.*forceDockerBundling`,
+    );
+    expect(warnings).toMatchObject(warns ? [{ data: expect.stringMatching(text) }] : []);
   });
 });
 

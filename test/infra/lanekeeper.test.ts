@@ -160,7 +160,7 @@ describe('the Lanekeeper construct', () => {
     template.allResourcesProperties('AWS::Logs::LogGroup', { RetentionInDays: 30 });
     template.resourcePropertiesCountIs(
       'AWS::Lambda::Function',
-      { Runtime: 'nodejs24.x', Architectures: ['arm64'], Handler: 'index.handler' },
+      { Runtime: 'nodejs24.x', Architectures: absent(), Handler: 'index.handler' },
       6,
     );
   });

@@ -1,4 +1,4 @@
-import { aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
+import { Annotations, type aws_lambda as lambda, aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
 import { assertRules, type Rule } from '../../core/queue-limits.ts';
 import { defineCommonJsGlobals } from '../../plan/bundler.ts';
 import type { FunctionOptions } from './function-options.ts';
@@ -64,4 +64,18 @@ function listExternalRules({
     ),
     message: `bundling leaves out ${patterns.join(', ')}, but the function needs ${name}, which Lambda doesn't provide. Bundle it, list it in bundling.nodeModules, or add a layer that has it`,
   }));
+}
+
+/** CDK installs `nodeModules` on this machine, so a package such as sharp gets the binaries for this machine. */
+export function warnOfNativePackages(
+  handler: lambda.Function,
+  { nodeModules = [], forceDockerBundling }: nodejs.BundlingOptions,
+): void {
+  const machine = `${process.platform}-${process.arch}`;
+  const target = `linux-${handler.architecture.name.replace('x86_64', 'x64')}`;
+  if (nodeModules.length === 0 || forceDockerBundling || machine === target) return;
+  Annotations.of(handler).addWarningV2(
+    'lanekeeper:native-packages',
+    `bundling.nodeModules (${nodeModules.join(', ')}) are installed on ${machine}, but the function runs on ${target}, where their native code can't load. If they have any, set bundling.forceDockerBundling, or deploy from ${target}`,
+  );
 }

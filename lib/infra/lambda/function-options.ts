@@ -33,7 +33,7 @@ export interface FunctionOptions
    * @default a new role for each function
    */
   readonly role?: iam.IRole;
-  /** @default Architecture.ARM_64 */
+  /** `ARM_64` costs a fifth less per second. Layers and native packages must match. @default Architecture.X86_64 */
   readonly architecture?: lambda.Architecture;
   /** @default RetentionDays.ONE_MONTH */
   readonly logRetention?: logs.RetentionDays;

@@ -19,7 +19,7 @@ import { grantFormerKeys } from '../access/keys.ts';
 import { addQuotaChecks, addRoleSizeCheck } from '../checks/quotas.ts';
 import { adaptBundling } from '../emulator.ts';
 import type { FunctionSize, LanekeeperProps, QueueOptions, SharedProps } from '../props.ts';
-import { resolveBundling } from './bundling.ts';
+import { resolveBundling, warnOfNativePackages } from './bundling.ts';
 import { type FunctionOptions, mergeEnvironments, mergeOptions } from './function-options.ts';
 import { ensureEntryInProject } from './project-entry.ts';
 
@@ -60,7 +60,6 @@ export function createFunction(
   const bundling = adaptBundling(resolveBundling(options, scope.node.path));
   const sourceMaps = bundling.sourceMap ? sourceMapEnvironment : undefined;
   const handler = new nodejs.NodejsFunction(scope, 'Function', {
-    architecture: lambda.Architecture.ARM_64,
     ...options,
     ...(vpc && { vpc: vpc as ec2.IVpc }),
     entry: ensureEntryInProject(props.entry, process.cwd(), options),
@@ -77,6 +76,7 @@ export function createFunction(
     ...(reservedConcurrency !== undefined && { reservedConcurrentExecutions: reservedConcurrency }),
   });
   if (tracing) acknowledgeWildcard(handler, 'Resource::*', 'X-Ray supports no narrower resource.');
+  warnOfNativePackages(handler, bundling);
   acknowledgeLongTimeout(handler);
   addQuotaChecks(handler);
   return handler;

@@ -14,7 +14,6 @@ resource "aws_lambda_function" "this" {
   source_code_hash = data.archive_file.code.output_base64sha256
   handler          = "index.handler"
   runtime          = "nodejs24.x"
-  architectures    = ["arm64"]
   timeout          = var.timeout
   memory_size      = var.memory_size
 
