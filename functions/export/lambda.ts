@@ -21,8 +21,7 @@ export function createLambda<Event, Response>(
   const metrics = new Metrics({ serviceName, namespace: 'lanekeeper-export' });
   const observe = combineObservers(tracingObserver(), logObserver(log), metricsObserver(metrics));
   const handler = createHandler(onAws({ observe }), log);
-  // lanekeeper responds before the deadline by itself. middy's early timeout could discard that response.
-  const wrapped = middy<Event, Response>(handler, { timeoutEarlyInMillis: 0 });
+  const wrapped = middy<Event, Response>(handler);
   // Events contain user data, so they aren't logged even if POWERTOOLS_LOGGER_LOG_EVENT is set.
   wrapped.use(injectLambdaContext(log, { logEvent: false }));
   return async (event, context) => wrapped(event, context);

@@ -2,6 +2,7 @@ import { permanent } from '../core/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/invocation-scope.ts';
 import { HttpHandler } from './http-handler.ts';
 import { RequestPool } from './request-pool.ts';
+import { chooseSqsHost } from './sqs-client.ts';
 
 /** Overrides for the endpoint and region that the SDK finds in the environment, and for the size of a client's pool. */
 export interface Connection {
@@ -24,6 +25,7 @@ export function createClientConfig(
   return {
     ...(endpoint === undefined ? {} : { endpoint }),
     ...(region === undefined ? {} : { region }),
+    ...chooseSqsHost(),
     maxSockets,
     maxAttempts: 3,
     requestHandler,

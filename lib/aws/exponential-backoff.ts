@@ -4,7 +4,7 @@ import { settingFailure } from '../core/failure.ts';
 import { durations } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { type Duration, formatDuration, min, multiply } from '../core/time.ts';
-import { createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
+import { chooseSqsHost, createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
 
 /** Options of {@link exponentialBackoff}. */
 export interface BackoffSettings {
@@ -46,7 +46,9 @@ export function exponentialBackoff(settings: BackoffSettings): Backoff {
   const { minDelay, maxDelay } = settings;
   let sqs: Promise<Sqs> | undefined;
   const onAws = createSqsVisibility(() => {
-    sqs ??= loadSqs(({ SQSClient }) => new SQSClient({ requestHandler: timeouts }));
+    sqs ??= loadSqs(
+      ({ SQSClient }) => new SQSClient({ ...chooseSqsHost(), requestHandler: timeouts }),
+    );
     return sqs;
   });
   return {

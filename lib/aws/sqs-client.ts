@@ -66,3 +66,12 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
     },
   };
 }
+
+/**
+ * Returns the setting that makes a client obey `AWS_ENDPOINT_URL`. Otherwise the SDK sends to the host in the queue's URL.
+ * An emulator often puts `localhost` there, which a function in a container can't reach.
+ */
+export function chooseSqsHost(): { readonly useQueueUrlAsEndpoint: boolean } {
+  const { AWS_ENDPOINT_URL, AWS_ENDPOINT_URL_SQS } = process.env;
+  return { useQueueUrlAsEndpoint: !AWS_ENDPOINT_URL && !AWS_ENDPOINT_URL_SQS };
+}

@@ -1,6 +1,7 @@
 import { permanent } from '../core/failure.ts';
 import { checkSettingNames, isClassInstance } from '../core/setting-names.ts';
 import { type HandlerContext, hasTimeLeft } from '../invocation/handler-context.ts';
+import type { Observer } from '../ports/backend.ts';
 import { consoleObserver } from '../telemetry/log-lines.ts';
 import { decidePlainOutcome } from './answers.ts';
 import { type Backoff, checkBackoff, withBackoff } from './backoff.ts';
@@ -10,7 +11,8 @@ import { type BatchSettings, batchSettingNames } from './options.ts';
 import { type BodyParser, bodyParserNames, checkBodyParser, createParser } from './parse-body.ts';
 import { checkHandleFunction } from './shared-call.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from './sqs-handler.ts';
-import type { Message } from './sqs-messages.ts';
+import { completeTestEvent, type Message } from './sqs-messages.ts';
+import { findObserver } from './telemetry.ts';
 
 /** Options of {@link fifoHandler}: your code, how it gets its bodies, and how its batches run. */
 export type FifoHandlerSettings<Body> = BatchSettings &
@@ -29,6 +31,8 @@ export type FifoHandlerSettings<Body> = BatchSettings &
  *
  * It stores nothing, so SQS decides when to give up: a failed message returns until the queue's redrive policy moves it
  * to the dead-letter queue. To tell an outage from a bad message, or to skip duplicates, use `defineQueue`.
+ *
+ * In a unit test, a record needs only its `body`.
  *
  * @privateRemarks
  * To follow a message through the source, read on in this order:
@@ -52,8 +56,16 @@ export function fifoHandler<Body>(
   secondArgument?: unknown,
 ): SqsHandler {
   checkSettings(settings, secondArgument);
+  const handler = createHandler(settings, settings.observe ?? consoleObserver);
+  return (event, lambdaContext) => {
+    const observe = settings.observe ? undefined : findObserver(lambdaContext);
+    const handle = observe ? createHandler(settings, observe) : handler;
+    return handle(completeTestEvent(event), lambdaContext);
+  };
+}
+
+function createHandler<Body>(settings: FifoHandlerSettings<Body>, observe: Observer): SqsHandler {
   const { backoff } = settings;
-  const observe = settings.observe ?? consoleObserver;
   const parse = createParser(settings);
   const environment = { observe, findVisibility: backoff?.['~findVisibility'] };
   return createSqsHandler(settings, environment, (batch) => {

@@ -21,7 +21,7 @@ export interface BatchSettings {
   /**
    * Receives the telemetry events.
    *
-   * @default each failure is logged as a line of JSON. A definition uses the observer of its backend
+   * @default that of `onAws`, `startWorker` or `startLocal`. Without one, each failure is logged as a line of JSON
    */
   readonly observe?: Observer;
 }

@@ -2,7 +2,7 @@ import { type ClassifyError, classifyError } from '../core/classify/classify-err
 import { listErrors } from '../core/error-chain.ts';
 import { permanent, settingFailure } from '../core/failure.ts';
 import { redactMessage } from '../core/failure-text.ts';
-import { tryParseJson } from '../core/json.ts';
+import { type ParseJson, parseForeignJson, tryParseJson } from '../core/json.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
 import type { SettingNames } from '../core/setting-names.ts';
 import type { Message } from './sqs-messages.ts';
@@ -13,7 +13,12 @@ import type { Message } from './sqs-messages.ts';
  */
 export type BodyParser<Body> =
   | {
-      /** Validates the body after it is parsed as JSON. It takes any Standard Schema, such as Zod's or Valibot's. */
+      /**
+       * Validates the body after it is parsed as JSON. It takes any Standard Schema, such as Zod's or Valibot's.
+       *
+       * An integer beyond 2^53, which a JavaScript number would round, arrives as a string of its digits. For ids of any
+       * length, use `z.coerce.string()`.
+       */
       readonly schema: Schema<unknown, Body>;
       /** Takes the body out of an SNS notification or an EventBridge event first. @default the body is not wrapped */
       readonly unwrap?: 'sns' | 'event-bridge';
@@ -69,9 +74,9 @@ export async function parseBody<Body>(
 }
 
 /** @throws Failure `body-not-json` */
-export function parseJsonBody(text: string): unknown {
+export function parseJsonBody(text: string, parse: ParseJson = parseForeignJson): unknown {
   try {
-    return JSON.parse(text);
+    return parse(text);
   } catch {
     throw permanent('body-not-json', `the body (${text.length} characters) is not valid JSON`);
   }
@@ -82,7 +87,7 @@ export function parseJsonBody(text: string): unknown {
  *
  * @throws Failure `body-not-wrapped` or `body-not-json`
  */
-export function unwrapBody(value: unknown, wrapper: 'sns' | 'event-bridge' | undefined): unknown {
+function unwrapBody(value: unknown, wrapper: 'sns' | 'event-bridge' | undefined): unknown {
   if (wrapper === undefined) return value;
   const field = wrapper === 'sns' ? 'Message' : 'detail';
   const payload: unknown = Object(value)[field];

@@ -8,7 +8,7 @@ import type { Visibility } from '../ports/visibility.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
 import { type Outcome, runBatch } from './run-batch.ts';
-import { isFifoRecord, type Message, parseSqsEvent } from './sqs-messages.ts';
+import { isFifoRecord, isTestRecord, type Message, parseSqsEvent } from './sqs-messages.ts';
 import { createGroupDelayer, createWorkerDelayer } from './visibility.ts';
 
 /** A Lambda handler for an SQS queue. Its event source mapping needs `ReportBatchItemFailures`. */
@@ -47,15 +47,17 @@ export function createSqsHandler(
     const processMessage = createProcessor(messages);
     const worker = findWorkerLink(lambdaContext);
     const maxReceiveCount = findMaxReceiveCount(worker, environment.functionLimits);
-    const visibility = environment.visibility ?? environment.findVisibility?.(lambdaContext);
+    // A unit test must not call SQS about a queue that doesn't exist.
+    const isTest = messages.some(({ record }) => isTestRecord(record));
+    const findVisibility = isTest ? undefined : environment.findVisibility;
+    const visibility = environment.visibility ?? findVisibility?.(lambdaContext);
     const reporter = { observe: policy.observe, clock: policy.clock ?? findClock(lambdaContext) };
     const unacknowledged = await runBatch(policy, lambdaContext, {
       messages,
       orderKey,
       describe: (message) => message,
       process(message, context) {
-        if (message.groupId === '') throw missingGroupFailure(message);
-        if (typeof message.body !== 'string') throw lostBodyFailure(message);
+        if (typeof message.body !== 'string') throw parsedBodyFailure(message);
         return processMessage(message, context);
       },
       mustProcess: (message) =>
@@ -67,47 +69,21 @@ export function createSqsHandler(
           ? createWorkerDelayer(worker)
           : createGroupDelayer(visibility, maxReceiveCount, reporter)),
     });
-    return createBatchResponse(messages, unacknowledged);
+    // Lambda deletes all messages that the response doesn't list.
+    const ids = new Set(unacknowledged.map(({ id }) => id));
+    return { batchItemFailures: [...ids].map((itemIdentifier) => ({ itemIdentifier })) };
   });
 }
 
 /** Only the messages of a FIFO queue have an order. */
 function orderKey({ record, groupId }: Message<string>): string | undefined {
-  return isFifoRecord(record) && groupId !== '' ? groupId : undefined;
-}
-
-function missingGroupFailure({ id }: Message<string>): Failure {
-  return permanent(
-    'group-missing',
-    `message ${id} comes from a FIFO queue but has no MessageGroupId, so it can't be processed in order`,
-  );
+  return isFifoRecord(record) ? groupId : undefined;
 }
 
 /** The message stays in its queue, because a dead letter could not keep its body. The redrive policy can. */
-function lostBodyFailure({ id, body }: Message<unknown>): Failure {
+function parsedBodyFailure({ id, body }: Message<unknown>): Failure {
   return permanent(
     'body-not-text',
-    `the body of message ${id} must be text or JSON data, got ${typeof body}. Remove the middleware that replaces it, and use schema or parse`,
+    `the body of message ${id} must be text, but its type is ${typeof body}. Remove the middleware that parses it, such as @middy/event-normalizer, because schema or parse does that`,
   );
-}
-
-/**
- * Lists the messages that stay in the queue, each id once. Lambda deletes all others.
- *
- * `@middy/sqs-partial-batch-failure` takes a response for the result of `Promise.allSettled`, and fails the whole batch
- * if it isn't. So the response also has those entries, in fields that JSON leaves out.
- */
-function createBatchResponse(
-  messages: readonly Message<string>[],
-  unacknowledged: readonly Message<string>[],
-): SQSBatchResponse {
-  const ids = new Set(unacknowledged.map(({ id }) => id));
-  const response = { batchItemFailures: [...ids].map((itemIdentifier) => ({ itemIdentifier })) };
-  for (const [index, { id }] of messages.entries()) {
-    const value = ids.has(id)
-      ? { status: 'rejected', reason: `message ${id} stays in its queue` }
-      : { status: 'fulfilled' };
-    Object.defineProperty(response, index, { value });
-  }
-  return response;
 }

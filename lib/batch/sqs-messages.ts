@@ -1,5 +1,5 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { permanent } from '../core/failure.ts';
+import { type Failure, permanent } from '../core/failure.ts';
 import type { GroupId } from '../core/ids.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { Instant } from '../core/time.ts';
@@ -38,7 +38,7 @@ export function parseSqsEvent(event: SQSEvent): readonly Message<string>[] {
     );
   return event.Records.map((record, index) => {
     checkRecord(record, index);
-    return parseSqsRecord(restoreBodyText(record));
+    return parseSqsRecord(record);
   });
 }
 
@@ -55,40 +55,65 @@ export function refusePipeEvent(event: unknown): void {
 }
 
 function checkRecord(record: SQSRecord, index: number): void {
+  if (record?.body === undefined) {
+    // SNS writes the name of the field with a capital letter.
+    const { eventSource, EventSource } = Object(record);
+    throw permanent(
+      'event-invalid',
+      `Records[${index}] has no body, and its eventSource is ${JSON.stringify(eventSource ?? EventSource)}. This handler takes only the events of SQS, so send the messages through a queue`,
+    );
+  }
+  const { messageId, eventSourceARN, attributes } = record;
   // With an empty id in the response, Lambda would keep or delete the wrong messages.
-  if (typeof record?.messageId !== 'string' || record.messageId === '')
-    throw permanent(
-      'event-invalid',
-      `every SQS record must have a messageId, but Records[${index}] has none`,
-    );
-  const arn: unknown = record.eventSourceARN;
-  if (typeof arn !== 'string' || !/^arn:[^:]+:sqs:/.test(arn))
-    throw permanent(
-      'event-invalid',
-      `every SQS record must have an eventSourceARN that shows whether its queue is FIFO, such as arn:aws:sqs:eu-west-1:123456789012:orders.fifo, but Records[${index}] has ${JSON.stringify(arn)}`,
-    );
+  if (!isId(messageId)) throw missingFieldFailure(index, 'messageId', messageId);
+  if (!isQueueArn(eventSourceARN))
+    throw missingFieldFailure(index, 'eventSourceARN', eventSourceARN);
+  if (isFifoRecord(record) && !attributes?.MessageGroupId)
+    throw missingFieldFailure(index, 'attributes.MessageGroupId', attributes?.MessageGroupId);
 }
+
+const isId = (id: unknown): boolean => typeof id === 'string' && id !== '';
+
+const isQueueArn = (arn: unknown): boolean => /^arn:[^:]+:sqs:/.test(String(arn));
+
+function missingFieldFailure(index: number, field: string, value: unknown): Failure {
+  return permanent(
+    'event-invalid',
+    `Records[${index}].${field} must be what Lambda sends for an SQS queue, got ${JSON.stringify(value)}. In a test, pass a whole record, or send the message with startLocal`,
+  );
+}
+
+const madeUpQueue = 'arn:aws:sqs:::test';
 
 /**
- * Turns a body that middleware has parsed back into text, which parsers and dead letters need. If that
- * is impossible, the SQS handler fails the message.
+ * Fills in the fields that unit tests often leave out, so that a `fifoHandler` needs only a `body`. Lambda sends them all.
+ *
+ * Without the ARN of a queue, records with the same `MessageGroupId` keep their order, which is the safe guess.
  */
-function restoreBodyText(record: SQSRecord): SQSRecord {
-  if (typeof record.body === 'string') return record;
-  const fields = Object(record.body);
-  try {
-    // `@middy/event-normalizer` also parses the message inside an SNS notification.
-    const hasParsedMessage = fields.Type === 'Notification' && typeof fields.Message === 'object';
-    const body = hasParsedMessage
-      ? { ...fields, Message: JSON.stringify(fields.Message) }
-      : record.body;
-    return { ...record, body: JSON.stringify(body) };
-  } catch {
-    return record;
-  }
+export function completeTestEvent(event: SQSEvent): SQSEvent {
+  if (!Array.isArray(event?.Records)) return event;
+  const Records = event.Records.map((record, index): SQSRecord => {
+    if (record?.body === undefined) return record;
+    const { messageId, eventSourceARN, attributes } = record;
+    const guessedArn = attributes?.MessageGroupId ? `${madeUpQueue}.fifo` : madeUpQueue;
+    const arn = isQueueArn(eventSourceARN) ? eventSourceARN : guessedArn;
+    const lacksGroup = arn.endsWith('.fifo') && !attributes?.MessageGroupId;
+    return {
+      ...record,
+      // Lambda repeats the whole batch if the response has an id that it doesn't know.
+      messageId: isId(messageId) ? messageId : `record-${index}`,
+      eventSourceARN: arn,
+      attributes: { ...attributes, ...(lacksGroup && { MessageGroupId: 'test' }) },
+    };
+  });
+  return { ...event, Records };
 }
 
-/** A FIFO record without a `MessageGroupId` gets an empty `groupId`, and the SQS handler fails it. */
+/** Whether {@link completeTestEvent} has made up the record's queue. */
+export function isTestRecord({ eventSourceARN }: SQSRecord): boolean {
+  return eventSourceARN.startsWith(madeUpQueue);
+}
+
 export function parseSqsRecord(record: SQSRecord): Message<string> {
   const { attributes, body, messageId: id } = record;
   const isFifo = isFifoRecord(record);
@@ -96,7 +121,7 @@ export function parseSqsRecord(record: SQSRecord): Message<string> {
     id,
     body,
     record,
-    sentAt: Number(attributes?.SentTimestamp) as Instant,
+    sentAt: Number(attributes?.SentTimestamp ?? 0) as Instant,
     groupId: (isFifo ? (attributes?.MessageGroupId ?? '') : id) as GroupId,
     sequenceNumber: isFifo ? attributes?.SequenceNumber : undefined,
     attempt: readReceiveCount(record),
@@ -109,7 +134,7 @@ export function isFifoRecord({ eventSourceARN }: SQSRecord): boolean {
 }
 
 export function readReceiveCount({ attributes }: SQSRecord): number {
-  return Number(attributes?.ApproximateReceiveCount ?? 1);
+  return Number(attributes?.ApproximateReceiveCount) || 1;
 }
 
 export function queueName({ record }: Message<unknown>): string {

@@ -1,4 +1,4 @@
-import { tryParseJson } from '../core/json.ts';
+import { parseForeignJson, tryParseJson } from '../core/json.ts';
 import { defineCommand, dryRunOption } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
@@ -29,7 +29,7 @@ export const jobsNotify = defineCommand({
 function parseRequest({ name, id, data: json }: { name?: string; id?: string; data: string }) {
   if (name === undefined || id === undefined)
     throw usageError('--name NAME and --id ID are required');
-  const data = tryParseJson(json);
+  const data = tryParseJson(json, parseForeignJson);
   if (data !== undefined) return { name, id, data };
   throw usageError(`--data must be JSON such as '{"approved":true}', got ${json}`);
 }

@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url';
-import { tryParseJson } from '../core/json.ts';
+import { parseForeignJson, tryParseJson } from '../core/json.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
 import { defineCommand, dryRunOption, readTextOrFile, type Shell } from './command.ts';
@@ -41,7 +41,7 @@ export const jobsSubmit = defineCommand({
 });
 
 export function parseInput(shell: Shell, argument: string): unknown {
-  const input = tryParseJson(readTextOrFile(shell, argument));
+  const input = tryParseJson(readTextOrFile(shell, argument), parseForeignJson);
   if (input !== undefined) return input;
   throw usageError(
     `--input must be JSON in quotes, such as '{"id":"7"}', or @FILE for a file with JSON, got ${argument.slice(0, 80)}`,

@@ -1,4 +1,4 @@
-import { parseJsonBody, unwrapBody } from '../batch/parse-body.ts';
+import { parseJsonBody } from '../batch/parse-body.ts';
 import { classifyError } from '../core/classify/classify-error.ts';
 import { type Envelope, validateEnvelope } from '../core/cloud-event.ts';
 import { type Failure, settingFailure, unavailable } from '../core/failure.ts';
@@ -8,18 +8,19 @@ import { getDefinition } from '../jobs/define/get-definition.ts';
 import { createJobEvent, type EventOf, type JobEvent } from '../jobs/define/job-event.ts';
 
 /**
- * Parses the event in a message's body. It may be wrapped by SNS, by EventBridge, or by both.
+ * Parses the event in a message's body. It may be wrapped by SNS, by EventBridge, or by both. We have written it, so a
+ * long number in it was a JavaScript number, and stays one.
  *
  * @throws Failure `body-not-json` or `envelope-unreadable`
  */
 export function parseEventBody(body: string): Envelope {
-  return validateEnvelope(unwrapEvent(parseJsonBody(body)));
+  return validateEnvelope(unwrapEvent(parseJsonBody(body, JSON.parse)));
 }
 
 function unwrapEvent(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || 'specversion' in value) return value;
   if ('Type' in value && 'Message' in value && typeof value.Message === 'string')
-    return unwrapEvent(unwrapBody(value, 'sns'));
+    return unwrapEvent(parseJsonBody(value.Message, JSON.parse));
   if ('detail-type' in value && 'detail' in value) return unwrapEvent(value.detail);
   return value;
 }

@@ -7,10 +7,28 @@ export type Json =
   | readonly Json[]
   | { readonly [field: string]: Json | undefined };
 
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/**
+ * Parses JSON that a person or another system has written. An integer beyond 2^53, such as an id from Java, becomes a
+ * string of its digits, because `JSON.parse` would round it. Don't use it for our own JSON, in which 1e20 is a number.
+ */
+export function parseForeignJson(text: string): Json {
+  const value = JSON.parse(text);
+  if (!/\d{16}/.test(text)) return value;
+  const isTooLong = (token: string) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+  return JSON.parse(
+    text.replace(stringOrNumber, (token) => (isTooLong(token) ? `"${token}"` : token)),
+  );
+}
+
+export type ParseJson = (text: string) => Json;
+
 /** Returns `undefined` if the text is not JSON. */
-export function tryParseJson(text: string): Json | undefined {
+export function tryParseJson(text: string, parse: ParseJson = JSON.parse): Json | undefined {
   try {
-    return JSON.parse(text);
+    return parse(text);
   } catch {
     return undefined;
   }

@@ -13,7 +13,7 @@ export function traceInvocation<Event, Response>(
   return (event, context) =>
     instrument(
       observe,
-      () => ({ kind: 'invocation', requestId: context.awsRequestId }),
+      () => ({ kind: 'invocation', requestId: context?.awsRequestId }),
       () => handler(event, context),
     );
 }

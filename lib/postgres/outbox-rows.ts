@@ -2,7 +2,7 @@
 import type { TraceContext } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
 import { checkKeyText, type GroupId, toMessageGroupId } from '../core/ids.ts';
-import { countBytes } from '../core/json.ts';
+import { countBytes, parseForeignJson } from '../core/json.ts';
 import { sizeLimits } from '../core/resources.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
@@ -52,7 +52,8 @@ export async function createMessageRow(
   const group = checkKeyText(message.group, 'group-id-invalid', 'the group of a message');
   const subject = `the body of a message for "${target}"`;
   const body = formatBody(message.body, subject);
-  const { issues } = await schema['~standard'].validate(JSON.parse(body));
+  // The queue's handler parses the body in this way, so a number that it would refuse is refused here.
+  const { issues } = await schema['~standard'].validate(parseForeignJson(body));
   if (issues) throw permanent('body-invalid', `${subject} is invalid: ${formatIssues(issues)}`);
   return { target, group: toMessageGroupId(group), body };
 }

@@ -31,7 +31,7 @@ export interface WorkerSettings {
   readonly shutdownTimeout?: Duration;
   /** Stops the worker, which then leaves the process and its signals to you. @default SIGTERM and SIGINT stop it */
   readonly signal?: AbortSignal;
-  /** Receives the events of the definitions, and the worker's own, such as failed requests to SQS. @default prints a JSON line for each */
+  /** Receives the events of the handlers, and the worker's own, such as failed requests to SQS. @default prints a JSON line for each */
   readonly observe?: Observer;
 }
 

@@ -16,6 +16,9 @@ interface Entry {
 
 type Respond = (entries: readonly Entry[]) => readonly [status: number, body: object];
 
+/** An emulator's queue URLs can have a host that a function in a container can't reach. */
+const unreachableUrl = 'http://127.0.0.1:1/1/orders';
+
 afterEach(() => void vi.unstubAllEnvs());
 
 /** Creates a handler that always fails, and points the SDK at a server that answers like SQS. */
@@ -24,7 +27,7 @@ async function start(respond: Respond) {
   const server = createServer(async (request, response) => {
     const { Entries } = (await json(request)) as { readonly Entries?: readonly Entry[] };
     changes.push(...(Entries ?? []));
-    const [status, body] = Entries ? respond(Entries) : [200, { QueueUrl: `${endpoint}/1/orders` }];
+    const [status, body] = Entries ? respond(Entries) : [200, { QueueUrl: unreachableUrl }];
     response.writeHead(status, { connection: 'close' }).end(JSON.stringify(body));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -82,7 +82,7 @@ describe('a message that always fails', () => {
   it.each<[string, Situation]>([
     ['on Lambda', { work }],
     ['under startWorker', { work, runOn: 'container' }],
-    ['inside middy', { work, wrap: (handler) => middy(handler, { timeoutEarlyInMillis: 0 }) }],
+    ['inside middy', { work, wrap: (handler) => middy(handler) }],
     ['with a permanent error', { work: failA1(permanent('bad-order', 'bad order')) }],
     ['with an outage', { work: failA1(unavailable('partner-down', 'the partner is down')) }],
   ])('returns after growing delays, and becomes the only dead letter: %s', async (_, situation) => {

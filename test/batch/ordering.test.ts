@@ -1,11 +1,9 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
 import { fifoHandler } from '../../lib/index.ts';
-import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   failedIds,
-  QueueBackend,
   sqsEvent,
   sqsRecord,
   standardQueue,
@@ -134,19 +132,6 @@ describe('a batch', () => {
     const handler = fifoHandler({ parse, handle: async () => {} });
 
     expect(failedIds(await handler(sqsEvent(), contextWithoutDeadline))).toEqual([]);
-  });
-
-  it('fails a FIFO record without a group id, and no other record', async () => {
-    const backend = new QueueBackend();
-    const handler = createQueueHandler({ parse, handle: async () => {} }, backend);
-    const withoutGroup = ['X1', 'X2'].map((name) => sqsRecord(name, { group: null }));
-    const Records = [...withoutGroup, sqsRecord('A1', { group: 'X1' })];
-
-    const response = await handler({ Records }, contextWithoutDeadline);
-
-    expect(failedIds(response)).toEqual(['X1', 'X2']);
-    expect(backend.log).toEqual(['message-failed X1', 'message-failed X2', 'message-done A1']);
-    expect(backend.telemetry[0]).toMatchObject({ failure: { code: 'group-missing' } });
   });
 
   it.each<[string, unknown]>([

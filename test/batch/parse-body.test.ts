@@ -4,7 +4,18 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { BodyParser } from '../../lib/batch/parse-body.ts';
-import { fifoHandler, permanent, seconds, transient, unavailable } from '../../lib/index.ts';
+import {
+  defineConsumer,
+  defineJob,
+  fifoHandler,
+  permanent,
+  seconds,
+  streamHandler,
+  transient,
+  unavailable,
+} from '../../lib/index.ts';
+import { startLocal } from '../../lib/local/index.ts';
+import { kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
@@ -199,6 +210,65 @@ describe('a body', () => {
     const Records = [sqsRecord('A1', { body: '{' }), sqsRecord('A2'), sqsRecord('B1')];
 
     expect(failedIds(await handler({ Records }, contextWithoutDeadline))).toEqual(['A1', 'A2']);
+  });
+});
+
+describe('an integer that is too long for JavaScript', () => {
+  const id = '1800000000000000123';
+  const order = `{"id":${id}}`;
+  const schema = z.object({ id: z.coerce.string() });
+
+  it.each<[string, BodyParser<unknown>, string]>([
+    ['a queue', { schema }, order],
+    ['SNS', { schema, unwrap: 'sns' }, JSON.stringify({ Message: order })],
+    ['EventBridge', { schema, unwrap: 'event-bridge' }, `{"detail":${order}}`],
+  ])('keeps its digits in a body from %s', async (_, parser, body) => {
+    expect((await deliver(parser, body)).bodies).toEqual([{ id }]);
+  });
+
+  it.each([
+    ['kinesis', { Records: [kinesisRecord('A1', 1, order)] }],
+    ['kafka', kafkaEvent(kafkaRecord(['t', 0, 0], { key: 'a', value: order }))],
+  ] as const)('keeps its digits in a record from %s', async (source, event) => {
+    const bodies: unknown[] = [];
+    const handle = async ({ body }: { body: unknown }) => void bodies.push(body);
+
+    await streamHandler({ source, schema, handle })(event as never, contextWithoutDeadline);
+
+    expect(bodies).toEqual([{ id }]);
+  });
+
+  it('fails a schema that wants a number, with the name of its field', async () => {
+    const { failure } = await deliver({ schema: z.object({ id: z.number() }) }, order);
+
+    expect(failure).toMatchObject({
+      code: 'body-invalid',
+      message: expect.stringContaining(': id'),
+    });
+  });
+
+  it('leaves strings, decimals and shorter integers as they are', async () => {
+    const others = String.raw`"a \" ${id} \\",0.${id},${id}.5,${id}e-3,9007199254740991,{"${id}":1}`;
+
+    const { bodies } = await deliver(
+      { schema: z.unknown() },
+      `[${others},-${id},9007199254740993]`,
+    );
+
+    expect(bodies).toEqual([[...JSON.parse(`[${others}]`), `-${id}`, '9007199254740993']]);
+  });
+
+  it("stays a number in a job's event", async () => {
+    const outputs: unknown[] = [];
+    const count = defineJob({ name: 'count', input: z.null(), run: async () => ({ stars: 1e20 }) });
+    const handle = async ({ data }: { data: unknown }) => void outputs.push(data);
+    const consumers = [defineConsumer({ name: 'sky', events: count, handle })];
+    await using local = await startLocal({ jobs: [count], consumers });
+
+    await local.jobs.submit(count, { key: 'a', input: null });
+    await local.runUntilIdle();
+
+    expect(outputs).toMatchObject([{ stars: 1e20 }]);
   });
 });
 

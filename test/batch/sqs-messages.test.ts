@@ -1,40 +1,93 @@
 import type { SQSEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { fifoHandler } from '../../lib/index.ts';
-import { contextWithoutDeadline, sqsRecord, standardQueue } from '../support/sqs-events.ts';
+import { exponentialBackoff } from '../../lib/aws/index.ts';
+import { fifoHandler, seconds } from '../../lib/index.ts';
+import { createQueueHandler } from '../support/queues.ts';
+import {
+  contextWithoutDeadline,
+  failedIds,
+  fifoQueue,
+  QueueBackend,
+  sqsRecord,
+  standardQueue,
+} from '../support/sqs-events.ts';
 
 const parse = (text: string): unknown => JSON.parse(text);
 
 describe('an event', () => {
-  it.each<[string, { event: unknown; expectedText: string }]>([
-    ['is not an SQS event', { event: {}, expectedText: 'got undefined' }],
-    ['is undefined', { event: undefined, expectedText: 'got undefined' }],
-    ['has no list of records', { event: { Records: 'x' }, expectedText: 'got string' }],
-    [
-      'has a record without an id',
-      {
-        event: { Records: [sqsRecord('A1'), { body: '{}' }] },
-        expectedText: 'Records[1] has none',
-      },
-    ],
-    [
-      'has a record with an empty id',
-      { event: { Records: [sqsRecord('A1', { id: '' })] }, expectedText: 'Records[0] has none' },
-    ],
-  ])('is refused before any message runs if it %s', async (_, { event, expectedText }) => {
-    const started: string[] = [];
-    const handler = fifoHandler({
-      parse,
-      async handle({ id }) {
-        started.push(id);
-      },
-    });
+  const started: string[] = [];
+  const settings = { parse, handle: async ({ id }: { id: string }) => void started.push(id) };
+  const refusal = (text: string) => ({
+    code: 'event-invalid',
+    message: expect.stringContaining(text),
+  });
 
-    await expect(handler(event as SQSEvent, contextWithoutDeadline)).rejects.toMatchObject({
-      code: 'event-invalid',
-      message: expect.stringContaining(expectedText),
-    });
+  it.each([
+    [{}, 'got undefined'],
+    [undefined, 'got undefined'],
+    [{ Records: 'x' }, 'got string'],
+    [{ Records: [null] }, 'Records[0] has no body'],
+    [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'its eventSource is "aws:sns"'],
+    [{ Records: [sqsRecord('A1'), { eventSource: 'aws:s3' }] }, 'Records[1] has no body'],
+  ])('that is not from SQS is refused before any message runs: %j', async (event, text) => {
+    const response = fifoHandler(settings)(event as SQSEvent, contextWithoutDeadline);
+
+    await expect(response).rejects.toMatchObject(refusal(text));
     expect(started).toEqual([]);
+  });
+
+  it.each([
+    ['messageId', ''],
+    ['eventSourceARN', undefined],
+    ['eventSourceARN', 'arn:aws:sns:eu-west-1:1:topic.fifo'],
+    ['attributes', {}],
+  ])('is refused by a definition if %s is %j', async (field, value) => {
+    const Records = [sqsRecord('A1'), { ...sqsRecord('A2'), [field]: value }];
+    const handler = createQueueHandler(settings, new QueueBackend());
+
+    await expect(handler({ Records }, contextWithoutDeadline)).rejects.toMatchObject(
+      refusal(`Records[1].${field}`),
+    );
+    expect(started).toEqual([]);
+  });
+});
+
+describe("the events of a team's unit tests", () => {
+  const inGroup = (MessageGroupId: string) => ({ attributes: { MessageGroupId } });
+  const blank = { eventSourceARN: '', attributes: { ApproximateReceiveCount: '' } };
+
+  it.each([
+    ['only a body', [{}, {}], ['record-0']],
+    ['blank fields', [{ ...blank, messageId: '7' }, blank], ['7']],
+    ['groups, but no ARN', ['a', 'b', 'a'].map(inGroup), ['record-0', 'record-2']],
+    ['a made-up ARN', [{ eventSourceARN: 'my-queue' }, {}], ['record-0']],
+  ])('run with %s, and a backoff calls no AWS', async (_, fields, failed) => {
+    const backend = new QueueBackend();
+    const handler = fifoHandler({
+      parse: Number,
+      observe: backend.observe,
+      backoff: exponentialBackoff({ minDelay: seconds(10), maxDelay: seconds(10) }),
+      async handle({ body }) {
+        if (body === 0) throw new Error('the first record fails');
+      },
+    });
+    const Records = fields.map((each, index) => ({ ...each, body: String(index) }));
+
+    const response = await handler({ Records } as SQSEvent, undefined as never);
+
+    expect(failedIds(response)).toEqual(failed);
+    expect(backend.telemetry.filter((event) => 'failure' in event)).toMatchObject([
+      { kind: 'message-failed', attempt: 1, failure: { code: 'handler-threw' } },
+    ]);
+  });
+
+  it('run in order if they name a FIFO queue, but no group', async () => {
+    const Records = ['{', '1'].map((body) => ({ body, eventSourceARN: fifoQueue }));
+    const handler = fifoHandler({ parse, observe() {}, async handle() {} });
+
+    const response = await handler({ Records } as SQSEvent, contextWithoutDeadline);
+
+    expect(failedIds(response)).toEqual(['record-0', 'record-1']);
   });
 });
 

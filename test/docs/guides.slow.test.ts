@@ -26,9 +26,12 @@ describe('a guide', () => {
   });
 });
 
-describe.each(['invoice.test.ts', 'refunds.test.ts'])('%s of "Test it"', (name) => {
-  loadExample(name);
-});
+describe.each(['invoice.test.ts', 'refunds.test.ts', 'shipments.test.ts'])(
+  '%s of "Test it"',
+  (name) => {
+    loadExample(name);
+  },
+);
 
 describe('the test of "Simulate faults"', () => {
   it('fails with the trace that the page shows', async () => {

@@ -1,6 +1,4 @@
 import middy from '@middy/core';
-import normalizer from '@middy/event-normalizer';
-import partialFailure from '@middy/sqs-partial-batch-failure';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import {
@@ -44,9 +42,7 @@ describe('a queue handler in a container', () => {
         starts.push(`${body.name} at ${backend.clock.now() - start}`) === 1
           ? retryLater({ after: minutes(10) })
           : undefined;
-      return middy(createQueueHandler({ schema, handle }, backend))
-        .use(normalizer())
-        .use(partialFailure({ logger: () => {} }));
+      return middy(createQueueHandler({ schema, handle }, backend));
     };
     await using local = await startOrders(factory, 'A1', 'A2');
 

@@ -17,7 +17,7 @@ describe('a dependency', () => {
   it.each(Object.entries(dependencies))(
     '%s has an exact version, and a reason in docs/dependencies.md',
     (name, version) => {
-      expect(version).toMatch(/^\d+\.\d+\.\d+$/);
+      expect(version).toMatch(/^(npm:.+@)?\d+\.\d+\.\d+$/);
       expect(page).toContain(`| \`${name}\` | ${version} |`);
     },
   );

@@ -1,5 +1,4 @@
 import middy from '@middy/core';
-import eventNormalizer from '@middy/event-normalizer';
 import {
   defineConsumer,
   defineJob,
@@ -95,9 +94,7 @@ it('recognizes a duplicate behind middy', async () => {
       await writeEffect(tx, body.text);
     }),
   });
-  const handler = middy<Parameters<SqsHandler>[0]>()
-    .use(eventNormalizer())
-    .handler(handle) as unknown as SqsHandler;
+  const handler = middy<Parameters<SqsHandler>[0]>().handler(handle) as unknown as SqsHandler;
   await using local = await startLocal({ postgres, handlers: { 'notes.fifo': handler } });
   local.faults.deliverTwice('notes.fifo');
 

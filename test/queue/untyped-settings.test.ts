@@ -3,32 +3,11 @@ import { describe, expect, it } from 'vitest';
 import type { FifoHandlerSettings } from '../../lib/batch/fifo-handler.ts';
 import { createJobs, defineJob, fifoHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import {
-  createContext,
-  createRecord,
-  createSqsEvent,
-  createTestBackend,
-} from '../support/backend.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 
 const job = (name: string) => defineJob({ name, input: v.object({}), run: async () => {} });
 
 describe('a mistake that types would have caught', () => {
-  it.each([undefined, 'hello', 'arn:aws:sns:eu-west-1:1:topic.fifo'])(
-    'is refused: a record with the queue ARN %j, which could silently lose its order',
-    async (eventSourceARN) => {
-      const handler = fifoHandler({ parse: (text) => text, handle: async () => {} });
-      const record = { ...createRecord('A1'), eventSourceARN } as ReturnType<typeof createRecord>;
-
-      await expect(
-        handler(createSqsEvent(record), createContext(createTestBackend())),
-      ).rejects.toMatchObject({
-        code: 'event-invalid',
-        message: expect.stringContaining('eventSourceARN'),
-      });
-    },
-  );
-
   it('is refused: a handler without a handle function', () => {
     const settings = { parse: (text: string) => text } as unknown as FifoHandlerSettings<string>;
 

@@ -28,7 +28,7 @@ export function sqsRecord(name: string, options: RecordOptions = {}): SQSRecord 
       SenderId: 'sender',
       MessageDeduplicationId: name,
       SequenceNumber: name.slice(1).padStart(20, '0'),
-      ...(options.group === null ? {} : { MessageGroupId: options.group ?? name.slice(0, 1) }),
+      MessageGroupId: options.group ?? name.slice(0, 1),
     },
     messageAttributes: {},
     md5OfBody: '',
@@ -44,7 +44,7 @@ export interface RecordOptions {
   readonly sentAt?: number;
   readonly queue?: string;
   readonly body?: string;
-  readonly group?: string | null;
+  readonly group?: string;
 }
 
 /** Creates a batch of a FIFO queue, with the records in the given order. */

@@ -113,7 +113,7 @@ it('middy wraps a plain handler, a hand-written entry, or all functions', () => 
       },
     }),
   );
-  middy(createHandler(payout), { timeoutEarlyInMillis: 0 });
+  middy(createHandler(payout));
   const wrap = (definition: Definition) =>
     middy(createHandler(definition, onAws({ observe() {} })));
   void startWorker({ queues: { a: webhooks, b: [payout, statement], c: wrap(audit) } });

@@ -1,3 +1,4 @@
+import { withObserver } from '../../batch/telemetry.ts';
 import { withVisibility } from '../../batch/visibility.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
 import type { Handler } from '../../invocation/handler.ts';
@@ -98,11 +99,10 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     const coldStarts = (this.#sandboxes[worker - 1]?.coldStarts ?? 0) + 1;
     const { name, gate, backend } = createSandbox(this.#settings, worker, coldStarts);
     const ownHandler = this.#settings.createHandler(backend, gate);
-    const handler: Handler<Event, Response> = (event, lambdaContext) =>
-      ownHandler(
-        event,
-        withVisibility(withClock(lambdaContext, backend.clock), backend.visibility),
-      );
+    const handler: Handler<Event, Response> = (event, lambdaContext) => {
+      const context = withObserver(withClock(lambdaContext, backend.clock), backend.observe);
+      return ownHandler(event, withVisibility(context, backend.visibility));
+    };
     this.#sandboxes[worker - 1] = { name, gate, handler, coldStarts, isRunning: false };
   }
 

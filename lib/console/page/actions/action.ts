@@ -1,3 +1,4 @@
+import { parseForeignJson } from '../../../core/json.ts';
 import type { Outcome, Preview } from '../../../operations/action.ts';
 
 /** A change that the user can ask for, with the state that the page showed when they clicked. */
@@ -22,7 +23,7 @@ export type Values = Readonly<Record<string, string>>;
 
 export function parseJsonField(text = ''): unknown {
   try {
-    return JSON.parse(text);
+    return parseForeignJson(text);
   } catch (error) {
     throw new Error(`This is not JSON yet. ${(error as Error).message}`);
   }
