@@ -1,5 +1,11 @@
 import { defineConfig } from 'lanekeeper';
-import { greet } from './functions/greet.ts';
+import { orders } from './functions/orders.ts';
+import { receipt } from './functions/receipt.ts';
 
-/** The stack deploys these jobs. The tests and `lanekeeper dev` run them too. */
-export default defineConfig({ jobs: [greet] });
+/** The stack deploys what is listed here. The tests and `lanekeeper dev` run it too. */
+export default defineConfig({
+  queues: [orders],
+  jobs: [receipt],
+  // This file wraps the handler of each deployed function. `npm test` and `dev` run without it.
+  wrap: 'functions/middleware.ts',
+});

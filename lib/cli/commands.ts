@@ -16,7 +16,7 @@ interface CommandEntry {
 export const commands: readonly CommandEntry[] = [
   {
     name: 'init',
-    summary: 'Create a project, or add a job to a CDK project',
+    summary: 'Create a project with a queue handler, a job, a stack and their tests',
     load: async () => (await import('./init.ts')).init,
   },
   {

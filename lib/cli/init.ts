@@ -1,20 +1,16 @@
-import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { permanent } from '../core/failure.ts';
-import { configFileNames } from '../dev/load-config.ts';
 import { quoteForShell } from '../operations/format.ts';
 import { defineCommand } from './command.ts';
 import { usageError } from './errors.ts';
-import { planExistingProject } from './init-existing.ts';
-import { type InitPlan, packageRoot, planNewProject, readPackageJson } from './starter.ts';
+
+const packageRoot = fileURLToPath(new URL('../../', import.meta.url));
+const starterFolder = join(packageRoot, 'starter');
 
 export const init = defineCommand({
-  arguments: {
-    usage: 'FOLDER',
-    help: 'an empty or new folder, or a CDK project (default: .)',
-    min: 0,
-    max: 1,
-  },
+  arguments: { usage: 'FOLDER', help: 'an empty or new folder (default: .)', min: 0, max: 1 },
   options: {
     from: {
       type: 'string',
@@ -24,14 +20,15 @@ export const init = defineCommand({
   },
   async run(shell, options, [path = '.']) {
     const folder = resolve(shell.cwd, path);
-    const isCdkProject = ['cdk.json', 'package.json'].every((name) =>
-      existsSync(join(folder, name)),
-    );
-    if (!isCdkProject) requireEmptyFolder(folder);
-    const spec = resolvePackageSpec(options.from, shell.cwd, folder);
-    const plan = isCdkProject ? planExistingProject(folder, spec) : planNewProject(folder, spec);
-    writeFiles(folder, plan);
-    for (const line of formatNextSteps(plan, relative(shell.cwd, folder))) shell.print(line);
+    requireEmptyFolder(folder);
+    const names = copyStarter(folder, resolvePackageSpec(options.from, shell.cwd, folder));
+
+    const shownFolder = relative(shell.cwd, folder);
+    shell.print('Created:');
+    for (const name of names.sort()) shell.print(`  ${join(shownFolder, name)}`);
+    shell.print('Next, run:');
+    if (shownFolder !== '') shell.print(`  cd ${quoteForShell(shownFolder)}`);
+    for (const command of ['npm install', 'npm test', 'npm run dev']) shell.print(`  ${command}`);
     return 'succeeded';
   },
 });
@@ -39,14 +36,23 @@ export const init = defineCommand({
 /** Git, editors and macOS create these in a folder that its user considers empty. */
 const toolFiles: readonly string[] = ['.git', '.idea', '.vscode', '.DS_Store'];
 
+const stepsForCdkProject = `To add lanekeeper to it, follow "Add it to your own project" in docs/get-started.md:
+  1. Install lanekeeper, zod and esbuild.
+  2. List your queues and jobs in lanekeeper.config.ts.
+  3. Add new Lanekeeper(this, 'Lanekeeper', { config: 'lanekeeper.config.ts' }) to your stack.`;
+
 function requireEmptyFolder(folder: string): void {
   if (!existsSync(folder)) return;
-  const advice =
-    'Choose a folder with cdk.json and package.json, or an empty or new one, for example with "lanekeeper init my-project"';
+  const advice = 'Choose an empty or new folder, for example with "lanekeeper init my-project"';
   if (!statSync(folder).isDirectory())
     throw permanent('folder-not-empty', `${folder} is a file. ${advice}`);
   const names = readdirSync(folder).filter((name) => !toolFiles.includes(name));
   if (names.length === 0) return;
+  if (names.includes('cdk.json'))
+    throw permanent(
+      'folder-not-empty',
+      `${folder} is a CDK project, and init only creates new ones. ${stepsForCdkProject}`,
+    );
   const more = names.length > 5 ? ` and ${names.length - 5} more` : '';
   throw permanent(
     'folder-not-empty',
@@ -56,7 +62,7 @@ function requireEmptyFolder(folder: string): void {
 
 /** Returns the value for the project's dependency on lanekeeper. A path becomes relative to the project. */
 function resolvePackageSpec(spec: string | undefined, cwd: string, folder: string): string {
-  if (spec === undefined) return readPackageJson(packageRoot).version;
+  if (spec === undefined) return readJson(join(packageRoot, 'package.json')).version;
   const path = resolve(cwd, spec);
   if (spec !== '' && existsSync(path)) return `file:${relative(folder, path)}`;
   const isPath = /^[./]|\.tgz$/.test(spec) && !URL.canParse(spec);
@@ -66,36 +72,43 @@ function resolvePackageSpec(spec: string | undefined, cwd: string, folder: strin
   );
 }
 
-function writeFiles(folder: string, { files }: InitPlan): void {
-  // The new config would hide one with another extension.
-  const names = new Set([...files.keys(), ...configFileNames]);
-  const existing = [...names].filter((name) => existsSync(join(folder, name)));
-  if (existing.length > 0)
-    throw permanent(
-      'file-exists',
-      `${folder} already has ${existing.join(', ')}, so nothing was written. Move these files away, then try again`,
-    );
+/** Writes the files of `starter/` with the project's own name, and returns their paths in the project. */
+function copyStarter(folder: string, packageSpec: string): string[] {
+  const packageJson = readJson(join(starterFolder, '_package.json'));
+  packageJson.dependencies.lanekeeper = packageSpec;
+  const dependencies = { ...packageJson.dependencies, ...packageJson.devDependencies };
+  const projectName = chooseProjectName(basename(folder), Object.keys(dependencies));
 
-  for (const [name, text] of files) {
+  return listStarterFiles().map((source) => {
+    const text =
+      source === '_package.json'
+        ? `${JSON.stringify(packageJson, undefined, 2)}\n`
+        : readFileSync(join(starterFolder, source), 'utf8');
+    // An underscore hides files such as `_gitignore` from npm and other tools while they are part of this package.
+    const name = source.replace(/^_git/, '.git').replace(/^_/, '');
     const target = join(folder, name);
     mkdirSync(dirname(target), { recursive: true });
     // The flag `wx` never overwrites a file that was created in the meantime.
-    writeFileSync(target, text, { flag: 'wx' });
-  }
+    writeFileSync(target, text.replaceAll('lanekeeper-starter', projectName), { flag: 'wx' });
+    return name;
+  });
 }
 
-function formatNextSteps(
-  { files, commands, stackCode }: InitPlan,
-  folder: string,
-): readonly string[] {
-  const formatSection = (title: string, lines: readonly string[]) => [
-    title,
-    ...lines.map((line) => `  ${line}`),
-  ];
-  const changeFolder = folder === '' ? [] : [`cd ${quoteForShell(folder)}`];
-  return [
-    ...formatSection('Created:', [...files.keys()].map((name) => join(folder, name)).sort()),
-    ...formatSection('Next, run:', [...changeFolder, ...commands]),
-    ...(stackCode === undefined ? [] : formatSection('Then add this to your stack:', stackCode)),
-  ];
+/** Returns a name that both npm and CloudFormation accept, and that no dependency has. */
+function chooseProjectName(folderName: string, dependencies: readonly string[]): string {
+  const name = folderName
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-')
+    .replaceAll(/^-|-$/g, '')
+    .slice(0, 100);
+  if (name === '') return 'my-project';
+  return /^[a-z]/.test(name) && !dependencies.includes(name) ? name : `my-${name}`;
 }
+
+function listStarterFiles(): readonly string[] {
+  return readdirSync(starterFolder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => relative(starterFolder, join(parentPath, name)));
+}
+
+const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));

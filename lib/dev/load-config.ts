@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { type Config, defineConfig } from '../config/config.ts';
 import { permanent } from '../core/failure.ts';
 
-export const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
+const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
   (extension) => `lanekeeper.config.${extension}`,
 );
 

@@ -1,4 +1,4 @@
-// What the constructs do differently if `LANEKEEPER_EMULATOR` is set. docs/guides/run-it-on-an-emulator.md lists it.
+// What the constructs do differently if `LANEKEEPER_EMULATOR` is set. docs/guides/test-on-localstack.md lists it.
 
 import {
   Annotations,
@@ -60,31 +60,35 @@ function keepOffAws(scope: Construct, emulator: Emulator): void {
   );
 }
 
-/** The relay loads this. The others are needed only for an event bus or the command line. */
-const neededClients: readonly string[] = ['@aws-sdk/client-sns'];
-const otherClients: readonly string[] = [
+/** A bundle can refer to these clients without ever loading them, so a project need not install them. */
+const optionalClients: readonly string[] = [
   '@aws-sdk/client-cloudformation',
   '@aws-sdk/client-cloudwatch',
   '@aws-sdk/client-eventbridge',
+  '@aws-sdk/client-lambda',
+  '@aws-sdk/client-sns',
 ];
 
-/**
- * Lambda provides the AWS SDK, but an emulator may not. So there, a function's bundle includes it.
- * @throws Failure `package-missing` if a client that must be bundled is not installed
- */
+/** Lambda provides the AWS SDK, but an emulator may not. So there, a function's bundle includes it. */
 export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.BundlingOptions {
   if (readEmulator() === undefined) return bundling;
-  const missing = neededClients.filter((name) => !isInstalled(name));
-  if (missing.length > 0)
-    throw permanent(
-      'package-missing',
-      `on an emulator, the functions include the AWS SDK. Run: npm install -D ${missing.join(' ')}`,
-    );
   const externalModules = [
     ...(bundling.externalModules ?? []).filter((name) => !name.startsWith('@aws-sdk/')),
-    ...otherClients.filter((name) => !isInstalled(name)),
+    ...optionalClients.filter((name) => !isInstalled(name)),
   ];
   return { ...bundling, bundleAwsSDK: false, externalModules };
+}
+
+/**
+ * The functions of a `Lanekeeper` publish events, so on an emulator their bundles need the client for SNS.
+ * @throws Failure `package-missing`
+ */
+export function requireSnsClient(): void {
+  if (readEmulator() === undefined || isInstalled('@aws-sdk/client-sns')) return;
+  throw permanent(
+    'package-missing',
+    'on an emulator, the functions include the AWS SDK. Run: npm install -D @aws-sdk/client-sns',
+  );
 }
 
 /** MiniStack checks no signature. It reads only the account, the region and the service from that header. */

@@ -30,7 +30,7 @@ import { grantFormerKeys } from './access/keys.ts';
 import { checkLanekeeperProps, checkPropsAgainstPlan, unknownName } from './checks/check-props.ts';
 import { checkExistingResources, registerResources } from './checks/existing-resources.ts';
 import { Deployment } from './deployment.ts';
-import { adaptToEmulator, adaptTopic } from './emulator.ts';
+import { adaptToEmulator, adaptTopic, requireSnsClient } from './emulator.ts';
 import {
   createLookupParameter,
   ImportedLanekeeper,
@@ -76,6 +76,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     super(scope, id);
     checkLanekeeperProps(given);
     const props = adaptToEmulator(this, given);
+    requireSnsClient();
     const project = givenProject ?? readConstructProject(props);
     this.#config = project.file;
     this.formerEncryptionKeys = props.formerEncryptionKeys;

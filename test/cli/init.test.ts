@@ -37,11 +37,14 @@ describe('lanekeeper init', () => {
       '.gitignore',
       'README.md',
       'cdk.json',
-      'functions/greet.ts',
+      'functions/middleware.ts',
+      'functions/orders.ts',
+      'functions/receipt.ts',
       'infra/app.ts',
       'lanekeeper.config.ts',
       'package.json',
-      'test/greet.test.ts',
+      'test/orders.localstack.test.ts',
+      'test/orders.test.ts',
       'tsconfig.json',
     ]);
     expect(stdout.split('\n').map((line) => line.trim())).toEqual([
@@ -51,7 +54,7 @@ describe('lanekeeper init', () => {
       'cd shop',
       'npm install',
       'npm test',
-      'npx lanekeeper dev',
+      'npm run dev',
       '',
     ]);
   });
@@ -79,89 +82,16 @@ describe('lanekeeper init', () => {
     expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('mine');
   });
 
-  describe('in a CDK project', () => {
-    const read = (name: string) => readFileSync(join(folder, name), 'utf8');
-    const initWith = (packageJson: object, files: Record<string, string> = {}) => {
-      const all = {
-        'cdk.json': '{}',
-        'tsconfig.json': '{}',
-        'package.json': JSON.stringify(packageJson),
-        ...files,
-      };
-      for (const [name, text] of Object.entries(all)) writeFileSync(join(folder, name), text);
-      return runCli(['init', '--from', '1.2.3'], { cwd: folder });
-    };
+  it('writes nothing into a CDK project, and prints the steps that add lanekeeper to it', async () => {
+    writeFileSync(join(folder, 'cdk.json'), '{}');
 
-    it('adds a job, its worker, a test and a config, and changes no file', async () => {
-      const { code } = await initWith({ name: 'mine' });
+    const { code, stderr } = await runCli(['init'], { cwd: folder });
 
-      expect(code).toBe(0);
-      expect(listFiles(folder)).toEqual([
-        'cdk.json',
-        'functions/greet.ts',
-        'lanekeeper.config.ts',
-        'package.json',
-        'test/greet.test.ts',
-        'tsconfig.json',
-      ]);
-      expect([read('cdk.json'), read('package.json')]).toEqual(['{}', '{"name":"mine"}']);
-    });
-
-    it.each(['lanekeeper.config.ts', 'lanekeeper.config.mjs'])(
-      'writes nothing if %s exists',
-      async (name) => {
-        const { code, stderr } = await initWith({}, { [name]: 'mine' });
-
-        expect(code).toBe(1);
-        expect(stderr).toContain(`file-exists: ${folder} already has ${name}, so`);
-        expect(listFiles(folder)).toEqual(['cdk.json', name, 'package.json', 'tsconfig.json']);
-      },
+    expect(code).toBe(1);
+    expect(stderr).toMatch(
+      /is a CDK project.*\n +1\. Install .*\n +2\. .*\n +3\. Add new Lanekeeper/,
     );
-
-    it('writes nothing if the project has no TypeScript', async () => {
-      for (const name of ['cdk.json', 'package.json']) writeFileSync(join(folder, name), '{}');
-
-      expect((await runCli(['init'], { cwd: folder })).stderr).toMatch(/^tsconfig-missing: /);
-      expect(listFiles(folder)).toEqual(['cdk.json', 'package.json']);
-    });
-
-    it('reads a package.json with a byte order mark', async () => {
-      expect(await initWith({}, { 'package.json': '\uFEFF{}' })).toMatchObject({ code: 0 });
-    });
-
-    it.each([
-      ['commonjs', '', './functions/greet'],
-      ['module', '// "allowImportingTsExtensions": true', './functions/greet.js'],
-      ['module', '"allowImportingTsExtensions": true', './functions/greet.ts'],
-      ['module', '"noEmit": true, "allowImportingTsExtensions": true', './functions/greet.ts'],
-    ])('of the type %s with the option [%s] imports %s', async (type, option, path) => {
-      await initWith({ type }, { 'tsconfig.json': `{ "compilerOptions": {\n  ${option}\n} }` });
-
-      expect(read('lanekeeper.config.ts')).toContain(`from '${path}';`);
-    });
-
-    it.each([
-      [{}, 'vitest'],
-      [{ jest: '*' }, '@jest/globals'],
-      [{ jest: '*', '@types/jest': '*' }, undefined],
-    ])('with %j imports the test functions from %s', async (devDependencies, source) => {
-      await initWith({ devDependencies });
-
-      expect(/expect, it } from '(.*)'/.exec(read('test/greet.test.ts'))?.[1]).toBe(source);
-    });
-
-    it.each([
-      ['package-lock.json', 'npm install lanekeeper@1.2.3\n  npm install -D esbuild vitest\n'],
-      ['pnpm-lock.yaml', 'pnpm add lanekeeper@1.2.3\n  pnpm add -D esbuild vitest\n'],
-      ['yarn.lock', 'yarn add lanekeeper@1.2.3 @aws-sdk/client-dynamodb @aws-sdk/client-s3 '],
-    ])('with %s says how to install the missing packages', async (lockFile, commands) => {
-      const { stdout } = await initWith(
-        { dependencies: { zod: '*', tsx: '*' } },
-        { [lockFile]: '' },
-      );
-
-      expect(stdout).toContain(commands);
-    });
+    expect(listFiles(folder)).toEqual(['cdk.json']);
   });
 
   it('fails if a file has the folder’s name', async () => {

@@ -14,14 +14,12 @@ interface Snippet {
   readonly prefix: string;
 }
 
-/** The files of "Get started" belong to a CommonJS project, in which test/packed compiles them. */
-const checkedPages = pages.filter((file) => file !== 'docs/get-started.md');
 const sources = listFiles('lib', '.ts');
 
 const getLineNumber = (text: string, offset: number): number =>
   text.slice(0, offset).split('\n').length;
 
-const pageSnippets: readonly Snippet[] = checkedPages.flatMap((file) => {
+const pageSnippets: readonly Snippet[] = pages.flatMap((file) => {
   const text = readFileSync(file, 'utf8');
   return [...text.matchAll(/^```ts\n([\s\S]*?)^```/gm)].map(({ 1: code = '', index }) => ({
     file,
@@ -72,7 +70,7 @@ const docstringSnippets: readonly Snippet[] = sources.flatMap((file) => {
 
 /** Places a snippet in the starter project if its first line names a file, and otherwise in the repository's root. */
 const choosePath = ({ code }: Snippet, i: number): string => {
-  const [, file] = /^\/\/ (\S+\.ts)\n/.exec(code) ?? [];
+  const [, file] = /^\/\/ (\S+\.m?ts)\n/.exec(code) ?? [];
   return file === undefined ? resolve(`snippet-${i}.ts`) : resolve('starter', file);
 };
 
@@ -132,7 +130,7 @@ describe('an example', () => {
     const tags = sources.flatMap((file) => [
       ...readFileSync(file, 'utf8').matchAll(/^ *\* @example\b/gm),
     ]);
-    const fences = checkedPages.flatMap((file) => [
+    const fences = pages.flatMap((file) => [
       ...readFileSync(file, 'utf8').matchAll(/^ *```(ts|typescript|js|javascript)\b/gm),
     ]);
 

@@ -19,7 +19,23 @@ describe('the package in an empty project', () => {
 
   beforeAll(async () => {
     project.writeFile('package.json', '{ "type": "module" }');
-    await project.install(inject('tarball'), valibot, zod);
+    await project.install('--omit=peer', inject('tarball'), valibot, zod);
+  });
+
+  it('handles a plain queue without the AWS SDK', async () => {
+    project.writeFile(
+      'main.ts',
+      `import { fifoHandler } from 'lanekeeper';
+       import * as v from 'valibot';
+       const handler = fifoHandler({ schema: v.object({ id: v.string() }), handle: async () => {} });
+       const Records = [{ messageId: 'a', body: '{"id":"1"}', eventSourceARN: 'arn:aws:sqs:eu-west-1:1:orders',
+         attributes: { ApproximateReceiveCount: '1' } }];
+       console.log(JSON.stringify(await handler({ Records } as never, {} as never)));`,
+    );
+
+    expect(existsSync(join(project.folder, 'node_modules/@aws-sdk'))).toBe(false);
+    expect(JSON.parse(await project.run('node', 'main.ts'))).toEqual({ batchItemFailures: [] });
+    expect(readdirSync(join(project.folder, 'node_modules/@types'))).toEqual(['aws-lambda']);
   });
 
   it("runs the README's job", async () => {
@@ -65,41 +81,29 @@ describe('the package in an empty project', () => {
     await project.run('node', '--conditions=source', '-e', "require('lanekeeper')");
   });
 
-  it('loads every entry point that needs no optional peer dependency, and runs the command line', async () => {
-    for (const subpath of Object.keys(manifest.exports).filter(
-      (name) => !/infra|opentelemetry|json/.test(name),
-    ))
-      await project.run('node', '-e', `require('lanekeeper${subpath.slice(1)}')`);
+  describe('with the peers that npm installs by itself', () => {
+    beforeAll(async () => {
+      await project.run('npm', 'install');
+    });
 
-    expect(await project.run('npx', 'lanekeeper')).toContain('lanekeeper doctor');
-  });
+    it('loads every entry point that needs no optional peer dependency, and runs the command line', async () => {
+      const code = Object.keys(manifest.exports)
+        .filter((path) => !/infra|opentelemetry|json/.test(path))
+        .map((path) => `require('lanekeeper${path.slice(1)}');`);
 
-  it('names all packages that dev lacks for an emulator', async () => {
-    project.writeFile('lanekeeper.config.ts', '');
+      await project.run('node', '-e', code.join(''));
 
-    await expect(project.shell('npx lanekeeper dev --endpoint http://127.0.0.1:1')).rejects.toThrow(
-      'npm install --save-dev @aws-sdk/client-dynamodb-streams @aws-sdk/client-sns',
-    );
-  });
-});
+      expect(await project.run('npx', 'lanekeeper')).toContain('lanekeeper doctor');
+    });
 
-describe('the package without the AWS SDK', () => {
-  it('handles a plain queue', async () => {
-    using project = new TempProject();
-    project.writeFile('package.json', '{ "type": "module" }');
-    await project.install('--omit=peer', inject('tarball'), valibot);
-    project.writeFile(
-      'main.ts',
-      `import { fifoHandler } from 'lanekeeper';
-       import * as v from 'valibot';
-       const handler = fifoHandler({ schema: v.object({ id: v.string() }), handle: async () => {} });
-       const Records = [{ messageId: 'a', body: '{"id":"1"}', eventSourceARN: 'arn:aws:sqs:eu-west-1:1:orders',
-         attributes: { ApproximateReceiveCount: '1' } }];
-       console.log(JSON.stringify(await handler({ Records } as never, {} as never)));`,
-    );
+    it('names all packages that dev lacks for an emulator', async () => {
+      project.writeFile('lanekeeper.config.ts', '');
 
-    expect(existsSync(join(project.folder, 'node_modules/@aws-sdk'))).toBe(false);
-    expect(JSON.parse(await project.run('node', 'main.ts'))).toEqual({ batchItemFailures: [] });
-    expect(readdirSync(join(project.folder, 'node_modules/@types'))).toEqual(['aws-lambda']);
+      await expect(
+        project.shell('npx lanekeeper dev --endpoint http://127.0.0.1:1'),
+      ).rejects.toThrow(
+        'npm install --save-dev @aws-sdk/client-dynamodb-streams @aws-sdk/client-sns',
+      );
+    });
   });
 });

@@ -1,7 +1,7 @@
 import { cpSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { commonPackages, oldest, type Setup, setups } from './setups.ts';
+import { commonPackages, newest, oldest, type Setup, setups } from './setups.ts';
 import { TempProject } from './temp-project.ts';
 
 describe.each(setups.map((setup) => [setup.name, setup] as const))(
@@ -14,11 +14,10 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
       for (const [name, content] of Object.entries(createFiles(setup)))
         project.writeFile(name, content);
       await setup.install(project);
-      await project.run('node_modules/.bin/lanekeeper', 'init');
     });
 
-    it('passes the tests that lanekeeper init adds', async () => {
-      expect(await project.shell(setup.testCommand)).toMatch(/Tests:? +3 passed/);
+    it('runs a job in a test', async () => {
+      expect(await project.shell(setup.testCommand)).toMatch(/Tests:? +1 passed/);
     });
 
     it.each(setup.modules)('passes the type check with module: %s', async (module) => {
@@ -53,6 +52,40 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
       );
       expect(project.readFile(file)).not.toContain('steps-changed');
     });
+
+    // This checks the declarations of the CDK too, which only the newest compiler does in seconds.
+    if (setup === newest)
+      it('passes the type check without skipLibCheck', async () => {
+        const { exports } = JSON.parse(project.readFile('node_modules/lanekeeper/package.json'));
+        const imports = Object.keys(exports)
+          .filter((path) => path !== './package.json')
+          .map((path) => `import 'lanekeeper${path.slice(1)}';`);
+        project.writeFile('strict/main.mts', imports.join('\n'));
+        project.writeFile('strict/tsconfig.json', {
+          compilerOptions: {
+            lib: ['es2023', 'esnext.disposable'],
+            module: 'nodenext',
+            types: ['node'],
+          },
+        });
+
+        await project.run('node_modules/.bin/tsc', '-p', 'strict', '--noEmit');
+      });
+
+    if (setup === oldest)
+      it('runs a job under dev, after a reload', async () => {
+        await using dev = project.startDev();
+        await dev.waitForOutput(/^console /m);
+        project.writeFile(
+          'functions/download.ts',
+          `${project.readFile('functions/download.ts')}\n`,
+        );
+        await dev.waitForOutput(/^reloaded/m);
+
+        await project.shell(`npx lanekeeper jobs submit download a --input '"data:,hello"'`);
+
+        await dev.waitForOutput(/download "a" succeeded/);
+      });
 
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.
     if (setup === oldest)
@@ -89,6 +122,7 @@ function createFiles({
   bundling,
 }: Setup): Record<string, string | object> {
   const usesJest = 'jest' in packages;
+  const extension = type === 'module' ? '.js' : '';
   return {
     'cdk.json': {},
     'package.json': {
@@ -127,24 +161,30 @@ function createFiles({
       import type { QueueContext } from 'lanekeeper';
       import { delay } from './required.cjs';
       export const wait = ({ retryLater }: QueueContext) => retryLater({ after: delay });`,
-    'test/download.test.ts': `
-      ${usesJest ? '' : "import { expect, it } from 'vitest';"}
+    'functions/download.ts': `
       import { defineJob } from 'lanekeeper';
-      import 'lanekeeper/aws';
-      import 'lanekeeper/backend';
-      import 'lanekeeper/opentelemetry';
-      import 'lanekeeper/worker';
-      import 'lanekeeper/telemetry';
-      import { startLocal } from 'lanekeeper/local';
       import * as z from 'zod';
-      const download = defineJob({
+      export const download = defineJob({
         name: 'download',
         input: z.string(),
         async run(job) {
           const { body } = await fetch(job.input);
           return job.complete({ file: await job.writeFile('a.txt', body!, { contentType: 'text/plain' }) });
         },
-      });
+      });`,
+    'lanekeeper.config.ts': `
+      import { defineConfig } from 'lanekeeper';
+      import { download } from './functions/download${extension}';
+      export default defineConfig({ jobs: [download] });`,
+    'test/download.test.ts': `
+      ${usesJest ? '' : "import { expect, it } from 'vitest';"}
+      import 'lanekeeper/aws';
+      import 'lanekeeper/backend';
+      import 'lanekeeper/opentelemetry';
+      import 'lanekeeper/worker';
+      import 'lanekeeper/telemetry';
+      import { startLocal } from 'lanekeeper/local';
+      import { download } from '../functions/download${extension}';
       it('writes a response of unknown length', async () => {
         await using local = await startLocal({ jobs: [download] });
         await local.jobs.submit(download, { key: 'a', input: 'data:,hello' });

@@ -7,7 +7,7 @@ export interface Setup {
   readonly type: 'commonjs' | 'module';
   /** The versions that differ from this repository's, and further packages. */
   readonly packages: Readonly<Record<string, string>>;
-  /** The values of `module` that the types are checked with. The first one is in tsconfig.json. */
+  /** The values of `module` that the types are checked with. The first one is in tsconfig.json. The other projects use nodenext. */
   readonly modules: readonly string[];
   readonly bundling: object;
   install(project: TempProject): Promise<unknown>;
@@ -45,9 +45,10 @@ export const oldest: Setup = {
     ...jest29,
     '@types/node': '20.19.0',
     'ts-node': '10.9.2',
+    tsx: vitest.tsx,
     typescript: '5.4.5',
   },
-  modules: ['commonjs', 'node16', 'nodenext'],
+  modules: ['commonjs', 'node16'],
   bundling: { keepNames: true, banner: '/* shop */' },
   async install(project) {
     await project.installTools('node@20.19.0');
@@ -64,16 +65,42 @@ export const oldest: Setup = {
   synthCommand: 'NODE_OPTIONS=--no-experimental-require-module npx ts-node --transpile-only app.ts',
 };
 
+export const newest: Setup = {
+  name: 'Yarn, the newest TypeScript, and a stack in a package with its own lock file',
+  type: 'commonjs',
+  packages: { ...vitest, typescript: '7.1.2' },
+  modules: ['node16'],
+  bundling: { format: 'cjs', sourceMap: false },
+  async install(project) {
+    await project.installTools('@yarnpkg/cli-dist@4.18.1');
+    project.writeFile('.yarnrc.yml', {
+      nodeLinker: 'node-modules',
+      npmRegistryServer: await project.readRegistry(),
+      npmMinimalAgeGate: minimumAge,
+      enableImmutableInstalls: false,
+      enableTelemetry: false,
+    });
+    await project.run('yarn', 'install');
+    // Both lanekeeper and the workers are outside this package.
+    project.writeFile('infra/package.json', {
+      dependencies: { lanekeeper: 'file:../node_modules/lanekeeper' },
+    });
+    await project.shell('cd infra && npm install');
+  },
+  testCommand: 'yarn vitest run',
+  synthCommand: 'npx tsx app.ts',
+};
+
 export const setups: readonly Setup[] = [
   oldest,
   {
-    name: 'pnpm, Node 22, ES modules and TypeScript 5.9',
+    name: 'pnpm, ES modules and TypeScript 5.9',
     type: 'module',
     packages: { ...vitest, typescript: '5.9.3' },
-    modules: ['nodenext', 'node16', 'preserve'],
+    modules: ['preserve'],
     bundling: { minify: false, bundleAwsSDK: true, sourceMap: false },
     async install(project) {
-      await project.installTools('node@22.13.0', 'pnpm@12.30.1');
+      await project.installTools('pnpm@12.30.1');
       project.writeFile('pnpm-workspace.yaml', {
         minimumReleaseAge: minimumAge,
         allowBuilds: { esbuild: true },
@@ -83,29 +110,5 @@ export const setups: readonly Setup[] = [
     testCommand: 'pnpm exec vitest run',
     synthCommand: 'pnpm exec tsx app.ts',
   },
-  {
-    name: 'Yarn, the newest TypeScript, and a stack in a package with its own lock file',
-    type: 'commonjs',
-    packages: { ...vitest, typescript: '7.1.2' },
-    modules: ['nodenext', 'node16'],
-    bundling: { format: 'cjs', sourceMap: false },
-    async install(project) {
-      await project.installTools('@yarnpkg/cli-dist@4.18.1');
-      project.writeFile('.yarnrc.yml', {
-        nodeLinker: 'node-modules',
-        npmRegistryServer: (await project.run('npm', 'config', 'get', 'registry')).trim(),
-        npmMinimalAgeGate: minimumAge,
-        enableImmutableInstalls: false,
-        enableTelemetry: false,
-      });
-      await project.run('yarn', 'install');
-      // Both lanekeeper and the workers are outside this package.
-      project.writeFile('infra/package.json', {
-        dependencies: { lanekeeper: 'file:../node_modules/lanekeeper' },
-      });
-      await project.shell('cd infra && npm install');
-    },
-    testCommand: 'yarn vitest run',
-    synthCommand: 'npx tsx app.ts',
-  },
+  newest,
 ];

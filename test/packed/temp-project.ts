@@ -1,7 +1,6 @@
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
-  copyFileSync,
   cpSync,
   globSync,
   mkdirSync,
@@ -12,9 +11,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, vi } from 'vitest';
+import { vi } from 'vitest';
 import { buildEnvWithoutAws } from '../../scripts/emulators/client-env.ts';
 
 /** Nothing newer is installed, so that a release elsewhere can't break these tests. Move it when you update a dependency. */
@@ -43,21 +42,32 @@ export class TempProject {
   }
 
   /** Makes npm prefer the versions of this repository, which are in its cache. */
-  copyLockFile(): void {
-    copyFileSync('package-lock.json', join(this.folder, 'package-lock.json'));
+  async #copyLockFile(): Promise<void> {
+    const lock = JSON.parse(readFileSync('package-lock.json', 'utf8'));
+    const registry = await this.readRegistry();
+    // Our lock file names no registry. Without an address, npm would download each package's list of versions.
+    for (const [path, entry] of Object.entries<Record<string, string>>(lock.packages)) {
+      if (entry['integrity'] === undefined) continue;
+      const { name = path.replace(/.*node_modules\//, ''), version } = entry;
+      entry['resolved'] ??= `${registry}/${name}/-/${name.replace(/.*\//, '')}-${version}.tgz`;
+    }
+    this.writeFile('package-lock.json', lock);
   }
 
-  /** Puts the tarball beside the project, and lets `npx cdk init` find this version of the CDK instead of the newest. */
-  prepareCdkInit(tarball: string): void {
-    copyFileSync(tarball, join(this.#parent, basename(tarball)));
-    const commands = join(this.#parent, 'node_modules/.bin');
-    mkdirSync(commands, { recursive: true });
-    symlinkSync(resolve('node_modules/.bin/cdk'), join(commands, 'cdk'));
+  async readRegistry(): Promise<string> {
+    return (await this.run('npm', 'config', 'get', 'registry')).trim().replace(/\/$/, '');
+  }
+
+  /** Creates a project with this repository's version of the CDK, and installs nothing yet. */
+  async runCdkInit(): Promise<void> {
+    const cdk = resolve('node_modules/.bin/cdk');
+    await this.run(cdk, 'init', 'app', '--language', 'typescript', '--generate-only');
+    await this.#copyLockFile();
   }
 
   /** Installs the project's dependencies and the given packages with npm. */
   async install(...packages: readonly string[]): Promise<void> {
-    this.copyLockFile();
+    await this.#copyLockFile();
     await this.run('npm', 'install', ...packages);
   }
 
@@ -83,21 +93,6 @@ export class TempProject {
     return this.run('sh', '-c', `exec 2>&1; ${line}`);
   }
 
-  /** Runs a command of a guide, checks that it prints what the guide shows, and returns its output. */
-  async runStep({ command, shownLines }: Step): Promise<string> {
-    const output = await this.shell(command);
-    for (const line of shownLines) expect(output).toContain(line);
-    if (command.includes('cdk init')) this.copyLockFile();
-    return output;
-  }
-
-  /** Starts `lanekeeper dev`, and returns the page of its console. */
-  async fetchConsolePage(): Promise<string> {
-    await using dev = this.startDev();
-    const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
-    return await (await fetch(url)).text();
-  }
-
   /** Starts `lanekeeper dev` where it finds no program but Node, no credentials and no other variable. */
   startDev() {
     const PATH = [join(this.#parent, 'tools/node_modules/.bin'), dirname(process.execPath)].join(
@@ -107,14 +102,7 @@ export class TempProject {
       cwd: this.folder,
       env: { PATH, HOME: this.#parent },
     });
-    return watchProcess(child, () => child.kill('SIGINT'));
-  }
-
-  /** Starts a line that runs until it is stopped, as in a terminal of its own. */
-  startShell(line: string) {
-    const child = spawn('sh', ['-c', line], { ...this.#options, detached: true });
-    // Like Ctrl-C, this reaches the shell's children too.
-    return watchProcess(child, () => process.kill(-Number(child.pid), 'SIGINT'));
+    return watchProcess(child);
   }
 
   /** Loads each bundle in `cdk.out` as Lambda would, and returns the handlers' types. */
@@ -159,22 +147,22 @@ export class TempProject {
   }
 }
 
-/** A command of a guide, and the lines of its output that the guide shows. */
-export interface Step {
-  readonly command: string;
-  readonly shownLines: readonly string[];
+/** Reads the files and the commands that a page of the docs shows. */
+export function readPage(path: string) {
+  const text = readFileSync(path, 'utf8');
+  const blocks = [...text.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```/gms)];
+  const lines = text.split('\n');
+  return {
+    files: blocks.map(([, name = '', code = '']) => ({ name, code })),
+    findCommand(start: string): string {
+      const command = lines.find((line) => line.startsWith(start));
+      if (command === undefined) throw new Error(`${path} has no command "${start}"`);
+      return command;
+    },
+  };
 }
 
-/** Splits the text of a `console` block at its prompts. */
-export function parseSteps(session: string): readonly Step[] {
-  const [, ...steps] = session.split(/^\$ /m);
-  return steps.map((step) => {
-    const [command = '', ...lines] = step.trim().split('\n');
-    return { command, shownLines: lines.filter((line) => line !== '…') };
-  });
-}
-
-function watchProcess(child: ChildProcessWithoutNullStreams, interrupt: () => void) {
+function watchProcess(child: ChildProcessWithoutNullStreams) {
   const closed = once(child, 'close');
   let output = '';
   for (const stream of [child.stdout, child.stderr])
@@ -190,7 +178,7 @@ function watchProcess(child: ChildProcessWithoutNullStreams, interrupt: () => vo
       { timeout: 300_000 },
     );
   async function stop(): Promise<void> {
-    if (child.exitCode === null) interrupt();
+    if (child.exitCode === null) child.kill('SIGINT');
     await closed;
   }
   return { waitForOutput, [Symbol.asyncDispose]: stop };

@@ -1,0 +1,20 @@
+import { startLocal } from 'lanekeeper/local';
+import { expect, it } from 'vitest';
+import { orders } from '../functions/orders.ts';
+import { receipt } from '../functions/receipt.ts';
+import config from '../lanekeeper.config.ts';
+
+it("writes a customer's receipts in order, although a worker crashes", async () => {
+  await using local = await startLocal(config);
+  local.faults.crash({ at: 'complete', when: 'before' });
+
+  await local.queue(orders).send({ id: 'o-1', customerId: 'c-1', cents: 500 }, { group: 'c-1' });
+  await local.queue(orders).send({ id: 'o-2', customerId: 'c-1', cents: 700 }, { group: 'c-1' });
+  await local.runUntilIdle();
+
+  expect(local.triggeredFaults()).toHaveLength(1);
+  expect(local.events(receipt)).toMatchObject([
+    { type: 'receipt.succeeded', data: { cents: 500 } },
+    { type: 'receipt.succeeded', data: { cents: 700 } },
+  ]);
+});

@@ -1,0 +1,59 @@
+// Follows "Get started" and "Test on LocalStack". The emulator is MiniStack, unless TEST_EMULATOR is localstack.
+
+import { readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { startLocalStack } from '../../scripts/emulators/localstack.ts';
+import { startMiniStack } from '../../scripts/emulators/ministack.ts';
+import { readPage, TempProject } from './temp-project.ts';
+
+const emulatorName = process.env['TEST_EMULATOR'] ?? 'ministack';
+const page = readPage('docs/get-started.md');
+
+describe('the project that lanekeeper init writes, on the oldest Node that it allows', () => {
+  const project = new TempProject();
+  afterAll(() => project[Symbol.dispose]());
+
+  beforeAll(async () => {
+    const tarball = inject('tarball');
+    await project.installTools('--legacy-peer-deps', tarball, 'node@22.13.0');
+    await project.run('lanekeeper', 'init', '--from', tarball);
+    await project.install();
+  });
+
+  it('has the files that "Get started" shows', () => {
+    expect(page.files).toHaveLength(2);
+    for (const { name, code } of page.files) expect(project.readFile(name)).toBe(code);
+  });
+
+  it('passes its type check and its test in memory', async () => {
+    expect(await project.run('node', '--version')).toBe('v22.13.0\n');
+    await project.run('npm', 'run', 'types');
+    expect(await project.run('npm', 'test')).toContain('Tests  1 passed (1)');
+  });
+
+  it('writes the receipt of an order under dev, and serves the console', async () => {
+    await using dev = project.startDev();
+    const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
+
+    await project.shell(page.findCommand('npx lanekeeper queues send'));
+    await dev.waitForOutput(/receipt "o-1" succeeded/);
+
+    expect(await project.shell(page.findCommand('npx lanekeeper jobs show'))).toMatch(/succeeded/);
+    expect(await (await fetch(url)).text()).toContain('<title>');
+  });
+
+  it(`passes its test on ${emulatorName}, with the middleware around its functions`, async () => {
+    const emulator = await (emulatorName === 'localstack' ? startLocalStack() : startMiniStack());
+    onTestFinished(() => emulator.stop());
+    // Our emulators provide the AWS SDK to functions. One that a user has started may not.
+    rmSync(join(dirname(emulator.logFile), 'node_modules'), { recursive: true });
+
+    const output = await project.shell(
+      `AWS_ENDPOINT_URL=${emulator.endpoint} LANEKEEPER_EMULATOR=${emulatorName} npm run test:localstack`,
+    );
+
+    expect(output).toContain('Tests  1 passed (1)');
+    expect(readFileSync(emulator.logFile, 'utf8')).toContain('messages in this batch: 1');
+  });
+});
