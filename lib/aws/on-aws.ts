@@ -9,6 +9,7 @@ import { seconds } from '../core/time.ts';
 import { systemClock } from '../invocation/system-clock.ts';
 import type { Backend, DeployedJobs, Observer } from '../ports/backend.ts';
 import type { Clock, Random } from '../ports/clock.ts';
+import { getOpenLocals } from '../ports/open-locals.ts';
 import { jsonLinesObserver } from '../telemetry/log-lines.ts';
 import { createClientConfig, withPool } from './clients.ts';
 import { parseDeployedJobs } from './deployed-jobs.ts';
@@ -44,7 +45,8 @@ export function createSystemRandom(): Random {
  * its file without any. In a bundled function it loads only the SDK for DynamoDB at the start, and that of any other
  * service with the first request to it.
  *
- * If `LANEKEEPER_DEV` is set, the backend uses the services of `lanekeeper dev` instead, and never AWS.
+ * If `LANEKEEPER_DEV` is set, the backend uses the services of `lanekeeper dev` instead, and never AWS. In a test, the clients
+ * of `createJobs` and `createPostgres` use the environment of `startLocal` while that is open.
  *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting
  * @example
@@ -68,8 +70,8 @@ export function onAws(settings: AwsSettings = {}): Backend {
   const backend = new AwsBackend(settings);
   const devUrl = process.env[environmentVariables.dev];
   if (!devUrl) return backend;
-  const { clock, random, observe } = backend;
-  return { clock, random, observe, ...onDev(devUrl, settings) };
+  const { clock, random, observe, findLocal } = backend;
+  return { clock, random, observe, findLocal, ...onDev(devUrl, settings) };
 }
 
 const logToStdout = jsonLinesObserver((line) => void process.stdout.write(`${line}\n`));
@@ -79,6 +81,7 @@ class AwsBackend implements Backend {
   readonly random: Random = createSystemRandom();
   readonly observe: Observer;
   readonly withMetrics = withMetrics;
+  readonly findLocal = () => getOpenLocals().at(-1);
   readonly readDeployedJobs = async (): Promise<DeployedJobs> => {
     this.#deployedJobs ??= parseDeployedJobs(
       await loadNames(resolveJobs(this.#settings), () => this.bucket),

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { statSync } from 'node:fs';
 import * as module from 'node:module';
 import { runCommand } from './commands.ts';
 import { withProgress } from './progress.ts';
@@ -11,6 +12,10 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit(0);
 });
+
+// The shell's variables win over the file. Python projects may have a folder of this name.
+if (statSync('.env', { throwIfNoEntry: false })?.isDirectory() === false)
+  process.loadEnvFile('.env');
 
 const { env, stdout, stderr } = process;
 process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (progress) => {

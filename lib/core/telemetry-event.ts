@@ -122,6 +122,10 @@ export interface TelemetryEvents {
   'outbox-measured': { oldest: Duration; blocks: number };
   /** A row of the PostgreSQL outbox was not sent. Its group waits behind it, or its whole target if `groupId` is empty. */
   'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
+  /** The PostgreSQL relay deleted a submission, notification or cancellation that its job refused. `failure` says why. */
+  'outbox-dropped': { job: JobId; row: string; failure: Failure };
+  /** A process writes to the PostgreSQL outbox but can't wake the relay, so its rows wait for up to `interval`. Reported once. */
+  'relay-missing': { reason: string };
   /** The PostgreSQL relay could not read or change the outbox, and tries again. */
   'outbox-relay-failed': { failure: Failure };
 

@@ -14,7 +14,12 @@ export type Jsonable<T, Also = never> = NoInfer<Json | Checked<T, Also>>;
 /** In generic code, the compiler never resolves this type. So `Jsonable` accepts all `Json` without it. */
 type Checked<T, Also> = T extends Json | Also | undefined
   ? T
-  : T extends bigint | symbol | ((...args: never[]) => unknown) | Record<'toJSON', () => unknown>
+  : T extends
+        | bigint
+        | symbol
+        | ((...args: never[]) => unknown)
+        | Record<'toJSON', () => unknown>
+        | QueryResult
     ? NotJson
     : T extends readonly (infer Item)[]
       ? number extends T['length']
@@ -30,6 +35,13 @@ type Checked<T, Also> = T extends Json | Also | undefined
           ? NotJson
           : { [K in keyof T]: Checked<T[K], Also> }
         : T;
+
+/** What `pg` returns for a statement, and Drizzle for an update. Its type looks like plain data, but it has methods. */
+export interface QueryResult {
+  readonly command: string;
+  readonly rowCount: number | null;
+  readonly oid: number;
+}
 
 /** The compiler shows this sentence for a value that JSON would change. */
 type NotJson = 'this does not survive JSON: use a string, a number, an array or a plain object';

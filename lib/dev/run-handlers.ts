@@ -10,9 +10,11 @@ import { add, seconds } from '../core/time.ts';
 import { createHandler } from '../definitions/create-handler.ts';
 import { DevConnection } from '../dev-client/connection.ts';
 import { createDevReceiver } from '../dev-client/ports.ts';
+import { callDatabase } from '../operations/postgres.ts';
 import { findDefinition } from '../plan/describe-config.ts';
 import { hasWorker, type PlannedQueue, type Topology } from '../plan/topology.ts';
 import type { Receiver } from '../ports/receiver.ts';
+import { type Claim, requireOwnDatabase } from '../postgres/database.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
 import { Waker } from '../postgres/waker.ts';
 import { listSchedules } from '../timer/schedule.ts';
@@ -34,6 +36,12 @@ interface HandlerSettings extends WorkerTask {
 /** Opens a project's queues, and returns the function that runs them in a {@link Worker} until it has shut down. */
 export async function prepareHandlers(settings: HandlerSettings): Promise<() => Promise<unknown>> {
   const { config, plan, resources, runsSchedules, signal, emit } = settings;
+  // A database that is down may come up later. The relay then asks for its owner in each read.
+  if (config.postgres)
+    await callDatabase<Claim>(config.postgres['~database'], 'claim').then(
+      requireOwnDatabase,
+      () => {},
+    );
   const openQueue = await chooseReceivers(settings.devUrl);
   const queues: WorkerQueue[] = [];
   for (const queue of plan.queues.filter(hasWorker)) {
@@ -60,7 +68,7 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
       runsSchedules &&
         postgres &&
         runSchedule(settings, postgres.name, postgres.interval, () =>
-          new Waker(() => backend).wake(),
+          new Waker(() => ({ backend })).wake(),
         ),
       // A worker whose handlers are all broken waits for the reload too.
       signal.aborted || once(signal, 'abort'),

@@ -9,20 +9,14 @@ import { findCallingSandbox } from './time/test-clock.ts';
 import type { TimeDriver } from './time/time-driver.ts';
 
 /** Creates `local.jobs`. It refuses to submit a job that no worker would run. */
-export function createLocalJobs(
-  { backend, topology }: LocalParts,
-  driver: TimeDriver | undefined,
-): JobClient {
+export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefined): JobClient {
+  const { backend } = parts;
   const jobs = createJobs(backend);
   const ifStarted =
     <Rest extends unknown[], Result>(submit: (job: Job, ...rest: Rest) => Promise<Result>) =>
     async (job: Job, ...rest: Rest) => {
-      const { name } = getDefinition(job);
-      if (Object.hasOwn(topology.deployedJobs, name)) return submit(job, ...rest);
-      throw permanent(
-        'job-unknown',
-        `job "${name}" was not started. Add it to the jobs of startLocal`,
-      );
+      requireStarted(parts, getDefinition(job).name);
+      return submit(job, ...rest);
     };
   return {
     ...jobs,
@@ -30,6 +24,12 @@ export function createLocalJobs(
     submitMany: ifStarted(jobs.submitMany<Job>),
     wait: driver ? createAdvancingWait(backend, driver) : jobs.wait,
   } as JobClient;
+}
+
+/** @throws Failure `job-unknown` */
+export function requireStarted({ topology }: LocalParts, name: string): void {
+  if (Object.hasOwn(topology.deployedJobs, name)) return;
+  throw permanent('job-unknown', `job "${name}" was not started. Add it to the jobs of startLocal`);
 }
 
 /** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */

@@ -2,50 +2,52 @@
 import { randomUUID } from 'node:crypto';
 import { targets } from '../core/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
-import { addDuration, elapsed, type Instant, max, seconds } from '../core/time.ts';
+import { type Duration, seconds } from '../core/time.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import type { Host } from '../postgres/database.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
 import type { LocalParts } from './assemble.ts';
 import type { FaultGate } from './faults/fault-gate.ts';
+import { requireStarted } from './local-jobs.ts';
 import { findCallingSandbox } from './time/test-clock.ts';
 import { type DatabaseWatch, hostTimers } from './time/time-driver.ts';
-import { AlarmSet } from './time/virtual-clock.ts';
 
 /** For this long in real time, the clock waits for a database that shows no progress. */
 const maxWait = seconds(5);
 
 /** Connects `postgres` to a local environment until `close`: to its clock, its queues and its faults. */
 export class LocalPostgres implements DatabaseWatch {
+  /** The time between two scheduled runs of the relay. */
+  readonly interval: Duration;
+  /** Called when the result of {@link mayHaveRows} may have changed. */
+  onBacklog = (): void => {};
   readonly #parts: LocalParts;
   readonly #postgres: PostgresDefinition;
-  readonly #alarms: AlarmSet;
   readonly #host: Host;
-  readonly #formerHost: Host;
   /** The open statements and transactions, each with its worker. Those of the test itself have none. */
   readonly #open = new Set<{ readonly gate: FaultGate | undefined }>();
   #lastProgress = 0;
   /** Why the outbox may have rows. It is `undefined` once the relay has found it empty. */
   #backlog: string | undefined;
-  /** Since when the relay has met nothing but rows that their target refuses. */
-  #refusedSince: Instant | undefined;
-  #nextRun: Instant | undefined;
+  #lastSend = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LocalParts, postgres: PostgresDefinition) {
-    const database = postgres['~database'];
+    this.interval = postgres.interval;
     this.#parts = parts;
     this.#postgres = postgres;
-    this.#alarms = new AlarmSet(parts.clock);
-    this.#formerHost = database.host;
     this.#host = {
       backend: parts.backend,
       // Every environment with the same seed makes the same ids for its messages and jobs. Without a prefix, those of
       // the second test on a database would pass for duplicates.
       keyPrefix: `${randomUUID()}/`,
       run: (work) => this.#run(work),
-      onSend: () => this.#noteBacklog('a message was sent'),
+      onSend: () => {
+        this.#lastSend = parts.clock.now();
+        this.#noteBacklog('a message was sent');
+      },
+      checkJob: (name) => requireStarted(parts, name),
     };
-    database.host = this.#host;
+    postgres['~database'].localHosts.push(this.#host);
     parts.listeners.add((event) => this.#observe(event));
   }
 
@@ -54,6 +56,15 @@ export class LocalPostgres implements DatabaseWatch {
     const { sqs, random } = this.#parts;
     const wakeUp = { body: '{}', group: wakeUpGroup, dedupId: random.ulid() };
     sqs.sendTargets.get(targets.postgres)?.send(wakeUp);
+  }
+
+  /**
+   * The relay may have found the outbox empty only because the transaction of a send was still open. So a send counts for
+   * two intervals, and one scheduled run comes at least a whole interval after it.
+   */
+  mayHaveRows(): boolean {
+    const isRecent = this.#parts.clock.now() < this.#lastSend + 2 * this.interval;
+    return isRecent || this.#backlog !== undefined;
   }
 
   /** Asks the database, because the user's own transaction may have committed after the relay's last read. */
@@ -78,9 +89,8 @@ export class LocalPostgres implements DatabaseWatch {
   }
 
   close(): void {
-    const database = this.#postgres['~database'];
-    if (database.host === this.#host) database.host = this.#formerHost;
-    this.#alarms.close();
+    const { localHosts } = this.#postgres['~database'];
+    if (localHosts.includes(this.#host)) localHosts.splice(localHosts.indexOf(this.#host), 1);
   }
 
   #canProgress(): boolean {
@@ -108,37 +118,16 @@ export class LocalPostgres implements DatabaseWatch {
   #observe(event: TelemetryEvent): void {
     if (event.kind === 'outbox-blocked' || event.kind === 'outbox-relay-failed') {
       const { code, message } = event.failure;
-      const refusedSince = code === 'refused' ? (this.#refusedSince ?? event.at) : undefined;
-      this.#noteBacklog(`the relay last failed with ${code}: ${message}`, refusedSince);
+      this.#noteBacklog(`the relay last failed with ${code}: ${message}`);
     }
     if (event.kind !== 'outbox-measured') return;
     if (event.oldest === 0) this.#backlog = undefined;
-    else this.#noteBacklog(this.#backlog ?? 'it has blocked groups', this.#refusedSince);
+    else this.#noteBacklog(this.#backlog ?? 'it has blocked groups');
   }
 
-  /**
-   * The schedule runs only while the outbox may have rows, so that days without any pass at no cost.
-   *
-   * A refused row usually stays for the rest of its test, and a day of runs takes 30,000 real statements. So while
-   * nothing else happens, the pause between two runs doubles.
-   */
-  #noteBacklog(reason: string, refusedSince?: Instant): void {
+  #noteBacklog(reason: string): void {
     this.#backlog = reason;
-    this.#refusedSince = refusedSince;
-    const now = this.#parts.clock.now();
-    const nextRun = addDuration(
-      now,
-      max(this.#postgres.interval, elapsed(refusedSince ?? now, now)),
-    );
-    if (this.#nextRun !== undefined && this.#nextRun <= nextRun) return;
-    this.#nextRun = nextRun;
-    this.#alarms.add(nextRun, () => {
-      if (this.#nextRun !== nextRun) return;
-      this.#nextRun = undefined;
-      // The relay may have found the outbox empty only because the transaction of a send was still open.
-      this.wakeRelay();
-      if (this.#backlog !== undefined) this.#noteBacklog(this.#backlog, this.#refusedSince);
-    });
+    this.onBacklog();
   }
 }
 

@@ -17,8 +17,10 @@ import { createJobEvent, type EventOf } from '../jobs/define/job-event.ts';
 import { isJobRow, type JobRow, parseJobRow } from '../jobs/job-row.ts';
 import type { Backend, Observer } from '../ports/backend.ts';
 import type { Clock } from '../ports/clock.ts';
+import { getOpenLocals } from '../ports/open-locals.ts';
 import type { Row } from '../ports/store.ts';
 import type { PrimaryKey } from '../ports/table.ts';
+import { requireOwnDatabase } from '../postgres/database.ts';
 import { assembleParts, type LocalParts, type QueueWorker } from './assemble.ts';
 import { isRecursiveLoop, recursiveLoopAdvice } from './compute/recursive-loops.ts';
 import { findScheduleDueTime, startRules } from './compute/rules.ts';
@@ -137,9 +139,12 @@ type IdleResult =
 /**
  * Starts your jobs, consumers and queue handlers in memory, together with the relay and the other built-in functions.
  *
+ * Until you dispose of the environment, your own clients use it too, if they were made with `onAws()`. So a test can call
+ * your API as it is.
+ *
  * With `postgres`, its client must lead to a database for tests, such as PGlite, because the relay empties its outbox.
  *
- * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid` or `postgres-schema-missing`, and any failure that a handler throws at start
+ * @throws Failure `setting-unknown`, `setting-invalid`, `config-invalid`, `queue-name-twice`, `schedule-invalid`, `postgres-schema-missing` or `postgres-owned`, and any failure that a handler throws at start
  * @example
  * await using local = await startLocal({ jobs: [greet] });
  * await local.jobs.submit(greet, { key: 'a', input: { name: 'Ada' } });
@@ -151,9 +156,13 @@ export async function startLocal<
 >(settings: LocalSettings<Queues, ClockKind>): Promise<LocalEnvironment<Queues, ClockKind>> {
   checkSettingNames<object>('startLocal', settings, settingNames);
   const parts = assembleParts(settings);
-  // The blocks of an earlier test go by its clock, which may be days ahead. This statement also fails at once for a missing
-  // database, for which the relay would wait until `runUntilIdle` gives up.
-  await settings.postgres?.['~database'].call('end_blocks', { dryRun: false });
+  const database = settings.postgres?.['~database'];
+  if (database) {
+    // This also fails at once for a missing database, for which the relay would wait until `runUntilIdle` gives up.
+    requireOwnDatabase(await database.call('claim'));
+    // The blocks of an earlier test go by its clock, which may be days ahead.
+    await database.call('end_blocks');
+  }
   return startEnvironment(parts);
 }
 
@@ -165,10 +174,12 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
   const postgres = settings.postgres && new LocalPostgres(parts, settings.postgres);
   const driver = createTimeDriver(parts, postgres);
   const clock = driver ? createManualClock(parts.clock, driver, postgres) : parts.clock;
-  const rules = startRules(parts);
+  const rules = startRules(parts, postgres);
+  const clients = { backend, jobs: createLocalJobs(parts, driver) };
+  const openLocals = getOpenLocals();
+  openLocals.push(clients);
   return {
-    backend,
-    jobs: createLocalJobs(parts, driver),
+    ...clients,
     tables: createLocalTables(backend),
     faults,
     clock: clock as LocalEnvironment<Queues, ClockKind>['clock'],
@@ -184,6 +195,7 @@ export function startEnvironment<Queues extends string, ClockKind = 'manual'>(
     row: (table, key) => store.peek(table, key),
     triggeredFaults: () => faults.triggered,
     async [Symbol.asyncDispose]() {
+      if (openLocals.includes(clients)) openLocals.splice(openLocals.indexOf(clients), 1);
       rules.close();
       postgres?.close();
       parts.streamMapping.stop();

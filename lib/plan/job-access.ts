@@ -59,11 +59,10 @@ export function allowAllCalls(): Statement[] {
   ];
 }
 
-/** Allows submitting any job. A submission reads the job's group or limit, to take a free turn or slot at once. */
-export function allowAllSubmissions(): Statement[] {
+/** Allows submitting, notifying and cancelling any job, but neither listing jobs nor reading their files. */
+export function allowAllChanges(): Statement[] {
   return [
-    allowTable(tables.jobs, ['read', 'put', 'update', 'check'], [...jobRows, ...lineRows]),
-    allowTable(tables.jobs, ['query'], lineRows),
+    ...allowJobRows([...jobRows, ...lineRows]),
     ...allowObjects(['inputs/*'], ['read', 'put']),
   ];
 }

@@ -1,7 +1,7 @@
 // The part of a plan for a config with `postgres`: the relay, and the right to wake it.
 
 import { tables, targets } from '../core/resources.ts';
-import { allowAllSubmissions, listCommandTargets } from './job-access.ts';
+import { allowAllChanges, listCommandTargets } from './job-access.ts';
 import type { PlannedWorker, PlanSettings } from './plan.ts';
 import type { Project } from './project.ts';
 import { allowHandling } from './queue-access.ts';
@@ -37,7 +37,7 @@ export function planPostgresRelay(
       ...allowHandling(id),
       ...allowSends(sendsTo, ['sqs:GetQueueUrl']),
       ...outside.map(({ name }) => allowOutsideSends(name, settings)),
-      ...(jobs.length > 0 ? allowAllSubmissions() : []),
+      ...(jobs.length > 0 ? allowAllChanges() : []),
     ],
   };
 }

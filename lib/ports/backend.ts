@@ -4,6 +4,7 @@ import type { MessageFields, TelemetryEvent } from '../core/telemetry-event.ts';
 import type { Duration } from '../core/time.ts';
 import type { Bucket } from './bucket.ts';
 import type { Clock, Random } from './clock.ts';
+import type { OpenLocal } from './open-locals.ts';
 import type { Sender } from './sender.ts';
 import type { Store } from './store.ts';
 import type { Visibility } from './visibility.ts';
@@ -26,6 +27,8 @@ export interface Backend {
   readonly withMetrics?: ((observe: Observer) => Observer) | undefined;
   /** The limits of the function and its queue, if they are known. */
   readonly functionLimits?: FunctionLimits | undefined;
+  /** Returns the newest open environment of `startLocal`, which clients then use. Only `onAws` sets this. @internal */
+  readonly findLocal?: (() => OpenLocal | undefined) | undefined;
   /** Tells the relay, the timer and the sweeper about the deployed jobs, since they load no definitions. */
   readonly readDeployedJobs?: (() => Promise<DeployedJobs>) | undefined;
 }

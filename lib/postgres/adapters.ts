@@ -12,13 +12,6 @@ export interface PostgresAdapter<Tx> {
   /** Runs `work` in a transaction. Commits if it resolves, and rolls back if it rejects. */
   transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
   /**
-   * After an SQL error that `work` has caught, PostgreSQL answers `COMMIT` with a rollback. Set this if `transaction` then
-   * rejects with the `code` 25P02. It saves the statement with which lanekeeper would find that out.
-   *
-   * @default false
-   */
-  readonly reportsRollback?: boolean;
-  /**
    * Runs `select lanekeeper.NAME($1::text)` with `request` as the parameter, and returns the text that it selects.
    * Everything is text because drivers disagree about arrays, JSON and `void`.
    */
@@ -29,7 +22,7 @@ export interface PostgresAdapter<Tx> {
 export function fromPg<
   Tx extends {
     /** Runs a statement. */
-    query(text: string, values?: string[]): Promise<{ command: string }>;
+    query(text: string, values?: string[]): Promise<unknown>;
     /** Returns the connection to its pool, or closes it. */
     release(destroy: boolean): void;
   },
@@ -38,17 +31,14 @@ export function fromPg<
   return {
     client: asTransaction(pool),
     call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
-    reportsRollback: true,
     async transaction(work) {
       const tx = await pool.connect();
       let isBroken = false;
       try {
         await tx.query('begin');
         const result = await guardTx(work)(tx);
-        if ((await tx.query('commit')).command === 'COMMIT') return result;
-        throw Object.assign(new Error('PostgreSQL has rolled the transaction back'), {
-          code: '25P02',
-        });
+        await tx.query('commit');
+        return result;
       } catch (error) {
         // After a failover, the connection leads to the former primary, which refuses every write with 25006.
         isBroken = await tx.query('rollback').then(
@@ -229,14 +219,20 @@ function guardTx<Tx, T>(work: (tx: Tx) => Promise<T>): (tx: Tx) => Promise<T> {
  */
 function surviveLostConnections(client: unknown): void {
   const isPoolOfPg = 'totalCount' in Object(client);
-  if (!isPoolOfPg) return;
-  const listen = (emitter: Emitter) => emitter.off('error', ignore).on('error', ignore);
-  listen(client as Emitter).on('acquire', listen);
+  // `connect` may adapt the same pool again, which must not add its listeners twice.
+  if (isPoolOfPg)
+    ignoreErrors(client as Emitter)
+      .off('acquire', ignoreErrors)
+      .on('acquire', ignoreErrors);
+}
+
+function ignoreErrors(emitter: Emitter): Emitter {
+  return emitter.off('error', ignore).on('error', ignore);
 }
 
 interface Emitter {
   on(event: string, listener: (emitter: Emitter) => unknown): Emitter;
-  off(event: string, listener: () => void): Emitter;
+  off(event: string, listener: (emitter: Emitter) => unknown): Emitter;
 }
 
 function ignore(): void {}

@@ -8,20 +8,24 @@ import { type Duration, days, formatDuration, minutes } from '../core/time.ts';
 import type { Jsonable } from '../core/values.ts';
 import type { HandlerContext } from '../invocation/handler-context.ts';
 import type { Attempt, Job, JobRequest, TypesOf } from '../jobs/define/define-job.ts';
+import type { CheckedStepValue, NotificationRequest } from '../jobs/steps/api.ts';
 import type { Backend, TracedWork } from '../ports/backend.ts';
-import { type UsedPostgres, usedPostgres } from '../tables/uses.ts';
+import type { QueueContext } from '../queue/queue-context.ts';
+import { type InUses, type UsedPostgres, usedPostgres } from '../tables/uses.ts';
 import { instrument } from '../telemetry/instrument.ts';
 import type { PostgresAdapter } from './adapters.ts';
 import { Database } from './database.ts';
 import { createOnceHandler } from './handle-once.ts';
 import { Inbox, toSqlKey } from './inbox.ts';
-import { createJobRow, createMessageRow, jobsTarget } from './outbox-rows.ts';
+import { createCancelRow, createNotifyRow, createSubmitRow } from './job-calls.ts';
+import { createMessageRow, jobsTarget, type NewRow } from './outbox-rows.ts';
 import { runSqlStep } from './step.ts';
 import { Transactions } from './transactions.ts';
 import { Waker } from './waker.ts';
 
 /**
  * Connects your PostgreSQL client to lanekeeper. Call it once, at module level, and put the result into your config.
+ * In a test, pass it to `startLocal` too.
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example
@@ -35,22 +39,9 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
 ): Postgres<Tx, Targets> {
   const { schemas, interval, runOn } = resolveSettings(settings, backend);
   const database = new Database(settings.connect, backend);
-  const waker = new Waker(() => database.host.backend);
+  const waker = new Waker(() => database.host);
   const transactions = new Transactions(database, waker);
   const inbox = new Inbox(database, transactions);
-
-  /** Inserts a row in a span, so that its message or job carries the caller's trace. */
-  function insertRow(tx: Tx, method: string, work: TracedWork, creating: Promise<object>) {
-    const inserting = instrument(
-      database.host.backend.observe,
-      () => work,
-      (trace) => {
-        const request = creating.then((row) => ({ ...row, trace: JSON.stringify(trace) }));
-        return transactions.call<string>(tx, method, 'send', request);
-      },
-    );
-    return transactions.track(tx, inserting);
-  }
 
   const postgres: Record<keyof Postgres, unknown> = {
     ...usedPostgres,
@@ -62,17 +53,10 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
       transactions.run(async (tx) => {
         const result = await transactions.runCode(tx, () => work(tx));
         // This statement fails if `work` has caught an SQL error, after which COMMIT would roll back in silence.
-        if (!(await database.getAdapter()).reportsRollback) await database.callIn(tx, 'version');
+        await database.callIn(tx, 'version');
         return result;
       }),
-    send(tx: Tx, target: string, message: { group: string; body: unknown }) {
-      const row = createMessageRow(schemas, target, message);
-      return insertRow(tx, 'postgres.send', { kind: 'send', target }, row);
-    },
-    submit(tx: Tx, job: Job, request: JobRequest<unknown>) {
-      const row = createJobRow(job, request);
-      return insertRow(tx, 'postgres.submit', { kind: 'submission', job: job?.name }, row);
-    },
+    ...createOutboxMethods(database, transactions, schemas),
     wake: () => waker.wake(),
     handleOnce: createOnceHandler.bind(undefined, inbox as Inbox<unknown>),
     advanceVersion(tx: Tx, key: string, version: number) {
@@ -93,7 +77,7 @@ type TargetSchemas = Readonly<Record<string, Schema<unknown, unknown>>>;
 export interface PostgresSettings<Tx, Targets> {
   /**
    * Returns the adapter for your client, such as `fromPrisma(prisma)`. It runs at the first statement of a process, and
-   * again after it has failed. So it may fetch a secret, and loading the config needs no database.
+   * again after it has failed or the server has refused a login. So it may fetch a secret, and loading the config needs no database.
    */
   readonly connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>;
   /**
@@ -128,7 +112,8 @@ export interface PostgresDefinition extends UsedPostgres {
  * The result of {@link createPostgres}. `Tx` is the type of your client's transactions.
  *
  * Its methods throw the Failure `postgres-schema-missing` or `postgres-forbidden` until the schema is applied and granted.
- * Handlers and jobs wait for that, as they do while the database is down.
+ * Any error before your code in a transaction has begun, such as a refused password, is `postgres-unreachable`. Handlers
+ * and jobs wait for all three, as they do while the database is down.
  */
 export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefinition {
   /**
@@ -141,9 +126,11 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Adds a message to the outbox, and returns the id of its row. It is delivered at least once if `tx` commits, and
    * otherwise never. Messages of one target and group first arrive in the order of their commits.
    *
-   * `tx` may also be a transaction that you have opened yourself. Then call {@link wake} after its commit.
+   * `tx` may also be a transaction that you have opened yourself. If that stays open for more than a second after this
+   * call, call {@link wake} after its commit.
    *
-   * @throws Failure `transaction-missing`, `target-unknown`, `group-id-invalid`, `body-invalid` or `body-too-large`
+   * @throws Failure `transaction-missing`, `target-unknown`, `group-id-invalid`, `body-invalid` or `body-too-large`.
+   * In a test, `relay-missing` if `startLocal` was not given `postgres`
    */
   send<Name extends keyof Targets & string, Body extends BodyOf<Targets[Name]>>(
     tx: Tx,
@@ -158,12 +145,41 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
   /**
    * Adds a job to the outbox, as {@link send} does a message. Jobs of one group run in the order of their commits.
    *
-   * `jobs.get` finds the job only once the relay has submitted it. If its key exists with another input, the row blocks
-   * its group until you drop the row.
+   * `jobs.get` finds the job only once the relay has submitted it. If its key exists with another input, the relay deletes
+   * the row and logs `outbox-dropped`.
    *
    * @throws Failure `transaction-missing`, or that of `jobs.submit` for an invalid request
    */
   submit<J extends Job>(tx: Tx, job: J, request: JobRequest<TypesOf<J>['in']>): Promise<string>;
+  /**
+   * Adds a notification to the outbox, which reaches the job as one of `jobs.notify` does if `tx` commits.
+   *
+   * It arrives after a submission that was committed before it, or earlier in the same transaction. The notifications
+   * and cancellations of one job arrive in the order of their commits. If the job is missing or has finished by then, or
+   * has no room for more notifications, the relay deletes the row and logs `outbox-dropped`.
+   *
+   * @throws Failure `transaction-missing`, `job-key-invalid`, or that of `jobs.notify` for an invalid notification
+   */
+  notify<J extends Job>(
+    tx: Tx,
+    job: J,
+    key: string,
+    notification: NotificationRequest<TypesOf<J>['notifications']>,
+  ): Promise<string>;
+  /**
+   * Adds a cancellation to the outbox, by the rules of {@link notify}. It acts like `jobs.cancel` without `force`.
+   *
+   * @throws Failure `transaction-missing`, `job-key-invalid` or `reason-invalid`
+   */
+  cancel(
+    tx: Tx,
+    job: Job,
+    key: string,
+    settings?: {
+      /** Stored with the job, at most 4 KB. @default none */
+      readonly reason?: string;
+    },
+  ): Promise<string>;
   /**
    * Tells the relay to read the outbox now. Without this call, it does so within `interval`.
    *
@@ -180,10 +196,11 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    */
   handleOnce<Item, Context extends HandlerContext>(
     consumer: string,
-    handle: (
+    handle: ((
       message: Item,
       context: Omit<Context, 'done'> & { readonly tx: Tx },
-    ) => HandlerPromise<AnswerIn<Context>>,
+    ) => HandlerPromise<AnswerIn<Context>>) &
+      (Context extends QueueContext<infer Used> ? UsesPostgres<Used> : unknown),
     settings?: {
       /** Messages with the same id are duplicates. @default the id of the outbox's row, of the event, or of the SQS message */
       readonly id?: (message: Item) => string;
@@ -204,19 +221,66 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Once a step of a new attempt has committed, no earlier attempt can commit one. Until then, a worker that has lost
    * the job still can, and the new attempt adopts that step's value. The SQL stays if the job fails or is cancelled later.
    */
-  step<T, Notifications>(
-    job: Attempt<unknown, Postgres<Tx, Targets>, Notifications>,
+  step<T, Used, Notifications>(
+    job: Attempt<unknown, Used, Notifications> & UsesPostgres<Used>,
     name: string,
-    work: ((tx: Tx) => PromiseLike<T>) &
-      ([T] extends [Jsonable<T, void>] ? unknown : 'the value of a step must survive JSON'),
+    work: ((tx: Tx) => PromiseLike<T>) & CheckedStepValue<T>,
   ): Promise<T>;
 }
+
+/** Without `postgres` in `uses` this is a sentence, which the compiler shows in its error. */
+type UsesPostgres<Used> =
+  InUses<UsedPostgres, Used> extends string ? 'add postgres to uses' : unknown;
 
 /** The JSON that a target's schema accepts. */
 type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;
 
 /** What a handler may return besides nothing. A `fifoHandler` has no `retryLater`. */
 type AnswerIn<Context> = 'retryLater' extends keyof Context ? RetryLaterAnswer : never;
+
+function createOutboxMethods<Tx>(
+  database: Database<Tx>,
+  transactions: Transactions<Tx>,
+  schemas: ReadonlyMap<string, Schema<unknown, unknown>>,
+) {
+  /** Inserts a row in a span, so that its message or job carries the caller's trace. */
+  function insertRow(tx: Tx, method: string, work: TracedWork, creating: Promise<NewRow>) {
+    const inserting = instrument(
+      database.host.backend.observe,
+      () => work,
+      (trace) => {
+        const request = creating.then((row) => ({ ...row, trace: JSON.stringify(trace) }));
+        return transactions.call<string>(tx, method, 'send', request);
+      },
+    );
+    return transactions.track(tx, inserting);
+  }
+
+  function insertJobRow(tx: Tx, method: string, job: Job, creating: Promise<NewRow>) {
+    const checking = creating.then((row) => {
+      database.host.checkJob?.(job.name);
+      return row;
+    });
+    const work: TracedWork =
+      method === 'postgres.submit'
+        ? { kind: 'submission', job: job?.name }
+        : { kind: 'send', target: jobsTarget };
+    return insertRow(tx, method, work, checking);
+  }
+
+  return {
+    send(tx: Tx, target: string, message: { group: string; body: unknown }) {
+      const row = createMessageRow(schemas, target, message);
+      return insertRow(tx, 'postgres.send', { kind: 'send', target }, row);
+    },
+    submit: (tx: Tx, job: Job, request: JobRequest<unknown>) =>
+      insertJobRow(tx, 'postgres.submit', job, createSubmitRow(job, request)),
+    notify: (tx: Tx, ...call: Parameters<typeof createNotifyRow>) =>
+      insertJobRow(tx, 'postgres.notify', call[0], createNotifyRow(...call)),
+    cancel: (tx: Tx, ...call: Parameters<typeof createCancelRow>) =>
+      insertJobRow(tx, 'postgres.cancel', call[0], createCancelRow(...call)),
+  };
+}
 
 function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, backend: Backend) {
   const names = { connect: true, targets: true, interval: true, runOn: true } as const;
@@ -239,7 +303,7 @@ function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, bac
 
 function checkTarget(name: string, schema: unknown): void {
   if (name === jobsTarget)
-    throw settingFailure(`the target "${name}" is reserved for postgres.submit. Rename yours`);
+    throw settingFailure(`the target "${name}" is reserved for the rows of jobs. Rename yours`);
   if (!isName(name))
     throw settingFailure(
       `the name of a target must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name)}`,

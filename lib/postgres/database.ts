@@ -1,5 +1,5 @@
 import { listErrors } from '../core/error-chain.ts';
-import { type Failure, permanent, transient, unavailable } from '../core/failure.ts';
+import { type Failure, isFailure, permanent, transient, unavailable } from '../core/failure.ts';
 import { describeError } from '../core/failure-text.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { PostgresAdapter } from './adapters.ts';
@@ -15,19 +15,34 @@ export interface Host {
   readonly run: <T>(work: (killed?: Promise<never>) => Promise<T>) => Promise<T>;
   /** Begins each key of the tables `inbox` and `versions`. It is empty outside of tests. */
   readonly keyPrefix: string;
+  /** Whether `backend` is that of `startLocal`. */
+  readonly isLocal?: boolean;
   readonly onSend?: () => void;
+  /** Throws if no worker would run the job with this name. */
+  readonly checkJob?: (name: string) => void;
 }
 
 /** The user's client. It connects at the first statement, and calls the functions of the schema `lanekeeper`. */
 export class Database<Tx = unknown> {
-  host: Host;
+  /** The open environments of `startLocal` that were given this database, oldest first. */
+  readonly localHosts: Host[] = [];
+  readonly #backend: Backend;
   readonly #connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>;
   #adapter: Promise<PostgresAdapter<Tx>> | undefined;
+  /** The latest adapter whose login the server has refused. */
+  #refused: Promise<PostgresAdapter<Tx>> | undefined;
   #hasCurrentSchema = false;
 
   constructor(connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>, backend: Backend) {
     this.#connect = connect;
-    this.host = { backend, keyPrefix: '', run: (work) => work() };
+    this.#backend = backend;
+  }
+
+  get host(): Host {
+    const local = this.#backend.findLocal?.();
+    const backend = local?.backend ?? this.#backend;
+    const isLocal = local !== undefined;
+    return this.localHosts.at(-1) ?? { backend, isLocal, keyPrefix: '', run: (work) => work() };
   }
 
   /**
@@ -36,10 +51,9 @@ export class Database<Tx = unknown> {
    * @throws Failure `postgres-unreachable`, `postgres-schema-missing` or `postgres-forbidden`, or the client's own error
    */
   call<Result>(name: string, request: object = {}): Promise<Result> {
-    return this.host.run(async () => {
-      const adapter = await this.getAdapter();
-      return this.#callChecked(adapter, adapter.client, name, request);
-    });
+    return this.host.run(() =>
+      this.#useAdapter((adapter) => this.#callChecked(adapter, adapter.client, name, request)),
+    );
   }
 
   /** Calls an SQL function in a transaction. */
@@ -47,23 +61,46 @@ export class Database<Tx = unknown> {
     return this.host.run(async () => this.#callChecked(await this.getAdapter(), tx, name, request));
   }
 
+  /** @throws Failure `postgres-unreachable` for any error before `work` has begun */
   transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     return this.host.run(async (killed) => {
-      const adapter = await this.getAdapter();
-      return adapter
-        .transaction((tx) => (killed === undefined ? work(tx) : Promise.race([work(tx), killed])))
-        .catch((error) => {
-          throw error?.code === '25P02' ? ignoredErrorFailure(error) : error;
-        });
+      let hasBegun = false;
+      function begin(tx: Tx): Promise<T> {
+        hasBegun = true;
+        return killed === undefined ? work(tx) : Promise.race([work(tx), killed]);
+      }
+      return this.#useAdapter((adapter) => adapter.transaction(begin)).catch((error) => {
+        if (!hasBegun) throwAsOutage(error);
+        throw error?.code === '25P02' ? ignoredErrorFailure(error) : error;
+      });
     });
   }
 
   getAdapter(): Promise<PostgresAdapter<Tx>> {
     this.#adapter ??= openAdapter(this.#connect).catch((error) => {
+      // Not every `connect` can run twice, and the former client may fetch its password by itself.
+      if (this.#refused !== undefined) return this.#refused;
       this.#adapter = undefined;
       throw error;
     });
     return this.#adapter;
+  }
+
+  /**
+   * After a refused login, the next statement runs `connect` again, because that may have fetched a password that has
+   * changed since. After any other error, such as an overload, a second pool would only make things worse.
+   */
+  async #useAdapter<T>(use: (adapter: PostgresAdapter<Tx>) => Promise<T>): Promise<T> {
+    const adapter = this.getAdapter();
+    try {
+      return await use(await adapter);
+    } catch (error) {
+      const isRefused = listCodes(error).some((code) => code === '28000' || code === '28P01');
+      // Concurrent transactions fail together, and only the first of them replaces the adapter.
+      if (isRefused && this.#adapter === adapter)
+        [this.#refused, this.#adapter] = [adapter, undefined];
+      throw error;
+    }
   }
 
   /** The check uses the same `tx`, because a pool may have no second connection. */
@@ -107,8 +144,7 @@ function checkVersion(version: string): void {
 
 /** Explains the errors that only our own statements can have. The codes are from PostgreSQL's appendix "Error Codes". */
 function explainError(cause: unknown): Failure | undefined {
-  // Prisma keeps the code as `originalCode`.
-  const codes = listErrors(cause).flatMap(({ code, originalCode }) => [code, originalCode]);
+  const codes = listCodes(cause);
   if (codes.includes('3F000') || codes.includes('42883'))
     return unavailable(
       'postgres-schema-missing',
@@ -122,6 +158,36 @@ function explainError(cause: unknown): Failure | undefined {
       { cause },
     );
   return codes.includes('25P02') ? ignoredErrorFailure(cause) : undefined;
+}
+
+/** Prisma keeps PostgreSQL's code as `originalCode`. */
+function listCodes(error: unknown): readonly unknown[] {
+  return listErrors(error).flatMap(({ code, originalCode }) => [code, originalCode]);
+}
+
+/**
+ * For an error that comes before the user's code has begun, such as a wrong password or certificate. It can't be the
+ * fault of a message or a job, so these wait and use up no attempts.
+ */
+export function throwAsOutage(cause: unknown): never {
+  if (isFailure(cause)) throw cause;
+  const message = `could not begin a transaction: ${describeError(cause)}`;
+  throw unavailable('postgres-unreachable', message, { cause });
+}
+
+/** The answer of the SQL function `claim`. */
+export interface Claim {
+  /** The ARN of the relay's queue in the deployment that owns the database, if that is another one. */
+  readonly owner?: string | null;
+}
+
+/** @throws Failure `postgres-owned` */
+export function requireOwnDatabase({ owner }: Claim): void {
+  if (!owner) return;
+  throw unavailable(
+    'postgres-owned',
+    `this database belongs to the deployment with the queue ${owner}, whose messages this process would take. Use a database of your own. If that deployment is gone, or this is a copy of its database, run "delete from lanekeeper.owner" with the role of your migrations`,
+  );
 }
 
 function ignoredErrorFailure(cause: unknown): Failure {

@@ -5,14 +5,13 @@ import type { InvocationScope } from '../core/invocation-scope.ts';
 import { toWellFormed } from '../core/json.ts';
 import { targets } from '../core/resources.ts';
 import { createEngine } from '../jobs/client/early-send.ts';
-import type { CheckedRequest } from '../jobs/client/job-request.ts';
-import { createDraft, submitJob } from '../jobs/client/submit.ts';
 import { readDeployedJobs } from '../jobs/define/deployment.ts';
-import { type Engine, sendIfQueued } from '../jobs/follow-up/engine.ts';
+import type { Engine } from '../jobs/follow-up/engine.ts';
 import { Publisher } from '../outbox/publisher.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { SendResult } from '../ports/sender.ts';
-import { jobsTarget, type OutboxRow, readTrace, toOutgoingMessage } from './outbox-rows.ts';
+import { applyJobRow } from './job-calls.ts';
+import { jobsTarget, type OutboxRow, toOutgoingMessage } from './outbox-rows.ts';
 
 /** Sends one row, and never rejects. */
 export type SendRow = (row: OutboxRow) => Promise<SendResult>;
@@ -71,36 +70,20 @@ function mergeOutages(blocks: readonly Block[], sent: readonly OutboxRow[]): rea
 /** Returns a function that gives each invocation its {@link SendRow}. Nothing is sent once the scope has closed. */
 export function prepareSends(backend: Backend): (scope: InvocationScope) => SendRow {
   const publisher = new Publisher(backend);
-  // A deployment without jobs has no settings for the engine, so only the first submission creates it.
+  // A deployment without jobs has no settings for the engine, so only the first row for a job creates it.
   let engine: Engine | undefined;
-  async function submit(row: OutboxRow, scope: InvocationScope): Promise<SendResult> {
+  async function callJob(row: OutboxRow, scope: InvocationScope): Promise<SendResult> {
     engine ??= createEngine(backend, await readDeployedJobs(backend)());
-    return submitRow(backend, { ...engine, scope }, row);
+    await applyJobRow(backend, { ...engine, scope }, row);
+    return { kind: 'sent' };
   }
   return (scope) => {
     const send = publisher.open(scope);
     return (row) =>
       row.target === jobsTarget
-        ? submit(row, scope).catch(toSendResult)
+        ? callJob(row, scope).catch(toSendResult)
         : send(targets.outbox(row.target), toOutgoingMessage(row));
   };
-}
-
-/** A job that exists already counts as sent, since an earlier try or another relay may have created it. */
-async function submitRow(
-  backend: Backend,
-  engine: Engine & { readonly scope: InvocationScope },
-  row: OutboxRow,
-): Promise<SendResult> {
-  const request: CheckedRequest = JSON.parse(row.body);
-  if (!Object.hasOwn(engine.deployed, request.name)) {
-    const reason = `job "${request.name}" is not deployed. Add it to the jobs of the config`;
-    return { kind: 'refused', reason };
-  }
-  const draft = await createDraft(backend, request, { trace: readTrace(row), scope: engine.scope });
-  const { kind, job } = await submitJob(engine, draft);
-  if (kind === 'created') await sendIfQueued(engine, job);
-  return { kind: 'sent' };
 }
 
 function toSendResult(error: unknown): SendResult {

@@ -1,7 +1,7 @@
 import { transient } from '../core/failure.ts';
 import { formatIsoTime, type Instant, maxTime } from '../core/time.ts';
 import type { Backend } from '../ports/backend.ts';
-import type { Database } from './database.ts';
+import { type Claim, type Database, requireOwnDatabase } from './database.ts';
 import { deliverGroups, type SendRow } from './deliver.ts';
 import type { OutboxRow } from './outbox-rows.ts';
 
@@ -11,7 +11,8 @@ const limits = { rows: 500, rowsPerGroup: 10, bytes: 4 * 1024 * 1024 } as const;
 /** A read has to step over the rows of skipped groups, so it gets slower with each. */
 const maxSkippedGroups = 100;
 
-interface Read {
+/** It has no other field if it has an `owner`. */
+interface Read extends Claim {
   readonly rows: readonly OutboxRow[];
   /** Whether one of the limits has left rows out. */
   readonly hasMore: boolean;
@@ -45,11 +46,14 @@ export class Drain {
 
   /**
    * @param deadline - no send begins after it, so that a slow target leaves time to delete the rows that it took
-   * @throws the errors of the database
+   * @param queue - the ARN that stands for this deployment. A relay in a test or on a developer's machine has none
+   * @throws Failure `postgres-owned`, or the errors of the database
    */
-  async runPass(deadline: Instant = maxTime): Promise<PassResult> {
+  async runPass(deadline: Instant = maxTime, queue?: string): Promise<PassResult> {
     const skip = this.#skipped;
-    const read = await this.#database.call<Read>('read', { now: this.#formatNow(), skip, limits });
+    const request = { now: this.#formatNow(), skip, limits, queue };
+    const read = await this.#database.call<Read>('read', request);
+    requireOwnDatabase(read);
     const groups = groupRows(read.rows);
     const busy = [...groups].filter(([, rows]) => rows.length === limits.rowsPerGroup);
     // The list grows while other rows wait behind busy groups. After that, all groups get their turn again.

@@ -3,7 +3,7 @@ import { toMessageGroupId } from '../core/ids.ts';
 import { durations } from '../core/resources.ts';
 import { minutes } from '../core/time.ts';
 import type { HandlerContext } from '../invocation/handler-context.ts';
-import type { Database } from './database.ts';
+import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
 
 /** Identifies work that may commit only once. */
@@ -69,7 +69,9 @@ export class Inbox<Tx> {
     const key = { consumer: database.host.keyPrefix + consumer, id: toSqlKey(id) };
     const result = await this.#transactions.run(async (tx) => {
       const timeout = Math.ceil(Math.min(context.remaining() + durations.gracePeriod, maxIdleTime));
-      const entered = await database.callIn<Entered>(tx, 'enter', { ...key, generation, timeout });
+      const entered = await database
+        .callIn<Entered>(tx, 'enter', { ...key, generation, timeout })
+        .catch(throwAsOutage);
       if (entered.kind === 'superseded') throw supersededFailure(id);
       if (entered.kind === 'duplicate') return entered.result ?? undefined;
 

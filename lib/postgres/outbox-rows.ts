@@ -2,14 +2,11 @@
 import type { TraceContext } from '../core/cloud-event.ts';
 import { permanent } from '../core/failure.ts';
 import { checkKeyText, type GroupId, toMessageGroupId } from '../core/ids.ts';
-import { countBytes, parseForeignJson } from '../core/json.ts';
+import { countBytes, parseForeignJson, tryParseJson } from '../core/json.ts';
 import { sizeLimits } from '../core/resources.ts';
 import { formatIssues, type Schema } from '../core/schema.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkValue } from '../core/values.ts';
-import { checkRequest } from '../jobs/client/job-request.ts';
-import type { Job, JobRequest } from '../jobs/define/define-job.ts';
-import { getDefinition } from '../jobs/define/get-definition.ts';
 import type { OutgoingMessage } from '../ports/sender.ts';
 
 export interface OutboxRow {
@@ -21,9 +18,12 @@ export interface OutboxRow {
   readonly trace: string | null;
 }
 
-type NewRow = Pick<OutboxRow, 'target' | 'group' | 'body'>;
+export interface NewRow extends Pick<OutboxRow, 'target' | 'group' | 'body'> {
+  /** The id of the job that this row submits. */
+  readonly job?: string;
+}
 
-/** All submissions have one target, so that different jobs that share a group keep their order. */
+/** All rows for jobs have one target, so that different jobs that share a group keep their order. */
 export const jobsTarget = 'jobs';
 
 /** Carries the row's id, which stays the same when the relay sends a row again. */
@@ -70,16 +70,13 @@ function formatBody(body: unknown, subject: string): string {
   );
 }
 
-/** The body is the checked request, so the relay needs no job's code. @throws Failure as `jobs.submit` does */
-export async function createJobRow(job: Job, request: JobRequest<unknown>): Promise<NewRow> {
-  const definition = getDefinition(job);
-  const checked = await checkRequest(definition, request);
-  const group = definition.group ? `${definition.group.name}/${checked.groupId}` : checked.id;
-  return { target: jobsTarget, group: toMessageGroupId(group), body: JSON.stringify(checked) };
-}
-
-export function readTrace({ trace }: OutboxRow): TraceContext | undefined {
-  return trace === null ? undefined : JSON.parse(trace);
+/** A caller of the SQL function can write any text into this column. The row is then sent without a trace. */
+export function readTrace(row: OutboxRow): TraceContext | undefined {
+  const { trace, traceState } = Object(tryParseJson(row.trace ?? 'null'));
+  if (typeof trace !== 'string' || !/^[\da-f-]{55}$/.test(trace)) return undefined;
+  // W3C Trace Context allows only printable ASCII in a tracestate.
+  const hasState = typeof traceState === 'string' && /^[ -~]+$/.test(traceState);
+  return hasState ? { trace, traceState } : { trace };
 }
 
 export function toOutgoingMessage(row: OutboxRow): OutgoingMessage {

@@ -24,7 +24,7 @@ import type { PostgresDefinition } from './create-postgres.ts';
 import type { Database } from './database.ts';
 import { prepareSends } from './deliver.ts';
 import { Drain } from './drain.ts';
-import { createWakeUp } from './waker.ts';
+import { createRelayWakeUp } from './waker.ts';
 
 const timing = {
   /** The time at the end of an invocation in which no send begins. */
@@ -63,6 +63,8 @@ export function postgresRelayHandler(postgres: PostgresDefinition, backend?: Bac
 interface RelayRun extends Pick<Backend, 'clock' | 'observe'> {
   readonly database: Database;
   readonly drain: Drain;
+  /** The ARN by which this deployment claims the database. */
+  readonly queue: string | undefined;
   /** Every commit that relies on the wake-ups of this invocation is visible by then. */
   readonly lingerUntil: Instant;
   /** No send begins after this time. */
@@ -81,10 +83,18 @@ function createRelay(database: Database, backend: Backend): SqsHandler {
     const { lingerUntil, deadline, end } = planRun(clock.now(), event, lambdaContext);
     const scope: InvocationScope = { isOpen: () => clock.now() < end };
     const drain = new Drain(database, { clock, observe }, openSends(scope));
-    const run = { database, drain, clock, observe, lingerUntil, deadline };
+    const run = {
+      database,
+      drain,
+      queue: findOwnQueue(event),
+      clock,
+      observe,
+      lingerUntil,
+      deadline,
+    };
     const state = await stopAt(run, end, drainWithRetries(run));
     // After a timeout too, since a database that was paused can take that long to resume.
-    if (state !== 'done') await send(targets.postgres, createWakeUp(clock.now()));
+    if (state !== 'done') await send(targets.postgres, createRelayWakeUp(clock.now()));
     return { batchItemFailures: [] };
   });
 }
@@ -101,6 +111,12 @@ function planRun(start: Instant, ...[event, lambdaContext]: Parameters<SqsHandle
   // However short the function's timeout is, it gets half of it for its work.
   const deadline = Math.max(end - timing.margin, (start + end) / 2) as Instant;
   return { lingerUntil, deadline, end };
+}
+
+/** `dev`, tests and emulators have the account 000000000000. They must not claim a database, which outlives them. */
+function findOwnQueue(event: Parameters<SqsHandler>[0]): string | undefined {
+  const arn = event.Records[0]?.eventSourceARN;
+  return arn?.split(':')[4] === '000000000000' ? undefined : arn;
 }
 
 /** Returns `busy` if the outbox may still have rows that can be sent. */
@@ -122,11 +138,11 @@ async function drainWithRetries(run: RelayRun): Promise<'busy' | 'done'> {
 }
 
 async function drainUntilEmpty(run: RelayRun): Promise<'busy' | 'done'> {
-  const { drain, clock, lingerUntil, deadline } = run;
+  const { drain, queue, clock, lingerUntil, deadline } = run;
   do {
     // This is noted before the read, because only a read that begins after `lingerUntil` sees all commits.
     const isLingering = clock.now() < lingerUntil;
-    const pass = await drain.runPass(deadline);
+    const pass = await drain.runPass(deadline, queue);
     if (pass.kind === 'busy') continue;
     if (isLingering) await clock.sleep(timing.pauseWhileLingering);
     else if (pass.nextRetry === undefined || pass.nextRetry >= deadline) return 'done';

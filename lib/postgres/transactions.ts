@@ -2,7 +2,7 @@ import { Requests } from '../invocation/requests.ts';
 import { type Database, noTransactionFailure } from './database.ts';
 import type { Waker } from './waker.ts';
 
-/** Opens transactions, and runs the statements of `send`, `submit` and `advanceVersion` in them or in the user's own. */
+/** Opens transactions, and runs the statements of methods such as `postgres.send` in them or in the user's own. */
 export class Transactions<Tx> {
   readonly #database: Database<Tx>;
   readonly #waker: Waker;
@@ -70,15 +70,18 @@ export class Transactions<Tx> {
     const result = earlier.then(async () => {
       const fields = await request;
       if (name === 'send') this.#noteSend();
-      return this.#open.has(tx)
-        ? this.#database.callIn<Result>(tx, name, fields)
-        : this.#callInUsersTransaction<Result>(tx, method, name, fields);
+      if (this.#open.has(tx)) return this.#database.callIn<Result>(tx, name, fields);
+      const result = await this.#callInUsersTransaction<Result>(tx, method, name, fields);
+      // We won't see this commit. But it usually comes while the relay reads on after this wake-up.
+      if (name === 'send') await this.#waker.wake();
+      return result;
     });
     this.#lastCalls.set(tx as object, Promise.allSettled([result]));
     return result;
   }
 
   #noteSend(): void {
+    this.#waker.checkRelay();
     this.#sendCount += 1;
     this.#database.host.onSend?.();
   }

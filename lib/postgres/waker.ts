@@ -1,3 +1,4 @@
+import { isFailure, permanent } from '../core/failure.ts';
 import type { GroupId } from '../core/ids.ts';
 import { targets } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
@@ -5,12 +6,14 @@ import { createEarlySend } from '../jobs/client/early-send.ts';
 import type { Send } from '../jobs/follow-up/send-batches.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { OutgoingMessage } from '../ports/sender.ts';
+import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { Host } from './database.ts';
 
 /** All wake-ups have one group, so that SQS starts one relay at a time, which needs one connection. */
 export const wakeUpGroup = 'relay' as GroupId;
 
 /** Its deduplication id is the current second, so all processes together queue about one wake-up a second. */
-export function createWakeUp(now: Instant): OutgoingMessage {
+export function createRelayWakeUp(now: Instant): OutgoingMessage {
   return { id: `wake-${Math.floor(now / 1_000)}`, groupId: wakeUpGroup, body: '{}', isEarly: true };
 }
 
@@ -30,24 +33,55 @@ interface Sender {
  * 3. SQS drops that wake-up, and nobody reads B's row.
  */
 export class Waker {
-  readonly #getBackend: () => Backend;
+  readonly #getHost: () => Pick<Host, 'backend' | 'isLocal'>;
   /** By backend, because `startLocal` replaces that. */
   readonly #senders = new WeakMap<Backend, Sender>();
+  #hasWarned = false;
 
-  constructor(getBackend: () => Backend) {
-    this.#getBackend = getBackend;
+  constructor(getHost: () => Pick<Host, 'backend' | 'isLocal'>) {
+    this.#getHost = getHost;
+  }
+
+  /**
+   * Warns once if this process doesn't know the relay's queue. Its rows are still sent, by the relay's schedule.
+   *
+   * @throws Failure `relay-missing` in a test whose environment has no relay, since nothing would send its rows
+   */
+  checkRelay(): void {
+    const { backend, isLocal } = this.#getHost();
+    if (knowsRelay(backend)) return;
+    if (isLocal)
+      throw permanent(
+        'relay-missing',
+        'the open local environment has no relay for PostgreSQL, so this row would never be sent. Pass postgres to startLocal',
+      );
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const reason = `this process can't wake the relay of postgres, so its rows wait for the next scheduled run. Call lanekeeper.grantWake for its function. With lanekeeper dev, load .lanekeeper/dev.env`;
+    const observe = ignoreObserverErrors(backend.observe);
+    observe({ kind: 'relay-missing', at: backend.clock.now(), reason });
   }
 
   /** Waits at most 500 ms, and never rejects. */
   async wake(): Promise<void> {
-    const backend = this.#getBackend();
+    const { backend } = this.#getHost();
     const sender = this.#senders.get(backend) ?? { send: createEarlySend(backend) };
     this.#senders.set(backend, sender);
-    const wakeUp = createWakeUp(backend.clock.now());
+    const wakeUp = createRelayWakeUp(backend.clock.now());
     if (sender.id !== wakeUp.id) {
       sender.id = wakeUp.id;
       sender.sending = sender.send(targets.postgres, wakeUp);
     }
     await sender.sending;
+  }
+}
+
+function knowsRelay(backend: Backend): boolean {
+  try {
+    return backend.sender.knows(targets.postgres);
+  } catch (error) {
+    // A producer needs nothing but the database, so no mistake in the settings for AWS may fail its transaction.
+    if (isFailure(error)) return false;
+    throw error;
   }
 }

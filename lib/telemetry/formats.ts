@@ -70,6 +70,8 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'event-late': { level: 'error', unit: 'Count', dimension: 'target' },
   'outbox-measured': { level: 'debug', unit: 'Milliseconds', value: 'oldest' },
   'outbox-blocked': { level: 'error', unit: 'Count', dimension: 'target' },
+  'outbox-dropped': { level: 'error', unit: 'Count', dimension: 'job' },
+  'relay-missing': { level: 'warn', unit: 'Count' },
   'outbox-relay-failed': { level: 'error', unit: 'Count' },
   'event-duplicate': { level: 'debug', unit: 'Count', dimension: 'consumer' },
   'event-stale': { level: 'debug', unit: 'Count', dimension: 'consumer' },

@@ -5,7 +5,9 @@ import ts from 'typescript';
 import { expect, it, onTestFinished } from 'vitest';
 
 const preamble = `
-import { days, declareJob, defineConfig, defineJob, type JobClient, type Schema } from 'lanekeeper';
+import { days, declareJob, defineConfig, defineJob, defineQueue, type JobClient, type Schema } from 'lanekeeper';
+import type { Postgres } from 'lanekeeper/postgres';
+declare const postgres: Postgres<{ update(): Promise<{ command: string; rowCount: number | null; oid: number }> }>;
 declare const jobs: JobClient;
 declare const input: Schema<{ id: string }, { id: string }>;
 declare const output: Schema<{ pages: number }, { pages: number }>;
@@ -29,6 +31,15 @@ const mistakes = [
   [`jobs.wait(payout, 'a', { timeout: days(1) }).then((job) => job.output);`, "'output' does not"],
   [`defineJob(render, { run: async () => ({ pages: 'two' }) });`, "'string' is not assignable"],
   ['defineConfig({ jobs: [render] });', 'pass the result of defineJob, not of declareJob'],
+  [inRun(`await postgres.step(job, 'a', async () => {});`), 'add postgres to uses'],
+  [
+    `defineQueue({ name: 'a', schema: input, handle: postgres.handleOnce('a', async () => {}) });`,
+    'add postgres to uses',
+  ],
+  [
+    `defineJob({ name: 'a', input, uses: [postgres], async run(job) { await postgres.step(job, 'a', (tx) => tx.update()); } });`,
+    'return its rows or nothing',
+  ],
 ] as const;
 
 it('explains typical mistakes with jobs in the compiler’s errors', () => {

@@ -4,6 +4,7 @@ import { startLocal } from 'lanekeeper/local';
 import { createPostgres, postgresSchema } from 'lanekeeper/postgres';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
 
 const { db, adapter } = usePglite();
@@ -140,27 +141,41 @@ describe('the relay', () => {
     expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b']);
   });
 
-  it("finds a message within its interval if the user's own transaction didn't wake it", async () => {
-    const { postgres } = createShop(adapter);
-    const forgetful = defineJob({
-      name: 'forgetful',
+  it("is woken from the user's own transaction, without a call of wake", async () => {
+    const { postgres } = createShop(adapter, { interval: hours(6) });
+    const own = defineJob({
+      name: 'own',
       input: z.null(),
-      async run(): Promise<number> {
+      async run(): Promise<void> {
         await local.clock.sleep(seconds(10));
         await db.transaction((tx) =>
           postgres.send(tx, 'audit', { group: 'a', body: { text: 'a' } }),
         );
-        await local.clock.sleep(seconds(30));
-        return local.sentTo('audit').length;
       },
     });
-    await using local = await startLocal({ postgres, jobs: [forgetful] });
+    await using local = await startLocal({ postgres, jobs: [own] });
 
-    await local.jobs.submit(forgetful, { key: 'a', input: null });
-    await local.clock.advance(seconds(75));
+    await local.jobs.submit(own, { key: 'a', input: null });
+    await local.clock.advance(seconds(11));
 
-    expect(await local.jobs.get(forgetful, 'a')).toMatchObject({ output: 0 });
     expect(textsOf(local.sentTo('audit'))).toEqual(['a']);
+  });
+
+  it('sends the messages of a producer without variables in its next run, and that producer warns once', async () => {
+    const events: unknown[] = [];
+    // Without findLocal, the backend acts like that of another process.
+    const backend = overrideBackend(onAws(), { observe: (event) => events.push(event) });
+    const api = createPostgres({ connect: () => adapter, targets: { audit: Note } }, backend);
+    await using local = await startLocal({ postgres: createShop(adapter).postgres });
+
+    for (const text of ['a', 'b'])
+      await api.transaction((tx) => api.send(tx, 'audit', { group: 'ada', body: { text } }));
+    await local.runUntilIdle();
+
+    expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b']);
+    expect(events).toMatchObject([
+      { kind: 'relay-missing', reason: expect.stringMatching(/grantWake.*dev\.env/) },
+    ]);
   });
 
   it.each(['before', 'after'] as const)('keeps the order if it crashes %s a send', async (when) => {
@@ -278,6 +293,19 @@ describe('the config', () => {
       { code: 'not-in-uses', reason: 'queue "notes" may not use postgres. Add it to uses' },
     ]);
     expect(await local.jobs.get(book, 'a')).toMatchObject({ failure: { code: 'not-in-uses' } });
+  });
+
+  it('must have postgres if the test sends, or nothing is committed', async () => {
+    const { postgres, readEffects } = createShop(adapter);
+    await using _local = await startLocal({});
+
+    const saving = postgres.transaction(async (tx) => {
+      await writeEffect(tx, 'saved');
+      await postgres.send(tx, 'audit', { group: 'ada', body: { text: 'a' } });
+    });
+
+    await expect(saving).rejects.toThrow('Pass postgres to startLocal');
+    expect(await readEffects()).toEqual([]);
   });
 
   it('must have the postgres that its definitions use', async () => {

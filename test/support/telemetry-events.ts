@@ -116,6 +116,14 @@ export const sampleEvents: {
     row: 'row-1',
     failure,
   },
+  'outbox-dropped': {
+    at: testTime(7),
+    kind: 'outbox-dropped',
+    job: job.job,
+    row: 'row-1',
+    failure,
+  },
+  'relay-missing': { at: testTime(7), kind: 'relay-missing', reason: 'call grantWake' },
   'outbox-relay-failed': { at: testTime(7), kind: 'outbox-relay-failed', failure },
   'timer-failed': { at: testTime(7), kind: 'timer-failed', subject: job.job, failure },
   'ticks-skipped': {

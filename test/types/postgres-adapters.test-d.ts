@@ -9,6 +9,7 @@ import type { Client, Pool, PoolClient } from 'pg';
 import type { Sql, TransactionSql } from 'postgres';
 import type { DataSource, EntityManager } from 'typeorm';
 import { expectTypeOf, it } from 'vitest';
+import type { Attempt } from '../../lib/index.ts';
 import {
   fromDrizzle,
   fromKysely,
@@ -19,6 +20,7 @@ import {
   fromTypeOrm,
   type PostgresAdapter,
 } from '../../lib/postgres/adapters.ts';
+import { createPostgres } from '../../lib/postgres/index.ts';
 
 declare function open<Client>(): Client;
 declare function begin<Tx>(adapter: PostgresAdapter<Tx>): Tx;
@@ -41,6 +43,19 @@ it("keeps Drizzle's schema", async () => {
 
   expectTypeOf(await overPg.query.orders.findMany()).toEqualTypeOf<{ cents: number }[]>();
   expectTypeOf(await overPostgresJs.query.orders.findMany()).toEqualTypeOf<{ cents: number }[]>();
+});
+
+it("refuses Drizzle's result of an update as the value of a step, but not its rows", async () => {
+  const orders = pgTable('orders', { cents: integer().notNull() });
+  const db = open<NodePgDatabase>();
+  const postgres = createPostgres({ connect: () => fromDrizzle(db, sql) }, open());
+  const job = open<Attempt<null, typeof postgres>>();
+
+  // @ts-expect-error The result has methods.
+  await postgres.step(job, 'a', (tx) => tx.update(orders).set({ cents: 1 }));
+  // @ts-expect-error The result has methods.
+  await job.step('b', () => db.update(orders).set({ cents: 1 }));
+  await postgres.step(job, 'c', (tx) => tx.update(orders).set({ cents: 1 }).returning());
 });
 
 it("keeps Prisma's extensions, and checks the options of its transactions", async () => {

@@ -44,6 +44,9 @@ it('checks the target, the body and the input of what a transaction sends', () =
     await postgres.send(tx, 'orders', { group: 'ada', body: { orderId: 'a' } });
     // @ts-expect-error The input has another type.
     await postgres.submit(tx, invoice, { key: 'a', input: { orderId: 1 } });
+    await postgres.notify(tx, invoice, 'a', { name: 'paid', id: 'p', data: null });
+    // @ts-expect-error The job has no such notification.
+    await postgres.notify(tx, invoice, 'a', { name: 'payed', id: 'p', data: null });
   }));
 
 it('infers the message and the context through handleOnce', () => {
@@ -66,6 +69,13 @@ it('infers the message and the context through handleOnce', () => {
     handle: postgres.handleOnce('books', async (event) => {
       expectTypeOf(event.id).toBeString();
     }),
+  });
+  defineConsumer({
+    name: 'forgetful',
+    events: invoice,
+    uses: [invoice],
+    // @ts-expect-error postgres is not in uses.
+    handle: postgres.handleOnce('forgetful', async () => {}),
   });
   fifoHandler({
     schema: Placed,

@@ -1,7 +1,7 @@
 import type { Failure } from '../../core/failure.ts';
 import type { Schema } from '../../core/schema.ts';
 import type { Duration, Instant } from '../../core/time.ts';
-import type { Jsonable } from '../../core/values.ts';
+import type { Jsonable, QueryResult } from '../../core/values.ts';
 
 /**
  * The steps and waits of a job.
@@ -35,7 +35,7 @@ export interface Steps<Notifications = unknown> {
     name: string,
     run: ((step: StepContext) => T | PromiseLike<T>) &
       (
-        | ([T] extends [Jsonable<T, void>] ? unknown : 'the value of a step must survive JSON')
+        | CheckedStepValue<T>
         // In generic code, the compiler never resolves that condition.
         | ((step: StepContext) => Jsonable<T> | PromiseLike<Jsonable<T>>)
       ),
@@ -58,6 +58,13 @@ export interface Steps<Notifications = unknown> {
     settings: WaitSettings,
   ): Promise<ReceivedNotification<Notifications[Name & keyof Notifications]> | undefined>;
 }
+
+/** For a value that a step can't save this is a sentence, which the compiler shows in its error. */
+export type CheckedStepValue<T> = [T] extends [Jsonable<T, void>]
+  ? unknown
+  : [T] extends [QueryResult]
+    ? 'a step can not save the result of a query: await it, and return its rows or nothing'
+    : 'the value of a step must survive JSON';
 
 /** Without notifications this is a sentence, which the compiler shows in its error. */
 type NotificationName<Notifications> = [keyof Notifications] extends [never]

@@ -28,8 +28,9 @@ export interface Notification {
 export async function prepareNotification(
   job: JobDefinition,
   request: { readonly name: string; readonly id: string; readonly data: unknown },
+  method = 'jobs.notify',
 ): Promise<Notification> {
-  checkRequestFields('jobs.notify', request, { name: true, id: true, data: true });
+  checkRequestFields(method, request, { name: true, id: true, data: true });
   const { name, id, data } = request;
   const schema = getNotificationSchema(job, name);
   checkKeyText(id, 'notification-id-invalid', 'the id of a notification');

@@ -9,6 +9,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Schedule } from '../../timer/schedule.ts';
 import { decideScheduleStep, parseScheduleRow, scheduleRowKey } from '../../timer/submit-ticks.ts';
 import type { LocalParts } from '../assemble.ts';
+import type { LocalPostgres } from '../local-postgres.ts';
 import { AlarmSet } from '../time/virtual-clock.ts';
 import type { LambdaFunction } from './lambda-function.ts';
 
@@ -22,7 +23,7 @@ interface Rule {
 const never = Number.POSITIVE_INFINITY;
 
 /** Starts all recurring work of an environment. Close the result to stop it. */
-export function startRules(parts: LocalParts): AlarmSet {
+export function startRules(parts: LocalParts, postgres: LocalPostgres | undefined): AlarmSet {
   const { clock, store } = parts;
   const alarms = new AlarmSet(clock);
   for (const createRule of [createSweeperRule, createTimerRule, createScheduleRule]) {
@@ -30,6 +31,7 @@ export function startRules(parts: LocalParts): AlarmSet {
     store.listen(tables.jobs, checkAgain);
     store.listen(tables.messages, checkAgain);
   }
+  if (postgres) postgres.onBacklog = startRule(createPostgresRule(postgres), clock, alarms);
   alarms.repeat(hours(6), () => store.deleteExpired(clock.now() / 1_000));
   return alarms;
 }
@@ -100,6 +102,14 @@ function createTimerRule(parts: LocalParts): Rule {
 function findNextAudit(time: number): number {
   const { auditInterval, timerInterval } = durations;
   return Math.ceil((time - timerInterval + 1) / auditInterval) * auditInterval;
+}
+
+function createPostgresRule(postgres: LocalPostgres): Rule {
+  return {
+    interval: postgres.interval,
+    findDueTime: () => (postgres.mayHaveRows() ? 0 : never),
+    invoke: () => postgres.wakeRelay(),
+  };
 }
 
 function createScheduleRule(parts: LocalParts): Rule {

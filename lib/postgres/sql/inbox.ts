@@ -8,7 +8,6 @@ create table if not exists lanekeeper.inbox (
   created_at timestamptz not null default now(),
   primary key (consumer, id)
 );
-create index if not exists inbox_created_at on lanekeeper.inbox (created_at);
 
 -- The newest version of each snapshot, and the newest generation of each job.
 create table if not exists lanekeeper.versions (
@@ -18,7 +17,15 @@ create table if not exists lanekeeper.versions (
   changed_at timestamptz not null default now(),
   primary key (scope, key)
 );
-create index if not exists versions_changed_at on lanekeeper.versions (changed_at) where scope = 'job';
+
+do $$ begin
+  if to_regclass('lanekeeper.inbox_created_at') is null then
+    create index inbox_created_at on lanekeeper.inbox (created_at);
+  end if;
+  if to_regclass('lanekeeper.versions_changed_at') is null then
+    create index versions_changed_at on lanekeeper.versions (changed_at) where scope = 'job';
+  end if;
+end $$;
 
 -- The first statement of a handler's or a step's transaction. A concurrent duplicate waits here until the first one ends.
 create or replace function lanekeeper.enter(request text) returns text

@@ -27,14 +27,12 @@ language sql security definer set search_path = pg_catalog, pg_temp set jit = of
   from shown
 $$;
 
+-- For startLocal, whose clock begins anew in each test.
 create or replace function lanekeeper.end_blocks(request text) returns text
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
-declare
-  block_count bigint := (select count(*) from lanekeeper.blocks);
-begin
-  if not (request::jsonb->'dryRun')::boolean then delete from lanekeeper.blocks; end if;
-  return json_build_object('database', current_database(), 'blocks', block_count);
-end $$;
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+  delete from lanekeeper.blocks;
+  select 'null'
+$$;
 
 -- Returns a row, and deletes it with the block of its group. The block of its target stays while that has other rows.
 create or replace function lanekeeper.drop_row(request text) returns text

@@ -10,10 +10,29 @@ create table if not exists lanekeeper.blocks (
   primary key (target, group_id)
 );
 
+-- The one deployment that may read this outbox, by the ARN of its relay's queue. The table has at most one row.
+create table if not exists lanekeeper.owner (
+  queue text not null,
+  is_only boolean primary key default true check (is_only)
+);
+
+-- The first deployment that calls this becomes the owner. A test or a developer's machine passes no queue, so it never
+-- does. Returns the owner if that is not the caller.
+create or replace function lanekeeper.claim(request text) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  caller text := request::jsonb->>'queue';
+begin
+  if caller is not null and not exists (select from lanekeeper.owner) then
+    insert into lanekeeper.owner values (caller) on conflict do nothing;
+  end if;
+  return json_build_object('owner', (select queue from lanekeeper.owner where queue is distinct from caller));
+end $$;
+
 -- Looks at the oldest rows of the groups that are neither blocked nor skipped. It returns the first few of each group, and
 -- stops after a number of bytes. It locks nothing.
 create or replace function lanekeeper.read(request text) returns text
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_sort = off set enable_seqscan = off set jit = off as $$
 declare
   query jsonb := request;
   relay_time timestamptz := query->>'now';
@@ -21,16 +40,24 @@ declare
   max_rows int := query->'limits'->'rows';
   max_rows_per_group int := query->'limits'->'rowsPerGroup';
   max_bytes int := query->'limits'->'bytes';
+  claim jsonb;
 begin
   if pg_is_in_recovery() then
     raise exception 'the relay is connected to a replica. Connect it to the primary' using errcode = '25006';
   end if;
+  claim := lanekeeper.claim(request);
+  if claim->>'owner' is not null then return claim; end if;
   return (
     with oldest as (
       select position, id, target, group_id, body, trace from lanekeeper.outbox
       where position is not null
-        and (target, '') not in (select target, group_id from lanekeeper.blocks where retry_at > relay_time)
-        and (target, group_id) not in (select target, group_id from lanekeeper.blocks where retry_at > relay_time)
+        and target not in (select target from lanekeeper.blocks where group_id = '' and retry_at > relay_time)
+        and not exists (select from lanekeeper.blocks
+          where blocks.target = outbox.target and blocks.group_id = outbox.group_id and retry_at > relay_time)
+        -- The group of a notification or a cancellation is its job's id. It waits for an older row that submits the job.
+        -- "+ 0" keeps the planner from searching all older rows by their position instead.
+        and (target <> 'jobs' or job is not null or not exists (select from lanekeeper.outbox as submission
+          where submission.job = outbox.group_id and submission.position + 0 < outbox.position))
         and target || ' ' || group_id not in (select unnest(skipped))
       order by position limit max_rows
     ), ranked as (

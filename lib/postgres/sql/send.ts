@@ -17,12 +17,12 @@ create table if not exists lanekeeper.outbox (
   id uuid primary key,
   position bigint, -- null until its transaction commits
   target text not null,
-  group_id text not null,
+  group_id text not null check (group_id <> ''), -- in the table blocks, an empty one stands for the whole target
   body text not null, -- not jsonb, which refuses some characters and reorders keys
   trace text,
+  job text, -- the id of the job that this row submits
   committed_at timestamptz
 ) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000, vacuum_truncate = false);
-create index if not exists outbox_position on lanekeeper.outbox (position) where position is not null;
 
 create or replace function lanekeeper.identify_transaction(request text) returns text language sql as $$
   select pg_catalog.to_json(pg_catalog.pg_current_xact_id()::text)::text
@@ -39,8 +39,8 @@ declare
 begin
   if message->>'transaction' <> pg_current_xact_id()::text then return 'null'; end if;
   if lock <> all (locks) then perform set_config('lanekeeper.locks', (locks || lock)::text, true); end if;
-  insert into lanekeeper.outbox (id, target, group_id, body, trace)
-  values (id, message->>'target', message->>'group', message->>'body', message->>'trace');
+  insert into lanekeeper.outbox (id, target, group_id, body, trace, job)
+  values (id, message->>'target', message->>'group', message->>'body', message->>'trace', message->>'job');
   return to_json(id);
 end $$;
 
@@ -66,12 +66,22 @@ begin
   return null;
 end $$;
 
+-- "create index if not exists" and "alter table" lock their table even if they have nothing to do. When this script runs
+-- again, that could end in a deadlock with a handler. So they run only if something is missing.
 do $$ begin
+  if to_regclass('lanekeeper.outbox_position') is null then
+    create index outbox_position on lanekeeper.outbox (position) where position is not null;
+  end if;
+  if to_regclass('lanekeeper.outbox_job') is null then
+    create index outbox_job on lanekeeper.outbox (job) where job is not null;
+  end if;
   if not exists (select from pg_trigger where tgrelid = 'lanekeeper.outbox'::regclass and tgname = 'assign_position') then
     create constraint trigger assign_position after insert on lanekeeper.outbox deferrable initially deferred
       for each row execute function lanekeeper.assign_position();
   end if;
+  -- Import tools turn other triggers off with session_replication_role. A row without a position would never be sent.
+  if (select tgenabled <> 'A' from pg_trigger where tgrelid = 'lanekeeper.outbox'::regclass and tgname = 'assign_position') then
+    alter table lanekeeper.outbox enable always trigger assign_position;
+  end if;
 end $$;
--- Import tools turn other triggers off with session_replication_role. A row without a position would never be sent.
-alter table lanekeeper.outbox enable always trigger assign_position;
 `;

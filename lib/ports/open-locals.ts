@@ -1,0 +1,19 @@
+import type { Backend } from './backend.ts';
+
+/** An environment of `startLocal` that is not disposed of yet. */
+export interface OpenLocal {
+  readonly backend: Backend;
+  /** A `JobClient`, which this folder can't name. */
+  readonly jobs: object;
+}
+
+/**
+ * Returns the open environments, oldest first. This list is the library's only global state.
+ *
+ * It is on `globalThis`, because a test may load the ES modules while its app loads the CommonJS build.
+ */
+export function getOpenLocals(): OpenLocal[] {
+  const field = Symbol.for('lanekeeper.openLocals');
+  Object(globalThis)[field] ??= [];
+  return Object(globalThis)[field];
+}

@@ -1,0 +1,83 @@
+// Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it needs,
+// and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved steps.
+import { permanent } from '../core/failure.ts';
+import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';
+import { tryParseJson } from '../core/json.ts';
+import type { Instant } from '../core/time.ts';
+import type { CheckedRequest } from '../jobs/client/job-request.ts';
+import { createJobId, type JobLimit } from '../jobs/job-row.ts';
+import { maxConcurrency } from '../jobs/lines/settings.ts';
+import type { Notification } from '../jobs/steps/notifications.ts';
+
+/** What a row of the target `jobs` asks for. */
+export type JobCall = { readonly id: JobId; readonly name: string; readonly key: string } & (
+  | ({ readonly kind: 'submit' } & CheckedRequest)
+  | { readonly kind: 'notify'; readonly notification: Notification }
+  | { readonly kind: 'cancel'; readonly reason: string | undefined }
+);
+
+/** @throws Failure `row-malformed`, which names the field but not its value, since it is logged */
+export function parseJobCall(body: string): JobCall {
+  const call = Object(tryParseJson(body));
+  const { kind } = call;
+  check('kind', ['submit', 'notify', 'cancel'].includes(kind));
+  const [name, key] = [readKey('name', call.name), readKey('key', call.key)];
+  const job = { id: createJobId(name, key), name, key };
+  if (kind === 'submit') return { kind, ...job, ...readRequest(call) };
+  if (kind === 'cancel') return { kind, ...job, reason: call.reason };
+  return { kind, ...job, notification: readNotification(Object(call.notification)) };
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function readRequest({ json, startAt, groupId, group, onFailure, limit }: Fields) {
+  check('startAt', startAt === undefined || Number.isSafeInteger(startAt));
+  return {
+    json: readJson('json', json),
+    startAt: startAt as Instant | undefined,
+    groupId: readKey('groupId', groupId) as GroupId,
+    group: group === undefined ? undefined : readLine('group', group),
+    onFailure: onFailure === 'block' ? ('block' as const) : undefined,
+    limit: limit === undefined ? undefined : readLimit(Object(limit)),
+  };
+}
+
+function readLimit({ line, key, concurrency, interval }: JobLimit): JobLimit {
+  const isCount = Number.isInteger(concurrency) && concurrency >= 1;
+  check('limit.concurrency', isCount && concurrency <= maxConcurrency);
+  check('limit.interval', interval === undefined || (Number.isFinite(interval) && interval > 0));
+  if (key !== '') readKey('limit.key', key);
+  return { line: readLine('limit', line), key, concurrency, interval };
+}
+
+/** A line is the partition key of rows that the relay writes, so it must not name those of anything else. */
+function readLine(kind: 'group' | 'limit', line: unknown): string {
+  const pattern = new RegExp(`^${kind}#[A-Za-z0-9-]{1,64}#[\\da-f]{32}$`);
+  check(kind, typeof line === 'string' && pattern.test(line));
+  return line as string;
+}
+
+function readNotification({ name, id, json }: Fields): Notification {
+  return {
+    name: readKey('notification.name', name),
+    id: readKey('notification.id', id),
+    json: readJson('notification.json', json),
+  };
+}
+
+function readKey(field: string, text: unknown): string {
+  return checkKeyText(text, 'row-malformed', `the field ${field} of the row's body`);
+}
+
+function readJson(field: string, text: unknown): string {
+  check(field, typeof text === 'string' && tryParseJson(text) !== undefined);
+  return text as string;
+}
+
+function check(field: string, isValid: boolean): void {
+  if (isValid) return;
+  throw permanent(
+    'row-malformed',
+    `the row's body has no valid field ${field}, so postgres.submit, notify or cancel did not write it. Give it up with "lanekeeper outbox drop --postgres"`,
+  );
+}
