@@ -1,5 +1,5 @@
 import { rowFormat } from './dynamodb-json.ts';
-import type { Failure, FailureFacts } from './failure.ts';
+import { Failure, type FailureFacts } from './failure.ts';
 import { countBytes, type Json, toWellFormed } from './json.ts';
 import { sizeLimits } from './resources.ts';
 import { formatIssues, type Issue } from './schema.ts';
@@ -30,6 +30,11 @@ export function createFailureText(failure: Failure): FailureText {
   if (size <= sizeLimits.failure) return text;
   const note = `a failure may have ${sizeLimits.failure} bytes with its facts, got ${size}`;
   return { ...text, facts: { notStored: note } };
+}
+
+/** Turns a stored failure into an error again. No retry can change it. */
+export function restoreFailure({ code, message, facts, expected }: FailureText): Failure {
+  return new Failure(code, message, { action: 'give-up', facts, expected });
 }
 
 function truncate(text: string, maxBytes: number): string {

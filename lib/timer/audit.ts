@@ -5,6 +5,7 @@ import type { JobId } from '../core/ids.ts';
 import { dueIndex, durations, tables } from '../core/resources.ts';
 import type { EntryKey } from '../core/table-keys.ts';
 import { type Instant, subtractDuration } from '../core/time.ts';
+import { breakDeadlock } from '../jobs/children/deadlock.ts';
 import { repairChildren } from '../jobs/children/repair-children.ts';
 import { listDueKeys } from '../jobs/due.ts';
 import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
@@ -22,7 +23,7 @@ export function isTimeForAudit(now: Instant): boolean {
   return now % durations.auditInterval < durations.timerInterval;
 }
 
-/** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken. */
+/** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken, and ends deadlocks. */
 export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
   try {
     const ids = await findLongWaitingJobs(run);
@@ -59,7 +60,10 @@ async function findLongWaitingJobs(run: FollowUpRun): Promise<readonly JobId[]> 
 
 async function auditJob(run: FollowUpRun, id: JobId): Promise<void> {
   const job = await readWellFormedJob(run.store, id);
-  if (job?.entry) return repairLine(run, job, job.entry.pk);
+  if (job?.entry) {
+    await repairLine(run, job, job.entry.pk);
+    return breakDeadlock(run, job);
+  }
   if (job?.waitsForChildren === undefined) return;
   for (const step of job.waitsForChildren) await repairChildren(run, job, step);
   await followUp(run, job);

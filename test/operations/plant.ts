@@ -163,7 +163,7 @@ function createJob(
     listKey: formatListKey(name, getShard(id)),
     ...(fields.status === 'failed' &&
       fields.failure &&
-      recordFailure({ id, name }, 'failed', fields.failure, time)),
+      recordFailure({ id, name }, 'failed', fields.failure, time as Instant)),
     ...fields,
   } as JobRow;
 }

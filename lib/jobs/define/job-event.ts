@@ -33,7 +33,12 @@ export type EventOf<J> =
           })
         | JobEvent<
             `${Name}.failed`,
-            { readonly code: string; readonly message: string; readonly facts: FailureFacts }
+            {
+              readonly code: string;
+              readonly message: string;
+              readonly facts: FailureFacts;
+              readonly expected?: true;
+            }
           >
         | JobEvent<`${Name}.cancelled`, { readonly reason: string | undefined }>
     : never;

@@ -1,5 +1,4 @@
-import { Failure } from '../../core/failure.ts';
-import type { FailureText } from '../../core/failure-text.ts';
+import { type FailureText, restoreFailure } from '../../core/failure-text.ts';
 import { type Call, createCall } from '../../invocation/call.ts';
 
 /** The calls of one attempt that are made of several steps: those of `job.call` and `job.all`. */
@@ -27,11 +26,7 @@ export function resolveWith(call: Call, value: unknown): Settle {
   return () => call.resolve(value);
 }
 
+/** The first run gets the error as it is saved too, so that every run can take the same branch. */
 export function rejectWith(call: Call, failure: FailureText): Settle {
   return () => call.reject(restoreFailure(failure));
-}
-
-/** The first run gets the error as it is saved too, so that every run can take the same branch. */
-export function restoreFailure({ code, message, facts, expected }: FailureText): Failure {
-  return new Failure(code, message, { action: 'give-up', facts, expected });
 }

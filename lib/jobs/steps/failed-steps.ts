@@ -1,6 +1,6 @@
-import type { FailureText } from '../../core/failure-text.ts';
+import { type FailureText, restoreFailure } from '../../core/failure-text.ts';
 import type { Call } from '../../invocation/call.ts';
-import { rejectWith, restoreFailure, type Settle } from './call.ts';
+import { rejectWith, type Settle } from './call.ts';
 import type { StepStore } from './step-store.ts';
 
 type FailedStep = Call & {

@@ -128,7 +128,8 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
   const descending = index !== dueIndex;
   const isByTime = index.sortKeyType === 'N';
   const pageSize = descending ? pageSizes.other : pageSizes.due;
-  const compare = (a: string, b: string) => (descending ? -1 : 1) * (Number(a > b) - Number(a < b));
+  const direction = descending ? -1 : 1;
+  const compare = (a: string, b: string) => direction * (Number(a > b) - Number(a < b));
   const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
   const [text] = after?.split('/') ?? [];
   const from = text && isByTime ? Number(text) : text;
@@ -167,9 +168,7 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
   return {
     positions,
     // The page is empty if a shard has more than `maxTies` jobs in one millisecond. We leave out the rest of them.
-    next: isLast
-      ? undefined
-      : (positions.at(-1) ?? formatStartOf(Number(from) + (descending ? -1 : 1))),
+    next: isLast ? undefined : (positions.at(-1) ?? formatStartOf(Number(from) + direction)),
     skipsJobs: partitions.some(({ skipsJobs }) => skipsJobs),
   };
 }

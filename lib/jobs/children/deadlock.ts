@@ -1,0 +1,83 @@
+/*
+ * Parents that wait for children in each other's groups would wait for ever:
+ * 1. A transfer from A to B runs in group A, and waits for a child in group B.
+ * 2. A transfer from B to A runs in group B, and waits for a child in group A.
+ * 3. Each child waits for its group, which the other transfer keeps until its own child has ended.
+ *
+ * We fail one of the children. Its parent then fails too, and the other transfer goes on.
+ */
+import { permanent } from '../../core/failure.ts';
+import { createFailureText } from '../../core/failure-text.ts';
+import type { JobId } from '../../core/ids.ts';
+import { tables } from '../../core/resources.ts';
+import type { Store } from '../../ports/store.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { recordFailure } from '../errors.ts';
+import type { Engine } from '../follow-up/engine.ts';
+import type { JobRow } from '../job-row.ts';
+import { buildTransition, extendChange } from '../job-writes.ts';
+import { parseHolder, slotKey } from '../lines/line.ts';
+import { readWellFormedJob } from '../malformed-rows.ts';
+import { emitEnding } from '../telemetry.ts';
+import { end } from '../transitions.ts';
+import { readBatches } from './batches.ts';
+
+/** We follow the waits through at most this many jobs. */
+const maxPathLength = 20;
+
+/** If a job's waits lead into a circle, fails the youngest job of that circle that waits for its group. */
+export async function breakDeadlock(engine: Engine, start: JobRow): Promise<void> {
+  const circle = await findCircle(engine.store, [], start);
+  const [youngest] = circle
+    .filter(({ reason }) => reason === 'turn')
+    .sort((a, b) => (a.incarnation < b.incarnation ? 1 : -1));
+  if (youngest === undefined) return;
+
+  const names = circle.map(({ name, key }) => `${name} "${key}"`).join(', ');
+  const failure = permanent(
+    'deadlock',
+    `each of these jobs waits for the next, and the last for the first: ${names}. This job was failed so that the others can continue. Retry it, and then its parent. To prevent this, don't let jobs wait for children in each other's groups`,
+  );
+  const text = { ...createFailureText(failure) };
+  const now = engine.clock.now();
+  const set = recordFailure(youngest, 'failed', text, now);
+  const change = extendChange(end(youngest, { name: 'failed', data: text }), { set });
+  const { job, writes } = buildTransition(youngest, change, now);
+  if ((await tryCommit(engine, writes, engine.scope)).kind === 'committed')
+    emitEnding(engine, job, { kind: 'failed', failure });
+}
+
+/** Returns a circle if all that `job` waits for leads into one, and otherwise nothing. */
+async function findCircle(
+  store: Store,
+  path: readonly JobRow[],
+  job: JobRow | undefined,
+): Promise<readonly JobRow[]> {
+  if (job === undefined || path.length === maxPathLength) return [];
+  const position = path.findIndex(({ id }) => id === job.id);
+  if (position !== -1) return path.slice(position);
+  let circle: readonly JobRow[] = [];
+  for (const id of await listAwaitedJobs(store, job)) {
+    circle = await findCircle(store, [...path, job], id && (await readWellFormedJob(store, id)));
+    if (circle.length === 0) break;
+  }
+  return circle;
+}
+
+/** Returns the job that has its group's turn, or the first open child of each step. A wait with a time ends by itself. */
+async function listAwaitedJobs(store: Store, job: JobRow): Promise<readonly (JobId | undefined)[]> {
+  if (job.reason === 'turn' && job.group !== undefined) {
+    const slot = await store.read(tables.jobs, slotKey({ line: job.group, number: 0 }));
+    return [slot && parseHolder(String(slot['holder']))];
+  }
+  const steps = job.wakeAt === undefined ? (job.waitsForChildren ?? []) : [];
+  return Promise.all(steps.map((step) => findFirstOpenChild(store, job, step)));
+}
+
+async function findFirstOpenChild(store: Store, parent: JobRow, step: string) {
+  for await (const { children } of readBatches(store, parent, step)) {
+    const child = children.find(({ hasSucceeded }) => hasSucceeded === undefined);
+    if (child !== undefined) return child.id;
+  }
+  return undefined;
+}
