@@ -1,7 +1,7 @@
 // `LANEKEEPER_JOBS` has an entry for each deployed job. Its values are strings, so that a large stack can keep the
 // entries in the bucket, as it does with its targets:
 //
-//   {"greet":"defaults","export":"retentionDays=30","payout":"limit=bank concurrency=3 intervalMs=100"}
+//   {"greet":"defaults","export":"retentionDays=30 schedules=nightly","payout":"limit=bank concurrency=3 intervalMs=100"}
 
 import { unavailable } from '../core/failure.ts';
 import { mapValues } from '../core/json.ts';
@@ -14,12 +14,13 @@ const noSettings = 'defaults';
 
 /** Returns the entries of `LANEKEEPER_JOBS`. */
 export function formatDeployedJobs(jobs: DeployedJobs): NameMap {
-  return mapValues(jobs, ({ retention, limit }) => {
+  return mapValues(jobs, ({ retention, limit, schedules }) => {
     const fields = Object.entries({
       retentionDays: retention && retention / days(1),
       limit: limit?.name,
       concurrency: limit?.concurrency,
       intervalMs: limit?.interval,
+      schedules: schedules?.join(','),
     }).filter(([, value]) => value !== undefined);
     return fields.map((field) => field.join('=')).join(' ') || noSettings;
   });
@@ -44,16 +45,17 @@ function parseDeployedJob(name: string, text: string): DeployedJob {
     throw unavailable('setting-malformed', message, { facts: { variable } });
   }
 
-  const { retentionDays, limit, concurrency, intervalMs } = fields;
+  const { retentionDays, limit, concurrency, intervalMs, schedules } = fields;
   const rate = intervalMs && { interval: Number(intervalMs) };
   return {
     ...(retentionDays && { retention: milliseconds(Math.round(Number(retentionDays) * days(1))) }),
     ...(limit && { limit: { name: limit, concurrency: Number(concurrency), ...rate } }),
+    ...(schedules && { schedules: schedules.split(',') }),
   };
 }
 
 function findProblem(fields: Fields): string | undefined {
-  const { retentionDays, limit, concurrency, intervalMs, ...others } = fields;
+  const { retentionDays, limit, concurrency, intervalMs, schedules: _, ...others } = fields;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return `there is no setting "${unknown}"`;
   if (retentionDays !== undefined && !isRetention(Number(retentionDays) * days(1)))

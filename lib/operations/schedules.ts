@@ -5,12 +5,8 @@ import { createJobId, type JobRow } from '../jobs/job-row.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
 import type { CatalogJob } from '../plan/catalog.ts';
 import { findNextTick, type Timing } from '../timer/schedule.ts';
-import {
-  formatJobKey,
-  parseScheduleRow,
-  type ScheduleRow,
-  scheduleRowKey,
-} from '../timer/submit-ticks.ts';
+import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from '../timer/schedule-rows.ts';
+import { formatJobKey } from '../timer/submit-ticks.ts';
 import { type Alert, type Findings, reportUnreadable } from './findings.ts';
 import { formatAge } from './format.ts';
 import { found, readSection, type Section } from './section.ts';
@@ -73,12 +69,13 @@ async function readAllSchedules(source: JobSource): Promise<readonly ScheduleVie
   return (await Promise.all(jobs.map((job) => readSchedulesOfJob(source, job)))).flat();
 }
 
-/** A row stays after its schedule was removed from the config. So the rows count only if the catalog doesn't list the schedules. */
+/** If the catalog doesn't list the schedules, their rows do. */
 async function readSchedulesOfJob({ backend }: JobSource, job: CatalogJob) {
   const rows = new Map<string, ScheduleRow | undefined>();
-  const { pk } = scheduleRowKey(job.name, '');
+  const { pk, sk: prefix = '' } = scheduleRowKey(job.name, '');
   for await (const row of backend.store.query(tables.messages, { pk }))
-    rows.set(String(row['sk']), parseScheduleRow(row));
+    if (String(row['sk']).startsWith(prefix))
+      rows.set(String(row['sk']).slice(prefix.length), parseScheduleRow(row));
   const stored = [...rows].flatMap(([name, row]) => (row ? { ...row, name } : []));
   return (job.schedules ?? stored).map((schedule) =>
     describeSchedule(job.name, schedule, rows.get(schedule.name), backend.clock.now()),

@@ -48,6 +48,8 @@ export interface DeployedJob {
         readonly interval?: number | undefined;
       }
     | undefined;
+  /** The names of its schedules. @default none */
+  readonly schedules?: readonly string[] | undefined;
 }
 
 /** Replaces some parts of a backend. The others are still created only when they are read. */

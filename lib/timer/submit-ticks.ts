@@ -13,26 +13,12 @@ import { createJobId, hasEnded } from '../jobs/job-row.ts';
 import { buildSubmissions } from '../jobs/lines/advance-line.ts';
 import { readJobOrThrow } from '../jobs/malformed-rows.ts';
 import { emitSubmission } from '../jobs/telemetry.ts';
-import type { Condition, Key, Row, Write } from '../ports/store.ts';
+import type { Condition, Write } from '../ports/store.ts';
 import { tryCommit } from '../store/commit.ts';
 import { commitWithSubmissions } from '../store/submissions.ts';
 import { findNextTick, type Schedule, type Timing } from './schedule.ts';
+import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
 import { reportFailure, type ScheduleRun, waitUntil } from './timer-run.ts';
-
-/** How far a schedule has come. The row never expires. */
-export interface ScheduleRow extends Timing {
-  /** Every tick up to this time was submitted or skipped, or is older than the schedule. */
-  readonly handledUntil: Instant;
-  /** The last tick that was submitted. The key of its job follows from it. */
-  readonly lastTick?: Instant;
-  readonly skippedTicks?: number;
-}
-
-export function scheduleRowKey(jobName: string, scheduleName: string): Key {
-  return { pk: `schedule#${jobName}`, sk: scheduleName };
-}
-
-export const parseScheduleRow = (row: Row | undefined) => row as ScheduleRow | undefined;
 
 type SkipReason = TelemetryEvents['ticks-skipped']['reason'];
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { scheduleRowKey } from '../../lib/timer/submit-ticks.ts';
+import { scheduleRowKey } from '../../lib/timer/schedule-rows.ts';
 import { deploymentEnv, runCli, splitLines } from '../support/cli.ts';
 import { createCliDeployment, createWaitingJob, readJobRow } from './deployment.ts';
 

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listDataAccess } from './permissions.ts';
-import { defaultStack, copyJob, createLanekeeper, toTemplate } from './stacks.ts';
+import { copyJob, createLanekeeper, defaultStack, toTemplate } from './stacks.ts';
 
 const { absent, arrayWith, objectLike, stringLikeRegexp: like } = Match;
 const hash = '?'.repeat(32);
@@ -88,7 +88,7 @@ describe('the function for schedules', () => {
       new Set([
         `TablesJobs/job#report-${hash}`,
         'TablesJobs/group#report#*',
-        'TablesMessages/schedule#*',
+        'TablesMessages/schedules',
         `ResultsBucket/inputs/report-${hash}/*`,
         'ResultsBucket',
       ]),

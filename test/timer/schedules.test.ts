@@ -6,21 +6,24 @@ import {
   defineJob,
   hours,
   type Instant,
+  type Job,
   minutes,
   permanent,
   type ScheduleSettings,
   seconds,
 } from '../../lib/index.ts';
+import { describeJobs } from '../../lib/jobs/define/deployment.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { findNextTick } from '../../lib/timer/schedule.ts';
 import { scheduleHandler } from '../../lib/timer/schedule-handler.ts';
+import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
 
 type Overrides = Partial<ScheduleSettings<string>>;
 
 const basics = { name: 'report', input: v.string(), run: async () => {} };
 const hourly = { cron: '0 * * * *', input: 'sales', overlap: 'queue' } as const;
-const rowKey = { pk: 'schedule#report', sk: 'hourly' };
+const rowKey = { pk: 'schedules', sk: 'report/hourly' };
 
 const defineReport = (overrides: Overrides = {}) =>
   defineJob({ ...basics, schedules: { hourly: { ...hourly, ...overrides } } });
@@ -41,6 +44,25 @@ const listTicks = ({ store }: TestBackend) =>
     .map(({ key }) => String(key).slice(18, 23));
 
 describe('a schedule', () => {
+  it('starts from then if it was removed and is added again, and skips nothing', async () => {
+    const backend = createTestBackend();
+    const runTimer = (job: Job) =>
+      timerHandler({ ...backend, readDeployedJobs: async () => describeJobs([job]) })(
+        {},
+        createContext(backend),
+      );
+    await runSchedules(backend, '00:30');
+    await runTimer(defineReport());
+    await runSchedules(backend, '01:00');
+
+    await runTimer(defineJob(basics));
+    await runSchedules(backend, '07:30');
+    await runSchedules(backend, '08:00');
+
+    expect(listTicks(backend).sort()).toEqual(['01:00', '08:00']);
+    expect(backend.store.peek('messages', rowKey)).not.toHaveProperty('skippedTicks');
+  });
+
   it('submits a job at each tick, with its own key and input, in one group', async () => {
     const report = defineJob({
       ...basics,

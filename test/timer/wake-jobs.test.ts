@@ -124,6 +124,7 @@ describe('the timer', () => {
 
     expect(local.telemetry('timer-failed').map(({ subject }) => subject)).toEqual([
       'index due, blocked',
+      'schedules',
       expect.stringMatching(/^index due, \S+ and 31 more$/),
     ]);
   });

@@ -21,10 +21,12 @@ export function describeJobs(
   return Object.fromEntries(definitions.map((job) => [job.name, describeJob(job)]));
 }
 
-function describeJob({ retention, limit }: JobDefinition): DeployedJob {
+function describeJob({ retention, limit, schedules }: JobDefinition): DeployedJob {
+  const scheduleNames = Object.keys(schedules);
   return {
     retention,
     limit: limit && { name: limit.name, concurrency: limit.concurrency, interval: limit.interval },
+    ...(scheduleNames.length > 0 && { schedules: scheduleNames }),
   };
 }
 

@@ -15,7 +15,7 @@ import {
   parseScheduleRow,
   type ScheduleRow,
   scheduleRowKey,
-} from '../../../lib/timer/submit-ticks.ts';
+} from '../../../lib/timer/schedule-rows.ts';
 import { type Checker, hadFault } from './checker.ts';
 
 /** A short wait ends in the timer's next run. The rest is for slow requests. */

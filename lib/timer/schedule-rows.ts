@@ -1,0 +1,48 @@
+import { tables } from '../core/resources.ts';
+import type { Instant } from '../core/time.ts';
+import type { Engine } from '../jobs/follow-up/engine.ts';
+import type { Key, Row } from '../ports/store.ts';
+import { tryCommit } from '../store/commit.ts';
+import type { Timing } from './schedule.ts';
+import { reportFailure } from './timer-run.ts';
+
+/** How far a schedule has come. */
+export interface ScheduleRow extends Timing {
+  /** Every tick up to this time was submitted or skipped, or is older than the schedule. */
+  readonly handledUntil: Instant;
+  /** The last tick that was submitted. The key of its job follows from it. */
+  readonly lastTick?: Instant;
+  readonly skippedTicks?: number;
+}
+
+/** The partition of the table `messages` that has the rows of all schedules. */
+export const schedulePartition = 'schedules';
+
+export function scheduleRowKey(jobName: string, scheduleName: string): Key {
+  return { pk: schedulePartition, sk: `${jobName}/${scheduleName}` };
+}
+
+export const parseScheduleRow = (row: Row | undefined) => row as ScheduleRow | undefined;
+
+/**
+ * Deletes the rows of schedules that are no longer deployed. If such a schedule is added again, it starts from then. With
+ * its old row, it would look as if it had missed its ticks.
+ *
+ * The timer does this, because the function for schedules is removed together with the last schedule.
+ */
+export async function forgetRemovedSchedules(engine: Engine): Promise<void> {
+  try {
+    for await (const row of engine.store.query(tables.messages, { pk: schedulePartition })) {
+      const [jobName = '', name = ''] = String(row['sk']).split('/');
+      if (engine.deployed[jobName]?.schedules?.includes(name)) continue;
+      const key = scheduleRowKey(jobName, name);
+      await tryCommit(
+        engine,
+        [{ table: tables.messages, key, when: [], kind: 'delete' }],
+        engine.scope,
+      );
+    }
+  } catch (error) {
+    reportFailure(engine, schedulePartition, error);
+  }
+}
