@@ -68,7 +68,8 @@ export class SqsQueueAdmin implements QueueAdmin {
     await this.#sqs.send(command).catch(explainError('sqs:DeleteMessage', queue));
   }
 
-  async makeVisible(queue: string, receiptHandles: readonly string[]): Promise<void> {
+  async makeVisible(queue: string, receiptHandles: readonly string[]): Promise<boolean> {
+    let refused = 0;
     for (let start = 0; start < receiptHandles.length; start += maxBatchSize) {
       const Entries = receiptHandles.slice(start, start + maxBatchSize).map((handle, index) => ({
         Id: String(index),
@@ -76,10 +77,12 @@ export class SqsQueueAdmin implements QueueAdmin {
         VisibilityTimeout: 0,
       }));
       const QueueUrl = await this.#findUrl(queue);
-      await this.#sqs
+      const { Failed = [] } = await this.#sqs
         .send(new ChangeMessageVisibilityBatchCommand({ QueueUrl, Entries }))
         .catch(explainError('sqs:ChangeMessageVisibility', queue));
+      refused += Failed.length;
     }
+    return refused === 0;
   }
 
   async listMappings(EventSourceArn: string): Promise<readonly Mapping[]> {

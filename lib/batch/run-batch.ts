@@ -79,6 +79,10 @@ export type UnacknowledgedOutcome =
       readonly delay?: Duration;
       /** How many times the message has failed, if this failure was counted. */
       readonly attempt?: number | undefined;
+      /** The time since its first failure, unless this is the first. */
+      readonly failingFor?: Duration;
+      /** Set if it has no attempts left, and stays because of `poison: 'block'`. */
+      readonly blocksGroup?: true;
     }
   /** The message has to wait. That is no failure. */
   | {

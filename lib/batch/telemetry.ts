@@ -47,8 +47,8 @@ function createOutcomeEvent(
       return { ...fields, kind, duration: elapsed(startedAt, endedAt) };
     }
     case 'failed': {
-      const { attempt, failure } = outcome;
-      return { ...fields, kind: 'message-failed', attempt, failure };
+      const { attempt, failure, failingFor, blocksGroup } = outcome;
+      return { ...fields, kind: 'message-failed', attempt, failure, failingFor, blocksGroup };
     }
     case 'dead-lettered': {
       const { failure, attempt } = outcome;

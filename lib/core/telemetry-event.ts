@@ -19,8 +19,13 @@ export interface TelemetryEvents {
   'message-done': MessageFields & { duration: Duration };
   /** A message that was already processed arrived again, and had no effect. */
   'message-duplicate': MessageFields & { duration: Duration };
-  /** A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage. */
-  'message-failed': MessageFields & { attempt: number | undefined; failure: Failure };
+  /** A message failed and will be retried. `attempt` is undefined if the failure isn't counted, as in an outage. `failingFor` is the time since its first failure. */
+  'message-failed': MessageFields & {
+    attempt: number | undefined;
+    failure: Failure;
+    failingFor?: Duration | undefined;
+    blocksGroup?: true | undefined;
+  };
   /** A poison message was sent to the dead-letter queue. */
   'message-dead-lettered': MessageFields & { attempt: number; failure: Failure };
   /** A redriven dead letter was processed. Look for the reason why it failed, and check that it was fixed. */

@@ -30,8 +30,10 @@ export function allowHandling(id: string): Statement[] {
  */
 export function allowMessageRows(inboxNames: readonly string[] = []): Statement[] {
   const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
-  const ownRows = [`failures#${ownQueueName}#*`, ...inboxes];
-  return [allowTable(tables.messages, ['read', 'put', 'update'], ownRows)];
+  return [
+    allowTable(tables.messages, ['read', 'update', 'delete'], [`failures#${ownQueueName}#*`]),
+    allowTable(tables.messages, ['read', 'put'], inboxes),
+  ];
 }
 
 /** Fills in the defaults for a queue and its function. */

@@ -17,8 +17,8 @@ export interface QueueAdmin {
    */
   receive(queue: string): Promise<readonly SQSRecord[]>;
   delete(queue: string, receiptHandle: string): Promise<void>;
-  /** Takes any number of handles, and ignores those that have expired. */
-  makeVisible(queue: string, receiptHandles: readonly string[]): Promise<void>;
+  /** Takes any number of handles, and returns whether SQS has accepted all of them. One that has expired is refused. */
+  makeVisible(queue: string, receiptHandles: readonly string[]): Promise<boolean>;
   /** Returns the event source mappings that read a queue. One that only containers read has none. */
   listMappings(queueArn: string): Promise<readonly Mapping[]>;
   /** Lambda takes a while to apply the change. `listMappings` shows when it has. */

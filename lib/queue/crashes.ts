@@ -6,8 +6,7 @@ import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
 import { type Failure, permanent } from '../core/failure.ts';
-import type { Row } from '../ports/store.ts';
-import { type FailureCounts, readFailureCounts, updateFailureRow } from './backoff.ts';
+import { type FailureRow, readFailureRow, updateFailureRow } from './failure-rows.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
 
@@ -17,71 +16,50 @@ const firstRecordedReceive = 3;
 export async function isSuspect(policy: DeliveryPolicy, message: Message<string>) {
   // No crash can have been recorded yet, so the message costs no read.
   if (readReceiveCount(message.record) <= firstRecordedReceive) return false;
-  const counts = await readFailureCounts(policy, message);
-  return counts !== undefined && counts.crashes > 0;
+  return ((await readFailureRow(policy, message))?.crashes ?? 0) > 0;
 }
 
-interface CrashSteps {
-  run(): Promise<Outcome>;
-  /** Replaces `run` once crashes have used up the message's attempts. */
-  giveUp(failure: Failure, attempts: number): Promise<Outcome>;
-}
+type Start =
+  /** With `isRecorded`, the run counts as a crash until its outcome is saved. */
+  | { readonly kind: 'run'; readonly isRecorded: boolean }
+  /** The message is a suspect, and doesn't have the process to itself. */
+  | { readonly kind: 'wait'; readonly outcome: Outcome }
+  /** Crashes have used up the message's attempts. */
+  | { readonly kind: 'give-up'; readonly failure: Failure; readonly attempts: number };
 
 /**
- * Runs a message between a record of its start and one of its end. Each start without an end uses up an attempt.
+ * Decides whether a message runs now, and records its start. Each start without an end uses up an attempt.
  *
  * One crash alone never makes a message poison, because another message may have caused it, or DynamoDB may have been
  * down at the end. The message runs alone next, and a run that ends clears its crashes.
  */
-export async function runCountingCrashes(
+export async function startRun(
   delivery: Delivery,
-  counts: FailureCounts | undefined,
-  { run, giveUp }: CrashSteps,
-): Promise<Outcome> {
-  const { backend, context, isolation, message, poison } = delivery;
-  if (counts === undefined || readReceiveCount(message.record) < firstRecordedReceive) return run();
+  { failures, crashes }: FailureRow,
+): Promise<Start> {
+  const { backend, context, isolation, message } = delivery;
+  if (readReceiveCount(message.record) < firstRecordedReceive)
+    return { kind: 'run', isRecorded: false };
 
-  const { failures, crashes } = counts;
   const attempt = failures + crashes;
-  if (crashes > 1 && isLastAttempt(delivery, attempt)) {
-    // A message that blocks its group must run again, or no fix could get it through. It stays a suspect.
-    if (poison === 'block') await saveCrashes(delivery, 1);
-    return giveUp(crashFailure(crashes), attempt);
-  }
+  if (crashes > 1 && isLastAttempt(delivery, attempt))
+    return { kind: 'give-up', failure: crashFailure(crashes), attempts: attempt };
   if (crashes > 0) {
-    const deferral = isolation.deferUntilAlone(message, context);
-    if (deferral !== undefined) return deferral;
+    const outcome = isolation.deferUntilAlone(message, context);
+    if (outcome !== undefined) return { kind: 'wait', outcome };
     emitMessageOutcome(backend, message, {
       kind: 'failed',
       failure: crashFailure(crashes),
       attempt,
     });
   }
-
-  await saveCrashes(delivery, crashes + 1);
-  let outcome: Outcome | undefined;
-  try {
-    outcome = await run();
-    return outcome;
-  } finally {
-    await updateFailureRow(delivery, { crashes: 0, ...buildOutageFields(outcome, counts) });
-  }
+  await updateFailureRow(delivery, { crashes: crashes + 1 });
+  return { kind: 'run', isRecorded: true };
 }
 
 function isLastAttempt({ context, message, retry }: Delivery, attempt: number): boolean {
   return attempt >= retry.maxAttempts || isLastReceive(message.record, context.maxReceiveCount);
 }
-
-/** The record of a run's end also says since when the message waits for another system. `retryLater` ends that wait. */
-function buildOutageFields(outcome: Outcome | undefined, { unavailableSince }: FailureCounts): Row {
-  if (outcome?.kind === 'deferred') return { unavailableSince: 0 };
-  return outcome?.kind === 'failed' && outcome.failure.action === 'wait'
-    ? { unavailableSince }
-    : {};
-}
-
-const saveCrashes = (delivery: Delivery, crashes: number): Promise<void> =>
-  updateFailureRow(delivery, { crashes });
 
 const crashFailure = (crashes: number): Failure =>
   permanent(

@@ -363,7 +363,7 @@ describe('a gap', () => {
 
     expect(new Set(getFailureCodes(backend))).toEqual(new Set(['gap-unfillable']));
     expect(backend.sent).toEqual([]);
-    expect(backend.store.all(tables.messages)).toEqual([]);
+    expect(backend.store.all(tables.messages)).toMatchObject([{ failures: 0 }]);
     expect(readSum(backend)).toBe(0);
     expect(new Set(backend.hidden.map(({ timeout }) => timeout))).toEqual(new Set([15 * 60_000]));
 

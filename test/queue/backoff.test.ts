@@ -1,19 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { transient } from '../../lib/core/failure.ts';
-import { tables } from '../../lib/core/resources.ts';
-import type { Duration, Instant } from '../../lib/core/time.ts';
+import type { Duration } from '../../lib/core/time.ts';
 import { hours, minutes, seconds, zero } from '../../lib/core/time.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { Random } from '../../lib/ports/clock.ts';
-import {
-  buildCountFailureWrite,
-  failureCountKey,
-  outageDelay,
-  parseFailureCount,
-  retryDelay,
-} from '../../lib/queue/backoff.ts';
-import { guardContract } from '../contract/guard.contract.ts';
+import { outageDelay, retryDelay } from '../../lib/queue/backoff.ts';
 import { createTestClock, sqsRecord } from '../support/sqs-events.ts';
 
 const policy = { baseDelay: seconds(5), maxDelay: minutes(15) };
@@ -74,41 +64,4 @@ describe('the delay in an outage', () => {
       expect(outageDelayAtAge(age, maxRandom) / maximum).toBeCloseTo(1, 4);
     },
   );
-});
-
-const key = failureCountKey('orders.fifo', 'm-1');
-const details = { failure: transient('no', 'no'), time: 0 as Instant };
-const createStore = () => new MemoryStore({ [tables.messages]: {} });
-const count = (store: MemoryStore): number => parseFailureCount(store.peek(tables.messages, key));
-
-const writeAfter = (count: number) => ({
-  write: () => buildCountFailureWrite(key, count, details),
-});
-
-guardContract('counting the first failure', {
-  ...writeAfter(0),
-  on: [undefined],
-  refused: { failures: { count: 1 } },
-});
-guardContract('counting a further failure', {
-  ...writeAfter(2),
-  on: [{ count: 2 }],
-  refused: { failures: { count: 3 } },
-});
-
-describe('the failures of a message', () => {
-  it('are counted one by one, and expire 36 days after the last', async () => {
-    const store = createStore();
-
-    for (let failures = 0; failures < 3; failures++)
-      await store.commit([buildCountFailureWrite(key, failures, details)]);
-
-    expect(count(store)).toBe(3);
-    expect(store.peek(tables.messages, key)).toMatchObject({ code: 'no', ttl: 36 * 86_400 });
-  });
-
-  it('start at 0, in a row per message', () => {
-    expect(parseFailureCount(undefined)).toBe(0);
-    expect(key).toEqual({ pk: 'failures#orders.fifo#m-1', sk: 'failures' });
-  });
 });

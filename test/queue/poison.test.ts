@@ -3,7 +3,7 @@ import type { MessageAnswer } from '../../lib/batch/answers.ts';
 import { type Backend, permanent } from '../../lib/index.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import type { SendResult } from '../../lib/ports/sender.ts';
-import { failureCountKey } from '../../lib/queue/backoff.ts';
+import { failureRowKey } from '../../lib/queue/failure-rows.ts';
 import type { PoisonPolicy } from '../../lib/queue/options.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
@@ -58,7 +58,7 @@ async function deliver(
 }
 
 const count = (backend: QueueBackend, id = 'A1') =>
-  backend.store.peek('messages', failureCountKey('orders.fifo', id))?.['count'];
+  backend.store.peek('messages', failureRowKey('orders.fifo', id))?.['failures'];
 
 describe('a message that fails permanently', () => {
   it('is dead-lettered at once, and its group goes on', async () => {
@@ -112,8 +112,20 @@ describe('a message that fails', () => {
     expect(first.failed).toEqual(['A1', 'A2']);
     expect(second.failed).toEqual([]);
     expect(second.runs).toEqual(['A1 2', 'A2 1']);
-    expect(count(backend)).toBe(2);
+    expect(count(backend)).toBeUndefined();
     expect(count(backend, 'A2')).toBeUndefined();
+  });
+
+  it('keeps its count if a worker that was frozen at the first attempt fails late', async () => {
+    const backend = new QueueBackend(createTestClock());
+    const key = failureRowKey('orders.fifo', 'A1');
+    await backend.store.commit([
+      { table: 'messages', key, when: [], kind: 'put', fields: { failures: 3 } },
+    ]);
+
+    await deliver(new Error('no'), { backend });
+
+    expect(count(backend)).toBe(3);
   });
 
   it('is not counted in an outage, however often it is received', async () => {
@@ -121,7 +133,7 @@ describe('a message that fails', () => {
     for (let receives = 1; receives < 20; receives++)
       await deliver(throttled, { backend, Records: [sqsRecord('A1', { receives })] });
 
-    expect(count(backend)).toBeUndefined();
+    expect(count(backend)).toBe(0);
     expect(backend.sent).toEqual([]);
   });
 

@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import { buildCountFailureWrite, failureCountKey } from '../../lib/queue/backoff.ts';
+import { failureRowKey } from '../../lib/queue/failure-rows.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
@@ -48,10 +48,10 @@ const redelivery = (receives: number, sentAt = 0) => ({
 
 /** Stores earlier failures of `A1`, and returns an event with a higher receive count, which must not matter. */
 async function storeFailures(backend: QueueBackend, count: number) {
-  const key = failureCountKey('orders.fifo', 'A1');
-  const details = { failure: transient('no', 'no'), time: backend.clock.now() };
-  for (let failures = 0; failures < count; failures++)
-    await backend.store.commit([buildCountFailureWrite(key, failures, details)]);
+  const key = failureRowKey('orders.fifo', 'A1');
+  await backend.store.commit([
+    { table: 'messages', key, when: [], kind: 'put', fields: { failures: count, ttl: 1e12 } },
+  ]);
   return redelivery(count + 3);
 }
 

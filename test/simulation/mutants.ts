@@ -125,14 +125,9 @@ export const mutants: Mutants = {
   // SQS's receive count replaces the stored count of failures.
   'receives-count-as-failures': [
     {
-      file: 'lib/queue/backoff.ts',
-      find: '=== 1) return { failures: 0,',
-      replace: '> 0) return { failures: readReceiveCount(message.record) - 1,',
-    },
-    {
-      file: 'lib/queue/backoff.ts',
-      find: 'tryCommit(backend, [write],',
-      replace: 'tryCommit(backend, [{ ...write, when: [] }],',
+      file: 'lib/queue/failure-rows.ts',
+      find: '=== 1) return parseFailureRow();',
+      replace: '> 0) return parseFailureRow({ failures: readReceiveCount(message.record) - 1 });',
     },
   ],
 
@@ -140,7 +135,7 @@ export const mutants: Mutants = {
   'crashes-not-counted': [
     {
       file: 'lib/queue/crashes.ts',
-      find: 'await saveCrashes(delivery, crashes + 1);',
+      find: 'await updateFailureRow(delivery, { crashes: crashes + 1 });',
       replace: '',
     },
   ],

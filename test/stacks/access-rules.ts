@@ -83,10 +83,12 @@ function listConsumerRules(
 ): readonly Rule[] {
   const { rows } = createBuilders(names);
   const queue = queueUrl.replace(/.*\//, '');
-  const keys = [`inbox#${inbox}#1`, `inbox#${queue}#1`, `failures#${queue}#1`];
+  const inboxes = [`inbox#${inbox}#1`, `inbox#${queue}#1`];
   return [
-    [keys.flatMap((key) => rows('messages', key, 'GetItem PutItem UpdateItem')), [id]],
-    [keys.flatMap((key) => rows('messages', key, 'DeleteItem Query')), []],
+    [inboxes.flatMap((key) => rows('messages', key, 'GetItem PutItem')), [id]],
+    [inboxes.flatMap((key) => rows('messages', key, 'UpdateItem DeleteItem Query')), []],
+    [rows('messages', `failures#${queue}#1`, 'GetItem UpdateItem DeleteItem'), [id]],
+    [rows('messages', `failures#${queue}#1`, 'PutItem Query'), []],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [id]],
     ...listQueueRules(queueUrl, id, []),
   ];

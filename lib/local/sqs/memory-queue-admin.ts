@@ -34,7 +34,8 @@ export function createMemoryQueueAdmin(listPairs: () => Iterable<QueuePair>): Qu
     delete: async (address, handle) => void find(address).queue.delete(handle),
     async makeVisible(address, handles) {
       const { queue } = find(address);
-      for (const handle of handles) queue.changeVisibility(handle, zero);
+      const results = handles.map((handle) => queue.changeVisibility(handle, zero));
+      return results.every((result) => result === 'hidden');
     },
     async listMappings(address) {
       const { queue, deadLetters } = find(address);

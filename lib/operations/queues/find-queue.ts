@@ -33,6 +33,6 @@ function listNames({ name, kind, jobs }: CatalogQueue): readonly string[] {
 }
 
 /** A queue's URL and its ARN both end in its name. */
-function getSqsName({ address }: CatalogQueue): string {
+export function getSqsName({ address }: CatalogQueue): string {
   return address.split(/[/:]/).at(-1) ?? address;
 }

@@ -1,0 +1,179 @@
+// The messages that have failed and wait for their next attempt, and what an operator can do about them.
+
+import { nameError } from '../../core/error-names.ts';
+import { tables } from '../../core/resources.ts';
+import { days, elapsed, type Instant, seconds } from '../../core/time.ts';
+import { checkReason } from '../../jobs/client/operator-actions.ts';
+import type { CatalogQueue } from '../../plan/catalog.ts';
+import type { Write } from '../../ports/store.ts';
+import {
+  type Failing,
+  failureRowKey,
+  listFailurePartitions,
+  parseFailureRow,
+} from '../../queue/failure-rows.ts';
+import { tryCommit } from '../../store/commit.ts';
+import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { formatAge } from '../format.ts';
+import { queryRows } from '../jobs/indexes.ts';
+import { found, readSection, type Section } from '../section.ts';
+import type { Source } from '../source.ts';
+import { code, say, type Text } from '../text.ts';
+import { findQueue, getSqsName } from './find-queue.ts';
+
+/** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
+export interface FailingMessage extends Omit<Failing, 'receiptHandles'> {
+  readonly id: string;
+  /** The failure's code, or the name of its error. */
+  readonly error: string;
+  /** Whether an operator has skipped it. Its next receive makes it a dead letter. */
+  readonly isSkipped: boolean;
+}
+
+/** Retries or skips the first message of a group. */
+export interface MessageAction {
+  readonly kind: 'retry-message' | 'skip-message';
+  readonly queue: string;
+  readonly group: string;
+  /** The message that the operator has seen. If another one is first by now, nothing changes. @default the first one */
+  readonly messageId?: string | undefined;
+  /** For a skip. It is part of the dead letter. */
+  readonly reason?: string | undefined;
+}
+
+const rowsPerShard = 125;
+
+/** Closer to its next attempt, a message may be running already, and must stay hidden. */
+const safetyMargin = seconds(5);
+
+/** Reads the failing messages of a queue or a consumer. Those that block their group come first, then the oldest. */
+export function readFailingMessages(
+  source: Source,
+  queue: CatalogQueue,
+): Promise<Section<readonly FailingMessage[]>> {
+  return readSection(async () => {
+    const { kind, value } = await readMessages(source, queue);
+    return { kind, value: value.map(({ receiptHandles: _, ...message }) => message) };
+  });
+}
+
+async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
+  // Jobs record their failures in their own rows.
+  const partitions =
+    queue.kind === 'queue' || queue.kind === 'consumer'
+      ? listFailurePartitions(getSqsName(queue))
+      : [];
+  const pages = await Promise.all(
+    partitions.map((pk) => queryRows(backend.store, { pk, limit: rowsPerShard }, tables.messages)),
+  );
+  const messages = pages.flat().flatMap((row) => {
+    const { failing, skipReason } = parseFailureRow(row);
+    if (failing === undefined || elapsed(failing.nextAttemptAt, backend.clock.now()) > days(1))
+      return [];
+    return {
+      ...failing,
+      id: String(row['sk']),
+      error: nameError(failing.failure),
+      isSkipped: skipReason !== undefined,
+    };
+  });
+  if (messages.length === 0) return found([]);
+  // A row outlives its message if the queue was purged, or if SQS itself has moved the message.
+  const { waiting, inFlight } = await queues.describe(queue.address);
+  if (waiting + inFlight === 0) return found([]);
+  messages.sort((a, b) => Number(b.blocksGroup) - Number(a.blocksGroup) || a.since - b.since);
+  return found(
+    messages,
+    pages.some(({ length }) => length === rowsPerShard),
+  );
+}
+
+export async function previewMessageAction(
+  source: Source,
+  action: MessageAction,
+): Promise<Preview> {
+  const { queue, message } = await findFirstMessage(source, action);
+  const isSkip = action.kind === 'skip-message';
+  const verb = isSkip ? 'Skip' : 'Retry';
+  const effects = isSkip
+    ? [
+        say`The message becomes a dead letter without running again, and its group continues.`,
+        say`That fires the alarm ${code('DeadLetters')}. An attempt that is already running may still succeed.`,
+      ]
+    : [say`The message runs again now. If it fails again, its group keeps waiting.`];
+  return {
+    title: `${verb} the first message of group ${action.group}?`,
+    button: verb,
+    effects: message ? effects : [describeMissing(queue, action)],
+    isPossible: message !== undefined,
+    command: formatCommand(source, `groups ${verb.toLowerCase()}`, [queue.name, action.group]),
+  };
+}
+
+export async function applyMessageAction(source: Source, action: MessageAction): Promise<Outcome> {
+  checkReason(action.reason);
+  const { queue, message } = await findFirstMessage(source, action);
+  const isSkip = action.kind === 'skip-message';
+  if (
+    message === undefined ||
+    (isSkip && !(await saveSkip(source, queue, message.id, action.reason)))
+  )
+    return {
+      kind: action.messageId ? 'stale' : 'refused',
+      message: describeMissing(queue, action),
+    };
+
+  const when = await bringAttemptForward(source, queue, message);
+  const effect = isSkip ? 'becomes a dead letter' : 'runs again';
+  return {
+    kind: 'done',
+    message: say`The first message of group ${action.group} ${effect} ${when}.`,
+  };
+}
+
+/** The row of an earlier message may have been left behind, so the one that is due last counts. */
+async function findFirstMessage(source: Source, { queue: name, group, messageId }: MessageAction) {
+  const queue = await findQueue(source, name);
+  const { value } = await readMessages(source, queue);
+  const [first] = value
+    .filter(({ groupId }) => groupId === group)
+    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt);
+  return { queue, message: (messageId ?? first?.id) === first?.id ? first : undefined };
+}
+
+function describeMissing({ name }: CatalogQueue, { group, messageId }: MessageAction): Text {
+  return messageId === undefined
+    ? say`No message of group ${group} is failing in ${name}.`
+    : say`That message of group ${group} is no longer failing.`;
+}
+
+/** Returns false if the message has succeeded meanwhile. */
+async function saveSkip(
+  { backend }: Source,
+  queue: CatalogQueue,
+  id: string,
+  reason = 'no reason was given',
+) {
+  const write: Write = {
+    table: tables.messages,
+    key: failureRowKey(getSqsName(queue), id),
+    when: [{ kind: 'present', guard: 'still-failing' }],
+    kind: 'update',
+    set: { skipReason: reason },
+  };
+  return (await tryCommit(backend, [write])).kind === 'committed';
+}
+
+/** Makes the message and those behind it visible, and says when SQS delivers it. */
+async function bringAttemptForward(
+  { backend, queues }: Source,
+  { address }: CatalogQueue,
+  { nextAttemptAt, receiptHandles }: { nextAttemptAt: Instant; receiptHandles: readonly string[] },
+): Promise<string> {
+  const remaining = elapsed(backend.clock.now(), nextAttemptAt);
+  if (remaining < safetyMargin) return 'at its next attempt, which is due now or has begun';
+  const isVisible = await queues.makeVisible(address, receiptHandles);
+  return isVisible
+    ? 'now'
+    : `at its next attempt in ${formatAge(remaining)}, because SQS did not let it come sooner`;
+}

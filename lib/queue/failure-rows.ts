@@ -1,0 +1,158 @@
+/*
+ * SQS counts only receives, and can't show a message that it hides. So a message that has failed gets a row in the table
+ * `messages`. The handler counts the attempts there, and an operator sees why a group waits, and can retry or skip its
+ * first message. The row is deleted when the message leaves its queue. A message that never fails has none.
+ */
+import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
+import { type Message, queueName, readReceiveCount } from '../batch/sqs-messages.ts';
+import { isOwnOutage } from '../core/classify/classify-own-error.ts';
+import type { Failure } from '../core/failure.ts';
+import { createFailureText, type FailureText } from '../core/failure-text.ts';
+import { sha256 } from '../core/ids.ts';
+import { durations, shards, tables } from '../core/resources.ts';
+import { addDuration, type Instant, timeToLive, zero } from '../core/time.ts';
+import type { Condition, Key, Row, Write } from '../ports/store.ts';
+import { commitWithRetry } from '../store/commit.ts';
+import type { DeliveryPolicy } from './options.ts';
+import type { Delivery } from './process-message.ts';
+
+export interface FailureRow {
+  /** The failed attempts that count towards `retry.maxAttempts`. */
+  readonly failures: number;
+  /** How many runs in a row started and never ended. crashes.ts records them. */
+  readonly crashes: number;
+  /** When the message began to wait for a system that is down. */
+  readonly unavailableSince?: Instant;
+  /** Set while the message waits for its next attempt after a failure. */
+  readonly failing?: Failing;
+  /** Set by an operator. The message then becomes a dead letter without running. */
+  readonly skipReason?: string;
+  /** When DynamoDB may delete the row, in seconds since 1970. Only a row that is stored has it. */
+  readonly ttl?: number;
+}
+
+/** What operators see of a message that fails. */
+export interface Failing {
+  readonly groupId: string;
+  readonly failure: FailureText;
+  /** All attempts that have failed in a row, also those in an outage. */
+  readonly attempts: number;
+  readonly since: Instant;
+  readonly nextAttemptAt: Instant;
+  /** Whether it has no attempts left, and stays in its queue because of `poison: 'block'`. */
+  readonly blocksGroup: boolean;
+  /** Its own, and those of the messages behind it in the batch. SQS delivers the group again once all are visible. */
+  readonly receiptHandles: readonly string[];
+}
+
+/** Returns the partition keys of all rows of a queue. Their sort keys are the ids of the messages. */
+export const listFailurePartitions = (queue: string): readonly string[] =>
+  shards.map((shard) => `failures#${queue}#${shard}`);
+
+export function failureRowKey(queue: string, messageId: string): Key {
+  const shard = Number.parseInt(sha256(messageId).slice(0, 4), 16) % shards.length;
+  return { pk: `failures#${queue}#${shard}`, sk: messageId };
+}
+
+export const parseFailureRow = (row?: Row) => ({ failures: 0, crashes: 0, ...row }) as FailureRow;
+
+/** The first receive needs no read. Returns `undefined` if DynamoDB can't be read. A failure is then not counted. */
+export async function readFailureRow(
+  { backend }: DeliveryPolicy,
+  message: Message<unknown>,
+): Promise<FailureRow | undefined> {
+  if (readReceiveCount(message.record) === 1) return parseFailureRow();
+  const key = failureRowKey(queueName(message), message.id);
+  return backend.store.read(tables.messages, key).then(parseFailureRow, () => undefined);
+}
+
+/**
+ * Records how a run has ended.
+ *
+ * @param row - with the number of crashes that is to be saved
+ * @param isStored - whether DynamoDB has a row for the message
+ */
+export async function saveOutcome(
+  delivery: Delivery,
+  row: FailureRow,
+  outcome: Outcome,
+  isStored: boolean,
+): Promise<void> {
+  if (outcome.kind === 'failed' && isMessageAtFault(outcome.failure))
+    return saveFailure(delivery, row, outcome);
+  if (!isStored) return;
+  // The row of a skipped message stays, so that a duplicate of it doesn't run either.
+  if (isAcknowledged(outcome) && row.skipReason === undefined)
+    return commit(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
+  // After `retryLater`, the message no longer fails.
+  const hasRecovered = isAcknowledged(outcome) || outcome.kind === 'deferred';
+  const remove = hasRecovered ? ['failing', 'unavailableSince'] : [];
+  return updateFailureRow(delivery, { crashes: row.crashes }, { remove });
+}
+
+/** It isn't if the invocation is over, or if our own requests fail. This write would then probably fail too. */
+function isMessageAtFault(failure: Failure): boolean {
+  return failure.action !== 'retry-uncounted' && !isOwnOutage(failure);
+}
+
+function saveFailure(
+  delivery: Delivery,
+  row: FailureRow,
+  { failure, attempt, delay = zero, blocksGroup }: Outcome & { readonly kind: 'failed' },
+): Promise<void> {
+  const { backend, batch, message } = delivery;
+  const now = backend.clock.now();
+  const group = batch.filter(({ groupId }) => groupId === message.groupId);
+  const failing: Failing = {
+    groupId: message.groupId,
+    failure: createFailureText(failure),
+    attempts: (row.failing?.attempts ?? 0) + 1,
+    since: row.failing?.since ?? now,
+    nextAttemptAt: addDuration(now, delay),
+    blocksGroup: blocksGroup ?? false,
+    receiptHandles: group
+      .slice(group.findIndex(({ id }) => id === message.id))
+      .map(({ record }) => record.receiptHandle),
+  };
+  const set = {
+    failing,
+    failures: attempt ?? row.failures,
+    crashes: row.crashes,
+    ...(failure.action === 'wait' && { unavailableSince: row.unavailableSince ?? now }),
+  };
+  // A worker that was frozen must not lower the count of those that have had the message since.
+  const guard = 'failures';
+  const isAbsent: Condition = { kind: 'absent', field: 'failures', guard };
+  const isNotHigher: Condition = {
+    kind: 'less',
+    field: 'failures',
+    value: set.failures + 1,
+    guard,
+  };
+  const when: Condition[] = [{ kind: 'any', alternatives: [[isAbsent], [isNotHigher]], guard }];
+  // An outage that follows another error has its own `retry.maxUnavailable`.
+  const remove = attempt !== undefined && failure.action !== 'wait' ? ['unavailableSince'] : [];
+  return updateFailureRow(delivery, set as unknown as Row, { when, remove });
+}
+
+/** It is an update and no put, so that an operator's `skipReason` stays. */
+export function updateFailureRow(
+  delivery: Delivery,
+  fields: Row,
+  { when = [], remove = [] }: { when?: readonly Condition[]; remove?: readonly string[] } = {},
+): Promise<void> {
+  const set = {
+    ...fields,
+    ttl: timeToLive(delivery.backend.clock.now(), durations.recordRetention),
+  };
+  return commit(delivery, { ...locateRow(delivery), when, kind: 'update', set, remove });
+}
+
+function locateRow({ message }: Delivery) {
+  return { table: tables.messages, key: failureRowKey(queueName(message), message.id) };
+}
+
+/** Errors are ignored, so that a handler that doesn't need DynamoDB keeps working while it is down. */
+async function commit({ backend, context }: Delivery, write: Write): Promise<void> {
+  await commitWithRetry(backend, [write], context.invocationScope).catch(() => {});
+}

@@ -1,0 +1,138 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+import { defineQueue, hours, minutes, seconds, unavailable } from '../../lib/index.ts';
+import {
+  applyMessageAction,
+  readFailingMessages,
+} from '../../lib/operations/queues/failing-messages.ts';
+import { findQueue } from '../../lib/operations/queues/find-queue.ts';
+import { listItems } from '../../lib/operations/section.ts';
+import { formatText } from '../../lib/operations/text.ts';
+import { startLocalSource } from '../support/local-source.ts';
+
+/** Sends A1, A2 and B1. A1 throws until `fix` is called. */
+async function startWebhooks({
+  error = new RangeError('too long') as Error,
+  maxAttempts = 1,
+} = {}) {
+  const runs: string[] = [];
+  let isBroken = true;
+  const webhooks = defineQueue({
+    name: 'webhooks',
+    schema: z.string(),
+    poison: 'block',
+    retry: { maxAttempts },
+    async handle({ body }) {
+      if (body === 'A1' && isBroken) throw error;
+      runs.push(body);
+    },
+  });
+  const { local, store, dev } = startLocalSource({ queues: [webhooks] });
+  const source = dev.getSource();
+  const queue = local.queue(webhooks);
+  await Promise.all(['A1', 'A2', 'B1'].map((body) => queue.send(body, { group: body.charAt(0) })));
+  await local.clock.advance(seconds(1));
+  return {
+    local,
+    source,
+    queue,
+    runs,
+    fix() {
+      isBroken = false;
+    },
+    countRows: () => store.all('messages').length,
+    list: async () =>
+      listItems(await readFailingMessages(source, await findQueue(source, 'webhooks'))),
+    async act(kind: 'retry-message' | 'skip-message', messageId?: string) {
+      const outcome = await applyMessageAction(source, {
+        kind,
+        queue: 'webhooks',
+        group: 'A',
+        messageId,
+      });
+      await local.clock.advance(seconds(1));
+      return `${outcome.kind}: ${formatText(outcome.message)}`;
+    },
+    [Symbol.asyncDispose]: () => local[Symbol.asyncDispose](),
+  };
+}
+
+describe('a message that blocks its group', () => {
+  it('is listed with its error, its attempts and the time of the next one', async () => {
+    await using shop = await startWebhooks();
+    const [first] = await shop.list();
+
+    await shop.local.clock.advance(hours(1));
+
+    const [message, ...others] = await shop.list();
+    expect(others).toEqual([]);
+    expect(message).toMatchObject({
+      groupId: 'A',
+      error: 'RangeError',
+      blocksGroup: true,
+      since: first?.since,
+    });
+    expect(message?.attempts).toBe(shop.local.telemetry('message-failed').length);
+    expect(message?.nextAttemptAt).toBeGreaterThan(shop.local.clock.now());
+  });
+
+  it('runs within a second of a retry, with the rest of its group, and leaves no row', async () => {
+    await using shop = await startWebhooks();
+    shop.fix();
+
+    expect(await shop.act('retry-message')).toBe(
+      'done: The first message of group A runs again now.',
+    );
+
+    expect(shop.runs).toEqual(['B1', 'A1', 'A2']);
+    expect(shop.countRows()).toBe(0);
+  });
+
+  it('becomes a dead letter within a second of a skip, without running', async () => {
+    await using shop = await startWebhooks();
+    shop.fix();
+
+    await shop.act('skip-message');
+
+    expect(shop.runs).toEqual(['B1', 'A2']);
+    expect(shop.queue.deadLetters()).toMatchObject([{ code: 'skipped' }]);
+    expect(await shop.list()).toEqual([]);
+    expect(await shop.act('skip-message')).toBe(
+      'refused: No message of group A is failing in webhooks.',
+    );
+  });
+
+  it('is skipped at its next attempt if SQS refuses the receipt handle', async () => {
+    await using shop = await startWebhooks();
+    shop.source.queues.makeVisible = async () => false;
+
+    expect(await shop.act('skip-message')).toMatch(
+      /^done: .* becomes a dead letter at its next attempt in \d+ min/,
+    );
+
+    expect(shop.runs).toEqual(['B1']);
+    await shop.local.clock.advance(minutes(20));
+    expect(shop.runs).toEqual(['B1', 'A2']);
+  });
+
+  it('is not skipped by an operator who has seen another message', async () => {
+    await using shop = await startWebhooks();
+
+    expect(await shop.act('skip-message', 'another-id')).toMatch(/^stale/);
+
+    expect(await shop.list()).toMatchObject([{ isSkipped: false }]);
+  });
+});
+
+describe('a message whose partner is down', () => {
+  it('is listed as failing, but not as blocking, until it succeeds', async () => {
+    await using shop = await startWebhooks({ error: unavailable('crm-down', 'the CRM is down') });
+    await shop.local.clock.advance(minutes(15));
+
+    expect(await shop.list()).toMatchObject([{ error: 'crm-down', blocksGroup: false }]);
+    expect(shop.local.telemetry('message-failed').at(-1)?.failingFor).toBeGreaterThan(minutes(10));
+    shop.fix();
+    await shop.local.runUntilIdle();
+    expect(shop.countRows()).toBe(0);
+  });
+});
