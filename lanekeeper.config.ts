@@ -1,9 +1,10 @@
 import { defineConfig } from 'lanekeeper';
 import { catalogue } from './functions/export/catalogue.ts';
 import { exportJob } from './functions/export/job.ts';
+import { payout } from './functions/payouts/payout.ts';
 
 export default defineConfig({
-  jobs: [exportJob],
+  jobs: [exportJob, payout],
   consumers: [catalogue],
-  wrap: 'functions/export/wrap.ts',
+  wrap: 'functions/lambda.ts',
 });

@@ -43,10 +43,13 @@ const usersOfJobTypes = ['lib/tables', 'lib/definitions', 'lib/queue'];
 const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   functions: [],
   starter: [],
-  examples: [],
   infra: ['functions'],
-  demo: ['functions', 'lib/cli/progress.ts', 'lib/cli/commands.ts'],
-  scripts: ['functions', 'lib/cli/progress.ts', 'lib/console/bundle-page.ts'],
+  scripts: [
+    'functions',
+    'lib/cli/progress.ts',
+    'lib/cli/commands.ts',
+    'lib/console/bundle-page.ts',
+  ],
   bench: ['bench/peers', 'lib', 'scripts', 'test'],
   'bench/peers': [],
 };
@@ -104,7 +107,13 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
 
 /** Imports that these folders must not have: the sample runs on AWS, and benchmark peers run without lanekeeper. */
 const forbiddenPackages: Readonly<Record<string, readonly string[]>> = {
-  functions: ['lanekeeper/local', 'lanekeeper/infra', '@aws-sdk/'],
+  functions: [
+    'lanekeeper/local',
+    'lanekeeper/infra',
+    '@aws-sdk/client-dynamodb',
+    '@aws-sdk/client-s3',
+    '@aws-sdk/client-sqs',
+  ],
   'bench/peers': ['lanekeeper'],
 };
 

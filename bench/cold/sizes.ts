@@ -8,7 +8,7 @@ const reexport = (file: string) => `export { handler } from './${file}';`;
 
 /** Does what the generated entry of a definition does. */
 const wrap = (name: string, file: string) => `
-  import wrap from './functions/export/wrap.ts';
+  import wrap from './functions/lambda.ts';
   import { ${name} } from './functions/export/${file}';
   export const handler = wrap(${name});`;
 

@@ -1,12 +1,10 @@
-// Stands for your own build. It bundles each file in functions/ into dist/NAME/index.mjs, where Terraform finds it.
+// Stands for your own build. Run it in the project's root, after `lanekeeper build`.
+import { cpSync } from 'node:fs';
 import { build } from 'esbuild';
 
 await build({
-  absWorkingDir: import.meta.dirname,
-  entryPoints: ['functions/*.ts'],
-  outdir: 'dist',
-  entryNames: '[name]/index',
-  outExtension: { '.js': '.mjs' },
+  entryPoints: ['functions/export/api.ts'],
+  outfile: 'infra/terraform/dist/api/index.mjs',
   bundle: true,
   minify: true,
   sourcemap: true,
@@ -14,6 +12,8 @@ await build({
   platform: 'node',
   target: 'node24',
   mainFields: ['module', 'main'],
+  // In this repository, `lanekeeper` must lead to its sources. Your own project doesn't need this.
+  conditions: ['lanekeeper-source', 'module'],
   // Lambda provides the SDK's clients, but not @smithy/*.
   external: ['@aws-sdk/*'],
   // Bundled CommonJS packages call `require`, which an ES module lacks.
@@ -21,3 +21,10 @@ await build({
     js: "globalThis.require ??= process.getBuiltinModule('node:module').createRequire(import.meta.url);",
   },
 });
+
+// Terraform uploads a function's whole folder, so the export job finds these files beside its code.
+for (const name of ['cars.json', 'movies.json', 'seattle-weather.csv'])
+  cpSync(
+    `node_modules/vega-datasets/data/${name}`,
+    `.lanekeeper/build/commands-export/datasets/${name}`,
+  );

@@ -1,5 +1,5 @@
-# Everything in lanekeeper.config.ts, and a function of your own that submits jobs.
-# Run `npx lanekeeper build && node build.mjs` in the folder above before each plan.
+# Everything in the sample's lanekeeper.config.ts, and the function of its API.
+# Run `lanekeeper build` and then build.mjs before each plan.
 # lanekeeper's guide "Deploy with Terraform or SAM" explains this example.
 
 variable "name" {
@@ -13,19 +13,31 @@ variable "alarm_topic_arn" {
   type        = string
 }
 
+variable "partner_url" {
+  description = "Where the payouts send their transfers."
+  type        = string
+  default     = "https://partner.example"
+}
+
 module "lanekeeper" {
   source = "./modules/lanekeeper"
 
   name            = var.name
-  build_dir       = "${path.module}/../.lanekeeper/build"
+  build_dir       = "${path.module}/../../.lanekeeper/build"
   alarm_topic_arn = var.alarm_topic_arn
+
+  functions = {
+    commands-export = { environment = { DATASETS_FOLDER = "datasets" } }
+    commands-payout = { environment = { PARTNER_URL = var.partner_url } }
+  }
 }
 
-module "submit" {
+# Put an HTTP API with IAM authorization in front of this function.
+module "api" {
   source = "./modules/function"
 
-  name        = "${var.name}-submit"
-  source_dir  = "${path.module}/../dist/submit"
+  name        = "${var.name}-api"
+  source_dir  = "${path.module}/dist/api"
   environment = module.lanekeeper.callers.environment
   statements  = module.lanekeeper.callers.statements
 }

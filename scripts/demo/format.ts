@@ -1,10 +1,10 @@
 import type { TelemetryEvent } from 'lanekeeper';
 import { isCommand, type JobReport, type Report } from './report.ts';
-import { demoRequests, lateExport } from './requests.ts';
+import { exportRequests, lateExport } from './requests.ts';
 
-export const introduction = `2. One result per job
+export const introduction = `3. Each job has one result, whatever happens to its workers
 
-${demoRequests.length} jobs export real datasets to files. Each job sends an event when it ends, and a consumer
+${exportRequests.length} jobs export real datasets to files. Each job sends an event when it ends, and a consumer
 builds a catalogue from these events. Workers crash and freeze, every job is submitted twice,
 messages get lost or repeated, and one dataset arrives late.
 

@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { withProgress } from '../../lib/cli/progress.ts';
+import { runExports, vegaFolder } from './exports.ts';
 import { formatEvent, formatReport, introduction } from './format.ts';
 import { runPayouts } from './payouts.ts';
 import { buildReport } from './report.ts';
 import { saveResults } from './save.ts';
-import { runScenario, vegaFolder } from './scenario.ts';
+import { runShipments } from './shipments.ts';
 
 const usage = `Usage: npm run --silent demo -- [--out DIR] [--input FILE] [--seed N] [--json] [--help]
 
@@ -50,16 +51,19 @@ async function main(options: Options): Promise<void> {
   );
   if (options.json) console.log(JSON.stringify(report, undefined, 2));
   const hasFailures =
-    !report.payouts.isInOrder || report.jobs.some(({ status }) => status !== 'succeeded');
+    !report.shipments.isInOrder ||
+    !report.payouts.isInOrder ||
+    report.jobs.some(({ status }) => status !== 'succeeded');
   if (hasFailures || report.orphans.left > 0 || report.catalogue.differences.length > 0)
     process.exitCode = 1;
 }
 
 async function runDemo({ seed, input, out }: Options, print: (text?: string) => void) {
   print('This demo runs in memory, on a simulated clock, and breaks things on purpose.\n');
+  const shipments = await runShipments(seed, print);
   const payouts = await runPayouts(seed, print);
   print(introduction);
-  const result = await runScenario({
+  const result = await runExports({
     seed,
     folder: createTemporaryFolder(),
     userFile: input,
@@ -67,7 +71,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   });
   const report = await buildReport(result);
   print(`\n${formatReport(report)}`);
-  print('\nNext: read scripts/demo/payouts.ts, or run "npm start" to see jobs in the console.');
+  print('\nNext: read functions/README.md, or run "npm start" to see jobs in the console.');
 
   if (out !== undefined) {
     const paths = await saveResults(result, out).catch((error: Error) => {
@@ -78,7 +82,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
   await result.local[Symbol.asyncDispose]();
   if (result.idleResult.kind === 'stuck')
     throw new DemoError(`Some work did not finish:\n${result.idleResult.waiting.join('\n')}`);
-  return { payouts, ...report };
+  return { shipments, payouts, ...report };
 }
 
 function createTemporaryFolder(): string {

@@ -1,13 +1,13 @@
 import type { LocalEnvironment } from 'lanekeeper/local';
 import { exportJob } from '../../functions/export/job.ts';
 import { checkCatalogue, type ExportView } from './catalogue-check.ts';
-import type { ScenarioResult } from './scenario.ts';
+import type { ExportsResult } from './exports.ts';
 
 /** What `--json` prints about the exports. */
 export type Report = Awaited<ReturnType<typeof buildReport>>;
 export type JobReport = ReturnType<typeof describeJob>;
 
-export async function buildReport({ local, keys, duplicateSubmissions }: ScenarioResult) {
+export async function buildReport({ local, keys, duplicateSubmissions }: ExportsResult) {
   const views = await Promise.all(keys.map((key) => getJob(local, key)));
   const jobs = views.map((view) => describeJob(local, view));
   const events = local.events(exportJob);

@@ -1,6 +1,13 @@
 import type { JobRequest } from 'lanekeeper';
 import type { ExportInput } from '../../functions/export/input.ts';
 
+/** Ada's first payout needs an approval. */
+export const payoutRequests = [
+  { key: 'ada-1', input: { customer: 'Ada', dollars: 5_000 } },
+  { key: 'ada-2', input: { customer: 'Ada', dollars: 20 } },
+  { key: 'bob-1', input: { customer: 'Bob', dollars: 30 } },
+];
+
 export type ExportRequest = JobRequest<
   Partial<ExportInput> & Pick<ExportInput, 'dataset'> & { groupId: string }
 >;
@@ -95,4 +102,4 @@ const flights: readonly ExportRequest[] = [
 ];
 
 /** Thirteen exports in four groups. The datasets come from the package `vega-datasets`. */
-export const demoRequests: readonly ExportRequest[] = [...films, ...weather, ...cars, ...flights];
+export const exportRequests: readonly ExportRequest[] = [...films, ...weather, ...cars, ...flights];

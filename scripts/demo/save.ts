@@ -1,10 +1,10 @@
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { exportJob } from '../../functions/export/job.ts';
-import type { ScenarioResult } from './scenario.ts';
+import type { ExportsResult } from './exports.ts';
 
 /** Saves each result in a file that is named after its job key, and returns the paths. */
-export async function saveResults({ local, keys }: ScenarioResult, folder: string) {
+export async function saveResults({ local, keys }: ExportsResult, folder: string) {
   await mkdir(folder, { recursive: true });
   const paths: string[] = [];
   for (const key of keys) {

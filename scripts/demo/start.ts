@@ -1,20 +1,23 @@
-// `npm start`: runs `lanekeeper dev` on the sample, and submits a few exports so that its console isn't empty.
+// `npm start`: runs `lanekeeper dev` on the sample, and submits a few jobs so that its console isn't empty.
 
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { runCommand } from '../../lib/cli/commands.ts';
 import { withProgress } from '../../lib/cli/progress.ts';
+import { payoutRequests } from './requests.ts';
 
-/** The inputs by key. The first two are in one group, and the last one fails. */
-const examples = {
-  cars: { dataset: 'cars.json' },
-  'strong-cars': {
-    dataset: 'cars.json',
-    where: [{ column: 'Horsepower', is: 'greater', value: 200 }],
-  },
-  movies: { dataset: 'movies.json', format: 'ndjson', compress: true },
-  'fails-on-purpose': { dataset: 'unicorns.csv' },
-};
+const strong = { column: 'Horsepower', is: 'greater', value: 200 };
+const examples = [
+  ...payoutRequests.map((request) => ({ name: 'payout', ...request })),
+  { name: 'export', key: 'cars', input: { dataset: 'cars.json' } },
+  { name: 'export', key: 'strong-cars', input: { dataset: 'cars.json', where: [strong] } },
+  { name: 'export', key: 'movies', input: { dataset: 'movies.json', compress: true } },
+  { name: 'export', key: 'fails-on-purpose', input: { dataset: 'unicorns.csv' } },
+];
 
-const { env, stderr } = process;
+const { stderr } = process;
+const env = { ...process.env, PARTNER_URL: await startBank() };
 process.exitCode = await withProgress('npm start', { stream: stderr, env }, (progress) =>
   runCommand(['dev', ...process.argv.slice(2)], {
     env,
@@ -38,11 +41,18 @@ process.exitCode = await withProgress('npm start', { stream: stderr, env }, (pro
   }),
 );
 
+/** Starts a bank that accepts every transfer, and returns its URL. It ends with the process. */
+async function startBank(): Promise<string> {
+  const server = createServer((_, response) => response.end());
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
 /** Submits as the console's page does. `onAws()` would follow the terminal's variables, which may name a real deployment. */
 async function submitExamples(consoleUrl: string): Promise<void> {
   const headers = { 'content-type': 'application/json', origin: new URL(consoleUrl).origin };
-  for (const [key, input] of Object.entries(examples)) {
-    const body = JSON.stringify({ kind: 'submit', name: 'export', key, input });
+  for (const { name, key, input } of examples) {
+    const body = JSON.stringify({ kind: 'submit', name, key, input });
     const response = await fetch(`${consoleUrl}api/actions/job`, { method: 'POST', headers, body });
     const { error } = (await response.json()) as { error?: { message: string } };
     if (error !== undefined) console.error(`could not submit "${key}": ${error.message}`);

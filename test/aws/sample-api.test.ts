@@ -1,14 +1,9 @@
 import type { SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
-import wrap from '../../functions/export/wrap.ts';
+import wrap from '../../functions/lambda.ts';
 import type { Backend, Handler } from '../../lib/index.ts';
-import {
-  type ApiHandler,
-  type ApiRequest,
-  context,
-  sendRequest,
-} from '../functions/export/requests.ts';
+import { sendRequest as call, context } from '../functions/export/requests.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { createTestResources } from './support/resources.ts';
@@ -16,7 +11,6 @@ import { createTestResources } from './support/resources.ts';
 describe('the Lambda handlers of the sample on AWS', () => {
   let backend: Backend;
   let worker: Handler<SQSEvent, SQSBatchResponse>;
-  let call: (call: ApiRequest) => ReturnType<typeof sendRequest>;
   beforeAll(async () => {
     const resources = await createTestResources();
     backend = resources.backend;
@@ -24,9 +18,7 @@ describe('the Lambda handlers of the sample on AWS', () => {
     vi.stubEnv('LANEKEEPER_TABLES', JSON.stringify(settings.tables));
     vi.stubEnv('LANEKEEPER_BUCKET', settings.bucket);
     vi.stubEnv('LANEKEEPER_TARGETS', JSON.stringify(settings.targets));
-    const api: ApiHandler = (await import('../../functions/export/api.ts')).handler;
     worker = wrap(exportJob);
-    call = (request) => sendRequest(api, request);
   });
   afterAll(() => {
     vi.unstubAllEnvs();

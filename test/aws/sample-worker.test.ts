@@ -4,7 +4,7 @@ import { createHandler } from 'lanekeeper/aws';
 import { startWorker } from 'lanekeeper/worker';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
-import { createLambda } from '../../functions/export/lambda.ts';
+import { addMiddleware } from '../../functions/lambda.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { countMessages, createFifoQueue } from './support/queues.ts';
 import { createTestResources } from './support/resources.ts';
@@ -17,7 +17,6 @@ describe('the sample in a worker', () => {
     vi.stubEnv('LANEKEEPER_TABLES', JSON.stringify(settings.tables));
     vi.stubEnv('LANEKEEPER_BUCKET', settings.bucket);
     vi.stubEnv('LANEKEEPER_TARGETS', JSON.stringify({ 'dead-letters': await createFifoQueue() }));
-    vi.stubEnv('POWERTOOLS_METRICS_DISABLED', 'true');
     const jobs = createJobs(backend);
     await jobs.submit(exportJob, { key: 'a', input: { dataset: 'cars.json' } });
     const job = (await jobs.get(exportJob, 'a')) ?? expect.unreachable();
@@ -25,7 +24,7 @@ describe('the sample in a worker', () => {
     const QueueUrl = await createFifoQueue();
     const ids = { MessageGroupId: 'a', MessageDeduplicationId: 'a' };
     await new SQSClient({}).send(new SendMessageCommand({ QueueUrl, MessageBody: body, ...ids }));
-    const handler = createLambda('worker', (aws) => createHandler(exportJob, aws));
+    const handler = addMiddleware(createHandler(exportJob));
     const stop = new AbortController();
 
     await startWorker({

@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Manifest } from '../../lib/plan/manifest.ts';
-import { copyExamples } from '../examples/project.ts';
+import { copySample } from '../examples/project.ts';
 import { runCli } from '../support/cli.ts';
 
-/** Copies the examples. With `settings`, the config has only a queue with them. */
+/** Copies the sample. With `settings`, the config has only a queue with them. */
 function createProject(settings?: string) {
-  const cwd = copyExamples();
+  const cwd = copySample();
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   if (settings !== undefined) {
     const imports = "import * as lk from 'lanekeeper'; import * as z from 'zod';";
@@ -46,8 +46,8 @@ describe('lanekeeper build', () => {
 
     await runCli(['build'], { cwd });
 
-    expect(read('consumer-audit/index.mjs')).toContain('name:"audit"');
-    expect(read('commands-greet/index.mjs')).not.toContain('name:"audit"');
+    expect(read('consumer-catalogue/index.mjs')).toContain('name:"catalogue"');
+    expect(read('commands-export/index.mjs')).not.toContain('name:"catalogue"');
   });
 
   it('gives a config without jobs no jobs table, topic, relay, timer or sweeper', async () => {

@@ -30,7 +30,7 @@ const createFile = (name: string, text: string): string => {
 };
 
 describe('the demo', () => {
-  it('keeps the payouts in order, and completes thirteen exports and their catalogue despite the faults', () => {
+  it('keeps shipments and payouts in order, and completes thirteen exports and their catalogue despite the faults', () => {
     const out = join(folder, 'out');
     const { stdout, stderr, status } = runDemo('--json', '--out', out);
     const report = JSON.parse(stdout) as Report;
@@ -49,6 +49,7 @@ describe('the demo', () => {
     }
     expect(report.jobs.find(({ key }) => key === 'films-all')?.result?.rows).toBe(3_201);
     expect(report).toMatchObject({
+      shipments: { shipped: ['bob-1', 'bob-2', 'ada-1', 'ada-2'] },
       payouts: { paid: ['bob-1', 'ada-1', 'ada-2'] },
       refusedWrites: [{ action: 'complete', generation: 1, currentGeneration: 2 }],
       orphans: { deleted: 1, left: 0 },
@@ -75,7 +76,7 @@ describe('the demo', () => {
     expect(status).toBe(1);
     expect(stdout).toMatch(/your-file failed: .*dataset-malformed/);
     expect(stdout).toMatch(
-      /ada-2: waits for its turn.*ada-1: its worker has crashed.*ada-2: is paid/s,
+      /ada-1: fails.*ada-1 and ada-2 wait in the queue.*ada-2: waits behind ada-1.*ada-1: its worker has crashed.*ada-2: is paid/s,
     );
     expect(stdout).toContain('flights-birds: fails as planned');
     expect(stdout).toContain('your-file: fails with dataset-malformed');

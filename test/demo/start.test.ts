@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { compileCacheEnv, withoutProgress } from '../support/cli.ts';
 
 describe('npm start', () => {
-  it('runs a few exports under lanekeeper dev, shows them in the console, and stops at Ctrl-C', async () => {
+  it('runs a few jobs under lanekeeper dev, shows them in the console, and stops at Ctrl-C', async () => {
     const cwd = linkRepository();
     const { output, pressCtrlC } = start(cwd);
 
@@ -15,6 +15,7 @@ describe('npm start', () => {
       () => {
         for (const key of ['cars', 'strong-cars', 'movies'])
           expect(output.stdout, output.stderr).toContain(`job export "${key}" succeeded`);
+        expect(output.stdout).toContain('job payout "bob-1" succeeded');
         expect(output.stdout).toContain('job export "fails-on-purpose" failed');
       },
       { timeout: 110_000 },
@@ -34,7 +35,7 @@ describe('npm start', () => {
 function linkRepository(): string {
   const folder = mkdtempSync(join(tmpdir(), 'start-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const name of ['package.json', 'lanekeeper.config.ts', 'demo', 'node_modules'])
+  for (const name of ['package.json', 'lanekeeper.config.ts', 'scripts', 'node_modules'])
     symlinkSync(resolve(name), join(folder, name));
   return folder;
 }

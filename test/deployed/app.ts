@@ -1,7 +1,8 @@
-import { App, Duration } from 'aws-cdk-lib';
-import { createExportStack } from '../../infra/export-stack.ts';
+import { App } from 'aws-cdk-lib';
+import { ShopStack } from '../../infra/shop-stack.ts';
+import { stackName } from './stack.ts';
 
-/** Deploys the sample with a short timeout so that killed workers are replaced quickly. */
+// With a short timeout, killed workers are replaced quickly.
 const app = new App();
-createExportStack(app, 'dev', { timeout: Duration.seconds(10) });
+new ShopStack(app, stackName, { stage: 'dev', environment: { TIMEOUT_SECONDS: '10' } });
 app.synth();

@@ -6,7 +6,6 @@ import {
 } from '@aws-sdk/client-lambda';
 import { GetQueueAttributesCommand, ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
 import { exportJob } from '../../functions/export/job.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { Answer } from '../../lib/console/answer.ts';
@@ -14,6 +13,7 @@ import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { type Backend, createJobs, type JobClient } from '../../lib/index.ts';
 import type { Overview } from '../../lib/operations/jobs/views.ts';
 import type { QueueView } from '../../lib/operations/queues/views.ts';
+import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
 import { runCdk } from '../../scripts/emulators/suites.ts';
 import { checkCompletions, checkResults, type FinishedJob } from '../kill/checks.ts';
 import { emulatorEndpoint, spawnCli } from '../support/cli.ts';
@@ -185,7 +185,8 @@ describe('the deployed sample', { timeout: 300_000 }, () => {
       return counts;
     };
 
-    expect(queues).toHaveLength(7);
+    // The shipments, the two jobs and the catalogue have two queues each, and the timer has one.
+    expect(queues).toHaveLength(9);
     await vi.waitFor(async () => expect(await countMessages()).toEqual(queues.map(() => 0)), {
       timeout: 240_000,
       interval: 2_000,

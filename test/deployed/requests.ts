@@ -1,4 +1,4 @@
-import { getCallerPrefix } from '../../functions/export/routes.ts';
+import { getCallerPrefix } from '../../functions/export/api.ts';
 import { createApiEvent } from '../functions/export/requests.ts';
 import type { ExportRequest } from '../kill/workload.ts';
 

@@ -4,7 +4,7 @@ import {
   ListStackResourcesCommand,
 } from '@aws-sdk/client-cloudformation';
 
-export const stackName = 'lanekeeper-export-dev';
+export const stackName = 'lanekeeper-shop-dev';
 
 /** The physical names of the stack's resources. */
 export interface ResourceNames {
@@ -18,7 +18,9 @@ export async function readResourceNames(): Promise<ResourceNames> {
   const { Stacks = [] } = await new CloudFormationClient({}).send(
     new DescribeStacksCommand({ StackName: stackName }),
   );
-  const output = Stacks[0]?.Outputs?.find(({ OutputKey = '' }) => OutputKey.includes('Resources'));
+  const output = Stacks[0]?.Outputs?.find(({ OutputKey = '' }) =>
+    OutputKey.startsWith('LanekeeperResources'),
+  );
   const { tables, bucket, targets } = JSON.parse(output?.OutputValue ?? '{}') as ResourceNames;
   return { tables, bucket, targets };
 }

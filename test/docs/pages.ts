@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The Markdown files in the repository's root and in docs/, and the sample's page, but not the generated API reference. */
+/** The Markdown files in the repository's root and in docs/, and the sample's pages, but not the generated API reference. */
 export const pages: readonly string[] = [
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
-  'functions/export/README.md',
+  ...listFiles('functions', '.md'),
   ...listFiles('docs', '.md').filter((path) => !path.startsWith('docs/reference/api/')),
 ];
 

@@ -17,15 +17,19 @@ export function synthesizeFacts(config: string): Fact[] {
   const props = {
     alarmTopic: sns.Topic.fromTopicArn(stack, 'OnCall', alarmTopicArn),
     dashboard: false,
+    functions: {
+      export: { environment: { DATASETS_FOLDER: 'datasets' } },
+      payout: { environment: { PARTNER_URL: 'https://partner.example' } },
+    },
   };
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', props, {
     ...project,
     entries,
     schedulesEntry,
   });
-  const submit = createFunction(new Construct(stack, 'Submit'), { entry });
-  lanekeeper.grantSubmit(submit);
-  if (project.postgres) lanekeeper.grantWake(submit);
+  const api = createFunction(new Construct(stack, 'Api'), { entry });
+  lanekeeper.grantSubmit(api);
+  if (project.postgres) lanekeeper.grantWake(api);
   return listCdkFacts(toTemplate(stack).toJSON());
 }
 

@@ -1,23 +1,40 @@
-import { expect, it, vi } from 'vitest';
-import { greet } from '../../examples/greet.ts';
+import { expect, it } from 'vitest';
+import { getCallerPrefix } from '../../functions/export/api.ts';
+import { exportJob } from '../../functions/export/job.ts';
+import { payout } from '../../functions/payouts/payout.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import { type Backend, createJobs } from '../../lib/index.ts';
 import { readText } from '../../lib/ports/bucket.ts';
+import { createApiEvent } from '../functions/export/requests.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 
 /** Defines the tests of a deployed example. Each builds on the one before it. */
 export function testDeployment(getAccount: () => Account): void {
-  it('runs a job from its submission to its event', async () => {
+  it('runs an export from its API to its catalogue', async () => {
     const account = getAccount();
     const backend = connect(account);
+    const body = { key: 'first', input: { dataset: 'cars.json', columns: ['Name'] } };
+    const event = createApiEvent({ method: 'POST', body });
+    const key = `${getCallerPrefix(event)}first`;
 
-    await account.invoke('Submit', '{"key":"first","name":"Ada"}');
-    const event = await waitForLine(account, '{"type":"greet.');
+    await account.invoke('Api', JSON.stringify(event));
 
-    const job = await createJobs(backend).get(greet, 'first');
+    await expect
+      .poll(() => backend.store.read('catalogue', { pk: `group#${key}`, sk: 'total' }), patiently)
+      .toMatchObject({ exports: 1, rows: 406 });
+    const job = await createJobs(backend).get(exportJob, key);
     if (job?.status !== 'succeeded') throw new Error(`the job is ${job?.status}`);
-    expect(event).toEqual({ type: 'greet.succeeded', id: expect.stringContaining(job.id) });
-    expect(await readText(backend.bucket, job.file?.key ?? '')).toBe('Hello Ada');
+    expect(await readText(backend.bucket, job.file?.key ?? '')).toMatch(/^Name\r\nchevrolet/);
+  });
+
+  it('runs a payout until it waits for its approval', async () => {
+    const jobs = createJobs(connect(getAccount()));
+
+    await jobs.submit(payout, { key: 'first', input: { customer: 'Ada', dollars: 5_000 } });
+
+    await expect
+      .poll(() => jobs.get(payout, 'first'), patiently)
+      .toMatchObject({ status: 'waiting', reason: 'notification' });
   });
 
   it('allows each call that its functions have made', async () => {
@@ -25,7 +42,7 @@ export function testDeployment(getAccount: () => Account): void {
 
     await account.runSchedules();
 
-    expect(account.functions.size).toBe(6);
+    expect(account.functions.size).toBe(7);
     for (const id of account.functions.keys()) expect(account.listRequests(id), id).not.toEqual([]);
     expect(await account.findRefusedCalls()).toEqual([]);
   });
@@ -33,15 +50,6 @@ export function testDeployment(getAccount: () => Account): void {
 
 function connect({ functions }: Account): Backend {
   const { LANEKEEPER_TABLES = '', LANEKEEPER_BUCKET = '' } =
-    functions.get('Relay')?.variables ?? {};
+    functions.get('Catalogue')?.variables ?? {};
   return onAws({ tables: JSON.parse(LANEKEEPER_TABLES), bucket: LANEKEEPER_BUCKET, targets: {} });
-}
-
-function waitForLine(account: Account, start: string): Promise<unknown> {
-  return vi.waitFor(() => {
-    const log = account.readLog();
-    const line = log.find((text) => text.startsWith(start));
-    if (line === undefined) throw new Error(`no line starts with ${start}:\n${log.join('\n')}`);
-    return JSON.parse(line);
-  }, patiently);
 }

@@ -8,14 +8,13 @@ import { runCli } from '../support/cli.ts';
 
 export const alarmTopicArn = arn('sns', 'on-call');
 
-/** Copies examples/ into a temporary folder, in which `lanekeeper` stands for the sources of this repository. */
-export function copyExamples(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-examples-'));
+/** Copies the sample into a temporary folder, in which `lanekeeper` stands for the sources of this repository. */
+export function copySample(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-sample-'));
   // The state of a real deployment must never get into a test.
-  cpSync('examples', folder, {
-    recursive: true,
-    filter: (path) => !/\.terraform|\.tfstate|\.lanekeeper/.test(path),
-  });
+  const filter = (path: string) => !/\.terraform|\.tfstate|\.lanekeeper/.test(path);
+  for (const path of ['lanekeeper.config.ts', 'functions', 'infra/terraform'])
+    cpSync(path, join(folder, path), { recursive: true, filter });
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
   const paths = {
     lanekeeper: [resolve('lib/index.ts')],
@@ -26,9 +25,9 @@ export function copyExamples(): string {
 }
 
 /** Runs both builds of the guide. */
-export async function buildProject(folder = copyExamples()): Promise<string> {
+export async function buildProject(folder = copySample()): Promise<string> {
   expect(await runCli(['build'], { cwd: folder })).toMatchObject({ code: 0, stderr: '' });
-  execFileSync(process.execPath, [join(folder, 'build.mjs')]);
+  execFileSync(process.execPath, ['infra/terraform/build.mjs'], { cwd: folder });
   return folder;
 }
 
@@ -39,7 +38,7 @@ export function extendConfig(folder: string): void {
     import { onAws } from 'lanekeeper/aws';
     import { createPostgres } from 'lanekeeper/postgres';
     import * as z from 'zod';
-    import { greet } from './greet.ts';
+    import { payout } from './functions/payouts/payout.ts';
 
     const item = z.object({ id: z.number() });
     const accounts = defineTable({ name: 'accounts', item, partitionKey: { name: 'id', type: 'number' } });
@@ -47,7 +46,7 @@ export function extendConfig(folder: string): void {
     export const invoice = defineJob({
       name: 'invoice',
       input: z.null(),
-      uses: [accounts, greet],
+      uses: [accounts, payout],
       group: () => 'all',
       limit: { concurrency: 3 },
       schedules: { nightly: { cron: '0 2 * * *', input: () => null } },
@@ -58,10 +57,11 @@ export function extendConfig(folder: string): void {
     export const archive = defineJob({ name: 'archive', input: z.null(), timeout: hours(2), runOn: 'container', async run() {} });
     export const sales = defineQueue({ name: 'sales', fifo: false, schema: item, uses: [accounts.readOnly, invoice, postgres], async handle() {} });`;
   const config = `
-    import { audit } from './audit.ts';
-    import { greet } from './greet.ts';
+    import { catalogue } from './functions/export/catalogue.ts';
+    import { exportJob } from './functions/export/job.ts';
+    import { payout } from './functions/payouts/payout.ts';
     import { archive, invoice, postgres, sales } from './more.ts';
-    export default { postgres, jobs: [greet, invoice, archive], queues: [sales], consumers: [audit] };`;
+    export default { postgres, jobs: [exportJob, payout, invoice, archive], queues: [sales], consumers: [catalogue] };`;
   writeFileSync(join(folder, 'more.ts'), definitions);
   writeFileSync(join(folder, 'lanekeeper.config.ts'), config);
 }

@@ -14,9 +14,10 @@ import { convertPlan, listResources, locateSubject } from './terraform-plan.ts';
 import { initTofu, type Tofu } from './tofu.ts';
 
 const functionNames = {
-  Submit: 'shop-submit',
-  Greet: 'shop-commands-greet',
-  Audit: 'shop-consumer-audit',
+  Api: 'shop-api',
+  Export: 'shop-commands-export',
+  Payout: 'shop-commands-payout',
+  Catalogue: 'shop-consumer-catalogue',
   Relay: 'shop-relay',
   Sweeper: 'shop-sweeper',
   Timer: 'shop-timer',
@@ -31,7 +32,7 @@ beforeAll(async () => {
   project = await buildProject();
   account = new Account();
   await account.open();
-  folder = join(project, 'terraform');
+  folder = join(project, 'infra/terraform');
   return async () => {
     await account.close();
     rmSync(project, { recursive: true });
@@ -69,7 +70,7 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
     editFile(manifest, '"dynamodb:GetRecords",', '');
     editFile(manifest, 'MODIFY', 'REMOVE');
     editFile(manifest, '"maximumRetryAttempts": 2', '"maximumRetryAttempts": 9');
-    editFile('terraform/modules/lanekeeper/queues.tf', '"sns:Publish"', '"sns:Subscribe"');
+    editFile('infra/terraform/modules/lanekeeper/queues.tf', '"sns:Publish"', '"sns:Subscribe"');
 
     const edits = (await compare()).join('\n');
 
@@ -82,9 +83,9 @@ describe('the Terraform example', { timeout: 300_000 }, () => {
   });
 
   it('refuses settings for a function that the config does not have', async () => {
-    editFile('terraform/main.tf', '  build_dir', '  functions = { greet = {} }\n  build_dir');
+    editFile('infra/terraform/main.tf', 'commands-payout =', 'payout =');
 
-    await expect(tofu('plan', '-refresh=false')).rejects.toThrow(/There is no function greet/);
+    await expect(tofu('plan', '-refresh=false')).rejects.toThrow(/There is no function payout/);
   });
 
   it('deploys further jobs, their table and a queue as CDK does, with no change to its Terraform', async () => {

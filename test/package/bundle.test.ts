@@ -47,7 +47,7 @@ async function createBundle(code: string): Promise<Bundle> {
 
 /** The sample's functions also contain a schema, parsers, middy, Powertools and OpenTelemetry. */
 const exportSampleFile = (name: string, exported: string): string =>
-  `export { ${exported} } from ${JSON.stringify(resolve(`functions/export/${name}.ts`))};`;
+  `export { ${exported} } from ${JSON.stringify(resolve(`functions/${name}.ts`))};`;
 
 const exportFifoHandler = "export { fifoHandler } from 'lanekeeper';";
 const exportBackoff = "export { exponentialBackoff } from 'lanekeeper/aws';";
@@ -138,8 +138,8 @@ describe('the bundle', () => {
   });
 
   it.each([
-    ['wrap', 'default'],
-    ['api', 'handler'],
+    ['lambda', 'default'],
+    ['export/api', 'handler'],
   ])("of the sample's %s has its middleware, and nothing of lib/local", async (name, exported) => {
     const { folders, packages } = await createBundle(exportSampleFile(name, exported));
 

@@ -19,7 +19,7 @@ describe('the npm scripts', () => {
         '*.{md,ts}',
         '.ci/run',
         '.github/**/*.{md,yml}',
-        '{bench,docs,examples,scripts,test}/**/*.{md,ts,yml}',
+        '{bench,docs,functions,scripts,test}/**/*.{md,ts,yml}',
       ],
       { exclude: ['**/node_modules', 'docs/reference/api'] },
     );

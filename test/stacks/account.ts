@@ -1,6 +1,6 @@
 // An account on its own MiniStack, whose CloudFormation deploys synthesized templates.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import {
@@ -243,9 +243,9 @@ function removeMetricMath(template: string): string {
 }
 
 function zipFolder(folder: string): Buffer {
-  return createZip(
-    new Map(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name))])),
-  );
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const files = names.filter((name) => statSync(join(folder, name)).isFile());
+  return createZip(new Map(files.map((name) => [name, readFileSync(join(folder, name))])));
 }
 
 async function* listResources(

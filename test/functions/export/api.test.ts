@@ -2,9 +2,10 @@ import fc from 'fast-check';
 import { permanent, seconds } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { getCallerPrefix } from '../../../functions/export/api.ts';
 import { exportJob } from '../../../functions/export/job.ts';
-import { createApi, getCallerPrefix } from '../../../functions/export/routes.ts';
-import { type ApiRequest, createApiEvent, sendRequest } from './requests.ts';
+import { log } from '../../../functions/lambda.ts';
+import { type ApiRequest, createApiEvent, sendRequest as send } from './requests.ts';
 
 const body = { key: 'a', input: { dataset: 'cars.json' } };
 const submit = { method: 'POST', body };
@@ -12,16 +13,15 @@ const getStatus = { path: '/exports/a' };
 const getResult = { path: '/exports/a/result' };
 const cancel = { method: 'DELETE', path: '/exports/a' };
 
-const log = { error: vi.fn() };
 let local: LocalEnvironment;
 
 beforeEach(async () => {
-  log.error.mockClear();
   local = await startLocal({ jobs: [exportJob] });
 });
-afterEach(() => local[Symbol.asyncDispose]());
-
-const send = (request: ApiRequest) => sendRequest(createApi(local.jobs, log), request);
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await local[Symbol.asyncDispose]();
+});
 
 async function expectError(request: ApiRequest, status: number, code: string, message = '') {
   expect(await send(request)).toMatchObject({
@@ -137,14 +137,15 @@ describe('the API', () => {
     permanent('setting-missing', 'secret setting'),
     'private',
   ])('hides the internal error "%s", and logs it without user data', async (error) => {
-    const api = createApi({ ...local.jobs, get: () => Promise.reject(error) }, log);
+    vi.spyOn(local.jobs, 'get').mockRejectedValue(error);
+    const logError = vi.spyOn(log, 'error').mockReturnValue();
 
-    expect(await sendRequest(api, getStatus)).toMatchObject({
+    expect(await send(getStatus)).toMatchObject({
       status: 500,
       body: { message: 'request request-1 failed. It is safe to send it again' },
     });
-    expect(log.error).toHaveBeenCalledOnce();
-    expect(JSON.stringify(log.error.mock.calls)).not.toContain('private');
+    expect(logError).toHaveBeenCalledOnce();
+    expect(JSON.stringify(logError.mock.calls)).not.toContain('private');
   });
 
   it('never responds to a random request with a server error', async () => {

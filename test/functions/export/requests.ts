@@ -1,7 +1,5 @@
 import type { APIGatewayProxyEventV2WithIAMAuthorizer as ApiEvent, Context } from 'aws-lambda';
-import type { createApi } from '../../../functions/export/routes.ts';
-
-export type ApiHandler = ReturnType<typeof createApi>;
+import { handler } from '../../../functions/export/api.ts';
 
 export interface ApiRequest {
   readonly method?: string;
@@ -13,8 +11,12 @@ export interface ApiRequest {
 
 export const context = { awsRequestId: 'request-1' } as Context;
 
-export async function sendRequest(api: ApiHandler, request: ApiRequest) {
-  const { statusCode = 0, headers = {}, body = '' } = await api(createApiEvent(request), context);
+export async function sendRequest(request: ApiRequest) {
+  const {
+    statusCode = 0,
+    headers = {},
+    body = '',
+  } = await handler(createApiEvent(request), context);
   return { status: statusCode, headers, body: JSON.parse(body) };
 }
 

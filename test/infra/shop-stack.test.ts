@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { createExportStack } from '../../infra/export-stack.ts';
-import type { Stage } from '../../infra/stage.ts';
+import type { Stage } from '../../infra/common.ts';
+import { ShopStack } from '../../infra/shop-stack.ts';
 import { listPermissions } from './permissions.ts';
 import { createApp, memoize, toTemplate } from './stacks.ts';
 
 const synthesizeOnce = (stage: Stage) =>
-  memoize(() => toTemplate(createExportStack(createApp(), stage)));
+  memoize(() => toTemplate(new ShopStack(createApp(), 'Shop', { stage, environment: {} })));
 
 const templates = {
   prod: synthesizeOnce('prod'),
   dev: synthesizeOnce('dev'),
 };
 
-describe('the sample’s stack', () => {
+describe('the shop’s stack', () => {
   it.each<[Stage, string, { alarms: boolean; dashboards: number }]>([
     ['prod', 'alarms and a dashboard', { alarms: true, dashboards: 1 }],
     ['dev', 'no monitoring', { alarms: false, dashboards: 0 }],

@@ -1,12 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Context } from 'aws-lambda';
 import { permanent } from 'lanekeeper';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { catalogue } from '../../../functions/export/catalogue.ts';
-import { exportJob } from '../../../functions/export/job.ts';
-import { createLambda } from '../../../functions/export/lambda.ts';
-
-import wrap from '../../../functions/export/wrap.ts';
+import { handler as api } from '../../functions/export/api.ts';
+import { catalogue } from '../../functions/export/catalogue.ts';
+import { exportJob } from '../../functions/export/job.ts';
+import wrap, { addMiddleware, aws, log } from '../../functions/lambda.ts';
 
 let output: string[];
 
@@ -26,20 +24,18 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-function createContext(remaining = 60_000) {
-  return { awsRequestId: 'request-1', getRemainingTimeInMillis: () => remaining } as Context;
+function createContext() {
+  return { awsRequestId: 'request-1', getRemainingTimeInMillis: () => 60_000 } as Context;
 }
 
 describe('a Lambda function of the sample', () => {
-  it('is a handler of event and context', async () => {
-    const { handler: api } = await import('../../../functions/export/api.ts');
-
+  it('is a handler of event and context', () => {
     expect([api, wrap(exportJob), wrap(catalogue)].map(({ length }) => length)).toEqual([2, 2, 2]);
   });
 
   it("logs lanekeeper's telemetry with the request id", async () => {
-    const handler = createLambda('test', ({ observe, clock }) => async () => {
-      observe?.({ kind: 'orphans-collected', at: clock.now(), count: 3 });
+    const handler = addMiddleware(async () => {
+      aws.observe?.({ kind: 'orphans-collected', at: aws.clock.now(), count: 3 });
     });
 
     await handler({}, createContext());
@@ -47,7 +43,7 @@ describe('a Lambda function of the sample', () => {
     expect(output.map((line) => JSON.parse(line)).filter(({ level }) => level)).toMatchObject([
       {
         level: 'WARN',
-        service: 'test',
+        service: 'shop',
         function_request_id: 'request-1',
         kind: 'orphans-collected',
         count: 3,
@@ -56,22 +52,17 @@ describe('a Lambda function of the sample', () => {
   });
 
   it('never logs its event, even if the environment enables that', async () => {
-    vi.stubEnv('POWERTOOLS_LOGGER_LOG_EVENT', 'true');
+    // The logger has read POWERTOOLS_LOGGER_LOG_EVENT already. It follows that unless it is given a value.
+    vi.spyOn(log, 'shouldLogEvent').mockImplementation((given) => given ?? true);
 
-    await createLambda('test', () => async () => {})({ body: 'private' }, createContext());
+    await addMiddleware(async () => {})({ body: 'private' }, createContext());
 
     expect(output).toEqual([]);
   });
 
-  it.each([3, 0, Number.NaN])('still returns its response with %d ms left', async (remaining) => {
-    const handler = createLambda('test', () => () => sleep(20, 'response'));
-
-    expect(await handler({}, createContext(remaining))).toBe('response');
-  });
-
   it("passes on the handler's error", async () => {
     const error = permanent('all-failed', 'all records failed');
-    const handler = createLambda('test', () => () => Promise.reject(error));
+    const handler = addMiddleware(() => Promise.reject(error));
 
     await expect(handler({}, createContext())).rejects.toBe(error);
   });

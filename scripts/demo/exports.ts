@@ -6,13 +6,13 @@ import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { catalogue } from '../../functions/export/catalogue.ts';
 import { createExportJob } from '../../functions/export/job.ts';
 import { LostMessage } from './lost-message.ts';
-import { demoRequests, type ExportRequest, lateExport } from './requests.ts';
+import { type ExportRequest, exportRequests, lateExport } from './requests.ts';
 
 export const vegaFolder = fileURLToPath(
   new URL('../../node_modules/vega-datasets/data', import.meta.url),
 );
 
-interface ScenarioSettings {
+interface ExportsSettings {
   readonly seed: number;
   /** An empty folder for the worker's datasets. */
   readonly folder: string;
@@ -21,7 +21,7 @@ interface ScenarioSettings {
   onEvent(event: TelemetryEvent, key: string | undefined): void;
 }
 
-export interface ScenarioResult {
+export interface ExportsResult {
   readonly local: LocalEnvironment;
   readonly keys: readonly string[];
   readonly idleResult: Awaited<ReturnType<LocalEnvironment['runUntilIdle']>>;
@@ -29,7 +29,7 @@ export interface ScenarioResult {
 }
 
 /** Submits every export twice, and runs the sample in memory while workers fail and messages get lost or repeated. */
-export async function runScenario(settings: ScenarioSettings): Promise<ScenarioResult> {
+export async function runExports(settings: ExportsSettings): Promise<ExportsResult> {
   const { seed, folder, onEvent } = settings;
   const requests = prepareDatasets(settings);
   const job = createExportJob(folder);
@@ -69,14 +69,14 @@ export async function runScenario(settings: ScenarioSettings): Promise<ScenarioR
 }
 
 /** Copies all datasets but the late one into the folder, and returns the exports to submit. */
-function prepareDatasets({ folder, userFile }: ScenarioSettings): readonly ExportRequest[] {
-  for (const dataset of new Set(demoRequests.map(({ input }) => input.dataset)))
+function prepareDatasets({ folder, userFile }: ExportsSettings): readonly ExportRequest[] {
+  for (const dataset of new Set(exportRequests.map(({ input }) => input.dataset)))
     if (dataset !== lateExport.dataset) copyDataset(dataset, folder);
-  if (userFile === undefined) return demoRequests;
+  if (userFile === undefined) return exportRequests;
 
   const dataset = `your-${basename(userFile)}`;
   copyFileSync(userFile, join(folder, dataset));
-  return [...demoRequests, { key: 'your-file', input: { groupId: 'yours', dataset } }];
+  return [...exportRequests, { key: 'your-file', input: { groupId: 'yours', dataset } }];
 }
 
 function copyDataset(name: string, folder: string): void {

@@ -1,16 +1,23 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Match } from 'aws-cdk-lib/assertions';
 import { build } from 'esbuild';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createExportStack } from '../../infra/export-stack.ts';
 import type { Config } from '../../lib/index.ts';
+import { Lanekeeper } from '../../lib/infra/index.ts';
 import { readProject } from '../../lib/plan/read-project.ts';
-import { createApp, toTemplate } from './stacks.ts';
+import { createStack, toTemplate } from './stacks.ts';
 
-const section =
-  readFileSync('functions/export/README.md', 'utf8').split('## A second job')[1] ?? '';
+const section = readFileSync('functions/README.md', 'utf8').split('## Add a job')[1] ?? '';
 
 const getCodeBlock = (language: string): string =>
   new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(section)?.[1] ?? '';
@@ -62,19 +69,20 @@ function findTypeErrors(files: readonly string[]): readonly string[] {
     .map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'));
 }
 
-describe("the sample's second job", () => {
+describe('a job that is added to the sample', () => {
   let folder: string;
 
-  /** Follows the instructions of functions/export/README.md in a temporary folder inside this package. */
+  /** Follows the instructions of functions/README.md in a temporary folder inside this package. */
   beforeAll(() => {
     mkdirSync('reports', { recursive: true });
-    folder = resolve(mkdtempSync('reports/second-job-'));
+    folder = resolve(mkdtempSync('reports/another-job-'));
     const writeFile = (name: string, text: string): void => {
       mkdirSync(dirname(join(folder, name)), { recursive: true });
       writeFileSync(join(folder, name), text);
     };
     writeFile('functions/greet.ts', getCodeBlock('ts'));
-    symlinkSync(resolve('functions/export'), join(folder, 'functions/export'));
+    for (const name of readdirSync('functions'))
+      symlinkSync(resolve('functions', name), join(folder, 'functions', name));
     writeFile('lanekeeper.config.ts', applyDiff('lanekeeper.config.ts'));
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -89,14 +97,16 @@ describe("the sample's second job", () => {
 
   it('gets a queue, a dead-letter queue, a worker and monitoring', () => {
     const config = join(folder, 'lanekeeper.config.ts');
-    const template = toTemplate(createExportStack(createApp(), 'prod', { config }));
+    const stack = createStack();
+    new Lanekeeper(stack, 'Lanekeeper', { config });
+    const template = toTemplate(stack);
 
-    // The two jobs and the catalogue have two queues each, and the timer has one.
-    template.resourceCountIs('AWS::SQS::Queue', 7);
+    // The three jobs and the catalogue have two queues each, and the timer has one.
+    template.resourceCountIs('AWS::SQS::Queue', 9);
     template.resourcePropertiesCountIs(
       'AWS::SQS::Queue',
       { RedrivePolicy: Match.objectLike({ maxReceiveCount: 1_000 }) },
-      3,
+      4,
     );
     const ids = Object.keys(template.findResources('AWS::Lambda::Function'));
     expect(ids.filter((id) => id.startsWith('LanekeeperJobgreet'))).toHaveLength(1);
@@ -110,7 +120,7 @@ describe("the sample's second job", () => {
       'lanekeeper.config.ts',
     );
 
-    expect(config.jobs?.map(({ name }) => name)).toEqual(['export', 'greet']);
+    expect(config.jobs?.map(({ name }) => name)).toEqual(['export', 'payout', 'greet']);
   });
 
   it('compiles', () => {

@@ -1,0 +1,33 @@
+// What the shop's functions share: middy, logs and metrics from Powertools, and spans from OpenTelemetry.
+import { Logger } from '@aws-lambda-powertools/logger';
+import { injectLambdaContext } from '@aws-lambda-powertools/logger/middleware';
+import { Metrics } from '@aws-lambda-powertools/metrics';
+import middy from '@middy/core';
+import type { Definition, Handler } from 'lanekeeper';
+import { createHandler, onAws } from 'lanekeeper/aws';
+import { tracingObserver } from 'lanekeeper/opentelemetry';
+import {
+  combineObservers,
+  correlationReplacer,
+  logObserver,
+  metricsObserver,
+} from 'lanekeeper/telemetry';
+
+export const log = new Logger({ serviceName: 'shop', jsonReplacerFn: correlationReplacer });
+const metrics = new Metrics({ serviceName: 'shop', namespace: 'lanekeeper-shop' });
+
+export const aws = onAws({
+  observe: combineObservers(tracingObserver(), logObserver(log), metricsObserver(metrics)),
+});
+
+/** The config's `wrap`. The generated entry of each job and consumer calls it. */
+export default function wrap(definition: Definition) {
+  return addMiddleware(createHandler(definition, aws));
+}
+
+export function addMiddleware<Event, Response>(
+  handler: Handler<Event, Response>,
+): Handler<Event, Response> {
+  // Events contain user data, so they aren't logged even if POWERTOOLS_LOGGER_LOG_EVENT is set.
+  return middy<Event, Response>(handler).use(injectLambdaContext(log, { logEvent: false }));
+}
