@@ -275,8 +275,11 @@ describe('the queue of a handler', () => {
       queue: sqs.Queue.fromQueueArn(stack, 'Queue', queueArn),
     });
 
-  it('may have an ARN that is known only at deployment', () => {
-    synthesize(withArn(Fn.importValue('orders'))).resourceCountIs('AWS::SQS::Queue', 0);
+  it.each([
+    ['an ARN', Fn.importValue('orders')],
+    ['an account', `arn:aws:sqs:eu-west-1:${Fn.ref('AWS::AccountId')}:orders.fifo`],
+  ])('may have %s that is known only at deployment', (_, queueArn) => {
+    synthesize(withArn(queueArn)).resourceCountIs('AWS::SQS::Queue', 0);
   });
 
   it('accepts messages without a deduplication id on request', () => {

@@ -76,7 +76,7 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     const emulator = await startMiniStack();
     onTestFinished(() => emulator.stop());
     const variables = page
-      .findCommand('export ')
+      .findCommand('export AWS_')
       .replace('http://127.0.0.1:4566', emulator.endpoint);
 
     const output = await project.shell(`${variables}; ${page.findCommand('npx vitest')}`);

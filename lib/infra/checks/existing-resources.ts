@@ -82,9 +82,11 @@ export function addRules(scope: Construct, listRules: () => readonly Rule[]): vo
   });
 }
 
-/** CDK takes an imported queue or topic for a standard one if its name is known only at deployment. */
+/** CDK takes an imported queue or topic for a standard one if any part of its ARN, such as the account, is known only at deployment. */
 export function mayBeFifo(resource: IConstruct & Pick<sns.ITopic, 'fifo'>, name: string): boolean {
-  return resource.fifo || (isImported(resource) && Token.isUnresolved(name));
+  return (
+    resource.fifo || (isImported(resource) && (Token.isUnresolved(name) || name.endsWith('.fifo')))
+  );
 }
 
 const isImported = (resource: IConstruct): boolean => !Resource.isOwnedResource(resource);
