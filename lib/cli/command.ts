@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { parseArgs } from 'node:util';
-import { type Duration, days, hours, minutes, seconds } from '../core/time.ts';
+import { days, hours, type Instant, minutes, parseIsoTime, seconds } from '../core/time.ts';
+import type { Source } from '../operations/source.ts';
 import { usageError } from './errors.ts';
 import type { Progress } from './progress.ts';
 
@@ -12,6 +13,8 @@ export interface Command<Options extends OptionTable = OptionTable> {
   readonly options: Options;
   /** `--help` prints this text after the options. */
   readonly notes?: string;
+  /** What follows the command's name in each example of `--help`. */
+  readonly examples?: readonly string[];
   run(
     shell: Shell,
     options: OptionValues<Options>,
@@ -24,7 +27,7 @@ export type CommandResult = 'succeeded' | 'failed';
 
 /** The positional arguments of a command. */
 export interface Arguments {
-  /** For example `QUEUE GROUP`. */
+  /** For example `NAME KEY`. */
   readonly usage: string;
   readonly help: string;
   readonly min: number;
@@ -55,6 +58,10 @@ export interface Shell {
   /** Writes an error, a cost or a status to standard error, in the same way. */
   log(line: string): void;
   readonly progress: Pick<Progress, 'setDetail' | 'end'>;
+  /** Asks the user for a line of text. Only a terminal has it. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
+  /** What the commands read and change. @default the deployment that the options or the variables name */
+  readonly source?: Source | undefined;
   /** Resolves at Ctrl-C. After this call, Ctrl-C no longer ends the process, so the command must return. */
   waitForInterrupt(): Promise<void>;
 }
@@ -67,8 +74,8 @@ export function defineCommand<const Options extends OptionTable>(
 }
 
 export const queueArgument: Arguments = {
-  usage: 'QUEUE',
-  help: 'the name of a job, a queue or a consumer, or the name, URL or ARN of its queue in SQS',
+  usage: 'NAME',
+  help: 'a job, a queue or a consumer, or the name, URL or ARN of its queue in SQS',
   min: 1,
   max: 1,
 };
@@ -110,33 +117,21 @@ export function readTextOrFile({ cwd }: Shell, argument: string): string {
   }
 }
 
-export function requireReason(reason: string | undefined): string {
-  if (reason !== undefined && reason !== '') return reason;
-  throw usageError("--reason TEXT is required, because this change can't be undone");
+/** @param event - such as `failed` */
+export function defineSinceOption(event: string) {
+  const help = `only what ${event} since then, such as 15m, 2h, 3d or 2026-12-01T13:00Z`;
+  return { type: 'string', value: 'TIME', help } as const;
 }
 
-/** `event` is the moment from which the age counts, such as `failed`. */
-export function defineAgeOptions(event: string) {
-  const help = `${event} at least this long ago, such as 90s, 15m, 2h or 3d`;
-  return {
-    'older-than': { type: 'string', value: 'AGE', help },
-    'newer-than': { type: 'string', value: 'AGE', help: `${event} at most this long ago` },
-  } as const;
-}
-
-type AgeOptions = OptionValues<ReturnType<typeof defineAgeOptions>>;
-
-/** Returns a function that tests an age against `--older-than` and `--newer-than`. Both bounds are inclusive. */
-export function parseAgeFilter(options: AgeOptions): (age: Duration) => boolean {
-  const { 'older-than': olderThan, 'newer-than': newerThan } = options;
-  const min = olderThan === undefined ? 0 : parseAge('--older-than', olderThan);
-  const max = newerThan === undefined ? Infinity : parseAge('--newer-than', newerThan);
-  return (age) => age >= min && age <= max;
-}
-
-export function parseAge(flag: string, text: string): Duration {
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)([smhd])$/.exec(text) ?? [];
+/** Accepts an age, such as `2h`, or a time with a zone. */
+export function parseTime(flag: string, text: string | undefined, now: Instant) {
+  if (text === undefined) return undefined;
+  const [, count, unit = ''] = /^(\d{1,4}(?:\.\d+)?)([smhd])$/.exec(text) ?? [];
   const toDuration = { s: seconds, m: minutes, h: hours, d: days }[unit];
-  if (toDuration !== undefined) return toDuration(Number(count));
-  throw usageError(`${flag} must be an age such as 90s, 15m, 2h or 3d, got "${text}"`);
+  if (toDuration !== undefined) return (now - toDuration(Number(count))) as Instant;
+  const time = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? parseIsoTime(text) : undefined;
+  if (time !== undefined) return time;
+  throw usageError(
+    `${flag} must be an age such as 15m, 2h or 3d, or a time such as 2026-12-01T13:00Z, got "${text}"`,
+  );
 }

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { escapeControlCharacters } from '../core/control-characters.ts';
 import type { Command, Option, Shell } from './command.ts';
 import { reportError, usageError } from './errors.ts';
-import { alignColumns } from './format.ts';
+import { alignColumns, joinParagraphs } from './format.ts';
 
 interface CommandEntry {
   readonly name: string;
@@ -12,158 +12,152 @@ interface CommandEntry {
   load(): Promise<Command>;
 }
 
-/** All commands, in the order of `lanekeeper --help`. */
-export const commands: readonly CommandEntry[] = [
-  {
-    name: 'init',
-    summary: 'Create a project with a queue handler, a job, a stack and their tests',
-    load: async () => (await import('./init.ts')).init,
-  },
-  {
-    name: 'console',
-    summary: 'Open a web page that shows and changes the jobs and queues of a deployment',
-    load: async () => (await import('./console.ts')).consoleCommand,
-  },
-  {
-    name: 'dev',
-    summary: 'Run the jobs and handlers of lanekeeper.config.ts on this machine, with the console',
-    load: async () => (await import('./dev.ts')).dev,
-  },
-  {
-    name: 'build',
-    summary: 'Bundle the functions of lanekeeper.config.ts, and describe them for Terraform',
-    load: async () => (await import('./build.ts')).build,
-  },
-  {
-    name: 'doctor',
-    summary: 'Check a deployment for problems, without changing it',
-    load: async () => (await import('./doctor.ts')).doctor,
-  },
-  {
-    name: 'jobs submit',
-    summary: 'Submit a job of lanekeeper.config.ts',
-    load: async () => (await import('./jobs-submit.ts')).jobsSubmit,
-  },
-  {
-    name: 'jobs list',
-    summary: 'List the jobs with one name, by status, group, failure code and age',
-    load: async () => (await import('./jobs-list.ts')).jobsList,
-  },
-  {
-    name: 'jobs show',
-    summary: 'Show a job and its history',
-    load: async () => (await import('./jobs-show.ts')).jobsShow,
-  },
-  {
-    name: 'jobs notify',
-    summary: 'Send a notification to a job, which wakes up if it waits for it',
-    load: async () => (await import('./jobs-notify.ts')).jobsNotify,
-  },
-  {
-    name: 'jobs cancel',
-    summary: 'Cancel a queued or waiting job, or request that a running job stops',
-    load: async () => (await import('./jobs-change.ts')).jobsCancel,
-  },
-  {
-    name: 'jobs retry',
-    summary: 'Run failed jobs again, end retry delays, or take a job from its worker',
-    load: async () => (await import('./jobs-retry.ts')).jobsRetry,
-  },
-  {
-    name: 'jobs erase',
-    summary: 'Erase the input, results and events of a job that has ended',
-    load: async () => (await import('./jobs-change.ts')).jobsErase,
-  },
-  {
-    name: 'schedules list',
-    summary: 'List schedules with their last and next tick',
-    load: async () => (await import('./schedules.ts')).schedulesList,
-  },
-  {
-    name: 'queues list',
-    summary: 'Count the messages and dead letters of each queue',
-    load: async () => (await import('./queues.ts')).queuesList,
-  },
-  {
-    name: 'queues send',
-    summary: 'Send a message to a queue',
-    load: async () => (await import('./queues.ts')).queuesSend,
-  },
-  {
-    name: 'pause',
-    summary: 'Stop Lambda from reading a queue, so that its messages wait',
-    load: async () => (await import('./pause.ts')).pause,
-  },
-  {
-    name: 'resume',
-    summary: 'Let Lambda read a paused queue again',
-    load: async () => (await import('./pause.ts')).resume,
-  },
-  {
-    name: 'dead-letters list',
-    summary: 'List the dead letters of a queue',
-    load: async () => (await import('./dead-letters.ts')).deadLettersList,
-  },
-  {
-    name: 'dead-letters show',
-    summary: 'Show a dead letter with its body',
-    load: async () => (await import('./dead-letters.ts')).deadLettersShow,
-  },
-  {
-    name: 'dead-letters redrive',
-    summary: 'Send dead letters back to their queue, each group in order',
-    load: async () => (await import('./dead-letters.ts')).deadLettersRedrive,
-  },
-  {
-    name: 'dead-letters purge',
-    summary: 'Delete dead letters permanently',
-    load: async () => (await import('./dead-letters.ts')).deadLettersPurge,
-  },
-  {
-    name: 'outbox backlog',
-    summary: 'List the events that their target has not accepted',
-    load: async () => (await import('./outbox.ts')).outboxBacklog,
-  },
-  {
-    name: 'outbox retry',
-    summary: 'Send the events of the backlog again now',
-    load: async () => (await import('./outbox.ts')).outboxRetry,
-  },
-  {
-    name: 'outbox drop',
-    summary: 'Give up on an event of the backlog',
-    load: async () => (await import('./outbox.ts')).outboxDrop,
-  },
-  {
-    name: 'postgres sql',
-    summary: 'Print the SQL that creates or upgrades the schema in PostgreSQL',
-    load: async () => (await import('./postgres.ts')).postgresSql,
-  },
-  {
-    name: 'postgres backlog',
-    summary: 'List the rows in the outbox in PostgreSQL, and what blocks them',
-    load: async () => (await import('./postgres.ts')).postgresBacklog,
-  },
-  {
-    name: 'postgres retry',
-    summary: 'Let the relay try the blocked groups again',
-    load: async () => (await import('./postgres.ts')).postgresRetry,
-  },
-  {
-    name: 'postgres drop',
-    summary: 'Print a row of the outbox in PostgreSQL, and delete it',
-    load: async () => (await import('./postgres.ts')).postgresDrop,
-  },
-  {
-    name: 'reindex',
-    summary: 'Apply a changed retention, and rebuild groups and limits after a restore',
-    load: async () => (await import('./reindex.ts')).reindex,
-  },
-  {
-    name: 'replay',
-    summary: 'Publish the events of a job, a group or a time range again, in order',
-    load: async () => (await import('./replay.ts')).replay,
-  },
+/** All commands, under the headings and in the order of `lanekeeper --help`. */
+const sections: Readonly<Record<string, readonly CommandEntry[]>> = {
+  'The project': [
+    {
+      name: 'init',
+      summary: 'Create a project with a queue handler, a job, a stack and their tests',
+      load: async () => (await import('./init.ts')).init,
+    },
+    {
+      name: 'dev',
+      summary: 'Run your config on this machine, with the console',
+      load: async () => (await import('./dev.ts')).dev,
+    },
+    {
+      name: 'build',
+      summary: 'Bundle the functions, and describe them for Terraform',
+      load: async () => (await import('./build.ts')).build,
+    },
+    {
+      name: 'postgres sql',
+      summary: 'Print the SQL that creates or upgrades the schema in PostgreSQL',
+      load: async () => (await import('./postgres.ts')).postgresSql,
+    },
+  ],
+  Looking: [
+    {
+      name: 'console',
+      summary: 'Open a web page that shows and changes jobs and queues',
+      load: async () => (await import('./console.ts')).consoleCommand,
+    },
+    {
+      name: 'doctor',
+      summary: 'Check the resources of a deployment, without changing them',
+      load: async () => (await import('./doctor.ts')).doctor,
+    },
+  ],
+  Jobs: [
+    {
+      name: 'jobs submit',
+      summary: 'Submit a job',
+      load: async () => (await import('./jobs-submit.ts')).jobsSubmit,
+    },
+    {
+      name: 'jobs list',
+      summary: 'List jobs by status, error, time and group',
+      load: async () => (await import('./jobs-list.ts')).jobsList,
+    },
+    {
+      name: 'jobs show',
+      summary: 'Show what a job waits for, its errors and its history',
+      load: async () => (await import('./jobs-show.ts')).jobsShow,
+    },
+    {
+      name: 'jobs notify',
+      summary: 'Send a notification to a job',
+      load: async () => (await import('./jobs-submit.ts')).jobsNotify,
+    },
+    {
+      name: 'jobs retry',
+      summary: 'Run one job or many again',
+      load: async () => (await import('./jobs-change.ts')).jobsRetry,
+    },
+    {
+      name: 'jobs cancel',
+      summary: 'Cancel one job or many',
+      load: async () => (await import('./jobs-change.ts')).jobsCancel,
+    },
+    {
+      name: 'jobs erase',
+      summary: 'Erase the input, results and events of a finished job',
+      load: async () => (await import('./jobs-erase.ts')).jobsErase,
+    },
+  ],
+  'Groups of jobs or messages': [],
+  Queues: [
+    {
+      name: 'queues send',
+      summary: 'Send a message',
+      load: async () => (await import('./queues.ts')).queuesSend,
+    },
+    {
+      name: 'queues pause',
+      summary: 'Stop Lambda from reading a queue, so that its messages wait',
+      load: async () => (await import('./pause.ts')).queuesPause,
+    },
+    {
+      name: 'queues resume',
+      summary: 'Let Lambda read a paused queue again',
+      load: async () => (await import('./pause.ts')).queuesResume,
+    },
+  ],
+  'Dead letters': [
+    {
+      name: 'dead-letters list',
+      summary: 'List the dead letters of a queue, or show one',
+      load: async () => (await import('./dead-letters.ts')).deadLettersList,
+    },
+    {
+      name: 'dead-letters redrive',
+      summary: 'Send dead letters back to their queue, each group in order',
+      load: async () => (await import('./dead-letters.ts')).deadLettersRedrive,
+    },
+    {
+      name: 'dead-letters purge',
+      summary: 'Delete dead letters permanently',
+      load: async () => (await import('./dead-letters.ts')).deadLettersPurge,
+    },
+  ],
+  'Events, and the outbox in PostgreSQL': [
+    {
+      name: 'outbox list',
+      summary: 'List what could not be sent, and why',
+      load: async () => (await import('./outbox.ts')).outboxList,
+    },
+    {
+      name: 'outbox retry',
+      summary: 'Send those events again now',
+      load: async () => (await import('./outbox.ts')).outboxRetry,
+    },
+    {
+      name: 'outbox drop',
+      summary: 'Give up on an event or a row',
+      load: async () => (await import('./outbox.ts')).outboxDrop,
+    },
+    {
+      name: 'outbox replay',
+      summary: 'Publish old events again, in order',
+      load: async () => (await import('./replay.ts')).outboxReplay,
+    },
+  ],
+  'After a restore': [
+    {
+      name: 'reindex',
+      summary: 'Rebuild groups and limits, and apply a changed retention',
+      load: async () => (await import('./reindex.ts')).reindex,
+    },
+  ],
+};
+
+export const commands: readonly CommandEntry[] = Object.values(sections).flat();
+
+const examples = [
+  'status --stack shop',
+  'jobs show invoice inv-7',
+  'jobs retry invoice --error TypeError',
+  'groups skip payout seller-7',
 ];
 
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
@@ -175,13 +169,16 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
     return 0;
   }
   const entry = commands.find(({ name }) => name.split(' ').every((word, i) => argv[i] === word));
-  if (entry === undefined) return listCommands(argv, shell);
+  // What follows `--` is an argument, such as the key `-h`.
+  const flags = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
+  const wantsHelp = flags.includes('--help') || flags.includes('-h');
+  if (entry === undefined) return listCommands(argv, shell, wantsHelp);
 
   const args = argv.slice(entry.name.split(' ').length);
   shell.progress.setDetail(() => entry.name);
   try {
     const command = await entry.load();
-    if (args.includes('--help')) {
+    if (wantsHelp) {
       for (const line of formatHelp(entry, command)) shell.print(line);
       return 0;
     }
@@ -190,7 +187,7 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
     const result = await command.run(shell, values, positionals);
     return result === 'succeeded' ? 0 : 1;
   } catch (error) {
-    return reportError(shell, entry.name, error);
+    return reportError(shell, entry.name, error, flags.includes('--json'));
   }
 }
 
@@ -204,36 +201,46 @@ function escapeOutput(shell: Shell): Shell {
 }
 
 /** Lists the subcommands of a word such as `jobs`, or else all commands. Returns the exit code. */
-function listCommands(argv: readonly string[], shell: Shell): number {
+function listCommands(argv: readonly string[], shell: Shell, wantsHelp: boolean): number {
   const words = argv.filter((arg) => !arg.startsWith('-'));
   const subcommands = commands.filter(({ name }) => name.split(' ')[0] === words[0]);
-  const entries = subcommands.length > 0 ? subcommands : commands;
-  const list = [
-    ...alignColumns(entries.map(({ name, summary }) => [`  lanekeeper ${name}`, summary])),
-    '',
-    'Run "lanekeeper COMMAND --help" for the options of a command, or "lanekeeper --version".',
-  ];
-
-  if (words.length === 0 || (subcommands.length > 0 && argv.includes('--help'))) {
-    for (const line of list) shell.print(line);
-    return 0;
+  const isAsked =
+    words.length === 0 || words[0] === 'help' || (subcommands.length > 0 && wantsHelp);
+  const problem = `there is no command "${words.slice(0, 2).join(' ')}"`;
+  if (!isAsked && argv.includes('--json')) {
+    shell.log(JSON.stringify({ error: 'usage-wrong', message: problem }));
+    return 2;
   }
-  shell.log(`usage-wrong: there is no command "${words.slice(0, 2).join(' ')}"`);
-  for (const line of list) shell.log(line);
-  return 2;
+  const width = Math.max(...commands.map(({ name }) => name.length));
+  const formatEntries = (entries: readonly CommandEntry[]) =>
+    entries.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);
+  const all = [
+    ...Object.entries(sections).map(([title, entries]) => [`${title}:`, ...formatEntries(entries)]),
+    formatExamples('lanekeeper', examples),
+  ];
+  const lines = joinParagraphs([
+    [isAsked ? 'Usage: lanekeeper COMMAND [NAME] [KEY] [OPTIONS]' : `usage-wrong: ${problem}`],
+    ...(subcommands.length > 0 ? [formatEntries(subcommands)] : all),
+    ['"lanekeeper COMMAND --help" shows the options of a command, and "--version" the version.'],
+  ]);
+  for (const line of lines) (isAsked ? shell.print : shell.log)(line);
+  return isAsked ? 0 : 2;
 }
 
 function formatHelp({ name, summary }: CommandEntry, command: Command): readonly string[] {
-  const rows = Object.entries(command.options).map(([flag, option]) => formatOption(flag, option));
-  if (command.arguments !== undefined)
-    rows.unshift([command.arguments.usage, command.arguments.help]);
-  const lines = [
-    `lanekeeper ${name}: ${summary}`,
-    '',
-    ...alignColumns(rows).map((row) => `  ${row}`),
-  ];
-  if (command.notes !== undefined) lines.push('', ...command.notes.split('\n'));
-  return lines;
+  const { arguments: args, options, notes, examples = [] } = command;
+  const rows = Object.entries(options).map(([flag, option]) => formatOption(flag, option));
+  if (args !== undefined) rows.unshift([args.usage, args.help]);
+  return joinParagraphs([
+    [`lanekeeper ${name}${args ? ` ${args.usage}` : ''}: ${summary}`],
+    alignColumns(rows).map((row) => `  ${row}`),
+    notes?.split('\n') ?? [],
+    formatExamples(`lanekeeper ${name}`, examples),
+  ]);
+}
+
+function formatExamples(command: string, endings: readonly string[]): readonly string[] {
+  return endings.length === 0 ? [] : ['Examples:', ...endings.map((end) => `  ${command} ${end}`)];
 }
 
 function formatOption(flag: string, option: Option): readonly [usage: string, help: string] {

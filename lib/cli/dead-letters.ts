@@ -1,6 +1,5 @@
-import { permanent } from '../core/failure.ts';
 import { type Instant, milliseconds } from '../core/time.ts';
-import { formatCount } from '../operations/format.ts';
+import { formatCount, formatDistance } from '../operations/format.ts';
 import {
   type DeadLetterSelection,
   maxPassedOver,
@@ -11,25 +10,26 @@ import { removeDeadLetters } from '../operations/queues/redrive.ts';
 import type { DeadLetterView } from '../operations/queues/views.ts';
 import {
   type CommandResult,
-  defineAgeOptions,
   defineCommand,
+  defineSinceOption,
   dryRunOption,
   type OptionValues,
-  parseAge,
   parseInteger,
+  parseTime,
   queueArgument,
   type Shell,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatTable, formatTime } from './format.ts';
+import { formatTable, joinParagraphs } from './format.ts';
 
 const filterOptions = {
   id: { type: 'string', value: 'ID', help: 'only the message with this id' },
-  group: { type: 'string', value: 'ID', help: 'only messages of this group' },
-  code: { type: 'string', value: 'CODE', help: 'only messages that failed with this code' },
-  ...defineAgeOptions('failed'),
-  limit: { type: 'string', value: 'N', default: '100', help: 'stop after this many messages' },
+  group: { type: 'string', value: 'KEY', help: 'only messages of this group' },
+  error: { type: 'string', value: 'ERROR', help: 'only messages that failed with this error' },
+  since: defineSinceOption('failed'),
+  until: { type: 'string', value: 'TIME', help: 'only what failed before this time' },
+  limit: { type: 'string', value: 'N', help: 'stop after this many messages' },
 } as const;
 
 type FilterOptions = OptionValues<typeof filterOptions & typeof deploymentOptions>;
@@ -39,38 +39,18 @@ A message that stays in the queue hides the rest of its group until the command 
 
 export const deadLettersList = defineCommand({
   arguments: queueArgument,
-  options: { ...filterOptions, ...deploymentOptions },
+  options: {
+    ...filterOptions,
+    id: { ...filterOptions.id, help: 'only the message with this id, with its body' },
+    limit: { ...filterOptions.limit, default: '100' },
+    ...deploymentOptions,
+  },
   notes: visitNotes,
+  examples: ['orders --since 2h', 'orders --id 0e5ad702-f0a6-45a7-872b-1da069a3a82c'],
   async run(shell, options, [queue = '']) {
     const { deployment, selection } = await select(shell, options, queue);
-    await printDeadLetters(deployment, selection);
-    return 'succeeded';
-  },
-});
-
-export const deadLettersShow = defineCommand({
-  arguments: {
-    usage: 'QUEUE ID',
-    help: 'the source queue, and a message id from "dead-letters list"',
-    min: 2,
-    max: 2,
-  },
-  options: deploymentOptions,
-  async run(shell, options, [queue = '', id = '']) {
-    const deployment = await connect(shell, options);
-    async function print(letter: DeadLetterView) {
-      deployment.printResult(letter, [
-        describeDeadLetter(letter, deployment.backend.clock.now()),
-        `${letter.code}: ${letter.reason}`,
-        '',
-        ...letter.body.split('\n'),
-      ]);
-      return 'keep' as const;
-    }
-    const visitor = { visit: print, onProgress: showProgress(shell) };
-    const { matched } = await visitDeadLetters(deployment.source, { queue, id, limit: 1 }, visitor);
-    if (matched > 0) return 'succeeded';
-    throw permanent('dead-letter-unknown', `SQS did not deliver a dead letter with the id "${id}"`);
+    const count = await printDeadLetters(deployment, selection);
+    return count === 0 && options.id !== undefined ? 'failed' : 'succeeded';
   },
 });
 
@@ -86,6 +66,7 @@ export const deadLettersRedrive = defineCommand({
 It is sent first and then deleted, so a crash in between can leave a duplicate.
 
 ${visitNotes}`,
+  examples: ['orders', 'orders --error TypeError --dry-run'],
   run: (shell, options, [queue = '']) => remove(shell, options, queue, 'redrive'),
 });
 
@@ -93,30 +74,28 @@ export const deadLettersPurge = defineCommand({
   arguments: queueArgument,
   options: {
     ...filterOptions,
-    all: { type: 'boolean', default: false, help: 'delete without a filter, up to --limit' },
+    all: { type: 'boolean', default: false, help: 'delete without a filter' },
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
   notes: visitNotes,
+  examples: ['orders --until 7d', 'orders --all'],
   async run(shell, options, [queue = '']) {
-    const { id, group, code, 'older-than': olderThan, 'newer-than': newerThan } = options;
-    const hasFilter = (id ?? group ?? code ?? olderThan ?? newerThan) !== undefined;
+    const { id, group, error, since, until } = options;
+    const hasFilter = (id ?? group ?? error ?? since ?? until) !== undefined;
     if (hasFilter === options.all) throw usageError('pass either a filter or --all');
     return remove(shell, options, queue, 'purge');
   },
 });
 
 async function select(shell: Shell, options: FilterOptions, queue: string) {
-  const [minAge, maxAge] = (['older-than', 'newer-than'] as const).map((flag) =>
-    options[flag] === undefined ? undefined : parseAge(`--${flag}`, options[flag]),
-  );
-  const limit = parseInteger('--limit', options.limit);
+  const limit = options.limit === undefined ? Infinity : parseInteger('--limit', options.limit);
   const deployment = await connect(shell, options);
-  const now = deployment.backend.clock.now();
-  const subtract = (age: number | undefined) => (age === undefined ? undefined : now - age);
-  const { id, group, code } = options;
-  const times = { since: subtract(maxAge), until: subtract(minAge) };
-  return { deployment, now, selection: { queue, limit, id, group, code, ...times } };
+  const now = deployment.source.backend.clock.now();
+  const { id, group, error } = options;
+  const since = parseTime('--since', options.since, now);
+  const until = parseTime('--until', options.until, now);
+  return { deployment, now, selection: { queue, limit, id, group, code: error, since, until } };
 }
 
 const verbs = { redrive: ['send back', 'sent back'], purge: ['delete', 'deleted'] } as const;
@@ -135,7 +114,7 @@ async function remove(
   const selection = { ...filters, until: filters.until ?? now };
   const [verb, pastVerb] = verbs[kind];
   if (options['dry-run']) {
-    const count = await printDeadLetters(deployment, selection, { dryRun: true });
+    const count = await printDeadLetters(deployment, selection);
     shell.log(`would ${verb} ${formatCount(count, 'dead letter')}`);
     return 'succeeded';
   }
@@ -143,34 +122,36 @@ async function remove(
     interval,
     onProgress: showProgress(shell),
     // Each is printed at once, so that the output is complete even if a later one fails.
-    onRemoved: ({ body: _, ...letter }) =>
-      deployment.printResult(letter, [`${pastVerb} ${describeDeadLetter(letter, now)}`]),
+    onRemoved: (letter) =>
+      deployment.printResult(toJson(queue, letter), [
+        `${pastVerb} message ${letter.id}${letter.groupId && ` of group ${letter.groupId}`}`,
+      ]),
   });
   explainStop(shell, visit);
   shell.log(`${pastVerb} ${formatCount(visit.matched, 'dead letter')}`);
   return 'succeeded';
 }
 
-/** A body may contain personal data, so only `show` prints it. */
-type DeadLetterSummary = Omit<DeadLetterView, 'body'>;
-
-/** Returns how many it has printed. @param fields - are added to each line of JSON */
-async function printDeadLetters(
-  deployment: Deployment,
-  selection: DeadLetterSelection,
-  fields: object = {},
-): Promise<number> {
-  const letters: DeadLetterSummary[] = [];
+/** Returns how many it has printed. A body may contain personal data, so it prints one only for `--id`. */
+async function printDeadLetters(deployment: Deployment, selection: DeadLetterSelection) {
+  const letters: DeadLetterJson[] = [];
   const visit = await visitDeadLetters(deployment.source, selection, {
     onProgress: showProgress(deployment),
-    async visit({ body: _, ...letter }) {
-      letters.push({ ...letter, ...fields });
+    async visit(letter) {
+      letters.push(toJson(selection.queue, letter, selection.id !== undefined));
       return 'keep';
     },
   });
   explainStop(deployment, visit);
-  deployment.printList(letters, formatDeadLetters(letters, deployment.backend.clock.now()));
+  deployment.printList(letters, formatDeadLetters(letters, deployment.source.backend.clock.now()));
   return letters.length;
+}
+
+type DeadLetterJson = ReturnType<typeof toJson>;
+
+function toJson(name: string, letter: DeadLetterView, hasBody = false) {
+  const { id, groupId: group, code: error, reason: message, attempt, failedAt, body } = letter;
+  return { name, group, error, message, attempt, failedAt, id, body: hasBody ? body : undefined };
 }
 
 function showProgress({ progress }: Shell) {
@@ -187,23 +168,15 @@ function explainStop({ log }: Shell, { matched, stop }: Visit): void {
     );
 }
 
-export function formatDeadLetters(
-  letters: readonly DeadLetterSummary[],
-  now: Instant,
-): readonly string[] {
+function formatDeadLetters(letters: readonly DeadLetterJson[], now: Instant): readonly string[] {
   if (letters.length === 0) return ['no dead letters found'];
-  return formatTable(
-    letters.map((letter) => ({
-      message: letter.id,
-      group: letter.groupId,
-      'failed at': formatTime(letter.failedAt, now),
-      attempts: letter.attempt,
-      code: letter.code,
-      reason: letter.reason,
-    })),
-  );
-}
-
-function describeDeadLetter({ id, groupId, failedAt }: DeadLetterSummary, now: Instant): string {
-  return `message ${id} of group ${groupId}, failed at ${formatTime(failedAt, now)}`;
+  const rows = letters.map(({ group, id, failedAt, attempt, error, message }) => ({
+    group,
+    id,
+    failed: formatDistance(failedAt, now),
+    attempts: attempt,
+    error,
+    message,
+  }));
+  return joinParagraphs([formatTable(rows), letters[0]?.body?.split('\n') ?? []]);
 }

@@ -6,9 +6,11 @@ import { resolveTargets } from '../aws/settings.ts';
 import { loadNames } from '../aws/stored-names.ts';
 import { type Failure, permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
+import { formatCount } from '../operations/format.ts';
+import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
 import { readDeployedCatalog } from '../plan/deployed-catalog.ts';
-import type { Backend } from '../ports/backend.ts';
+import { overrideBackend } from '../ports/backend.ts';
 import { jsonOption, type OptionValues, type Shell } from './command.ts';
 import { connectToDev, selectDev } from './dev-source.ts';
 
@@ -37,8 +39,6 @@ type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
 /** A {@link Shell} that also has access to the tables, bucket and queues of a deployment. */
 export interface Deployment extends Shell {
   readonly source: Source;
-  /** The same as that of the source. */
-  readonly backend: Backend;
   /** Prints `lines`, or with `--json` the result as one line. */
   printResult(result: object, lines: readonly string[]): void;
   /** Prints `lines`, or with `--json` one line for each item. */
@@ -48,7 +48,8 @@ export interface Deployment extends Shell {
 /** Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`. */
 export async function connect(shell: Shell, options: DeploymentOptions): Promise<Deployment> {
   const devUrl = selectDev(shell, options);
-  const source = devUrl ? await connectToDev(devUrl) : await connectToAws(shell, options);
+  const source =
+    shell.source ?? (await (devUrl ? connectToDev(devUrl) : connectToAws(shell, options)));
   const printList: Deployment['printList'] = (items, lines) => {
     if (options.json) for (const item of items) shell.print(JSON.stringify(item));
     else for (const line of lines) shell.print(line);
@@ -56,10 +57,16 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
   return {
     ...shell,
     source,
-    backend: source.backend,
     printResult: (result, lines) => printList([result], lines),
     printList,
   };
+}
+
+/** Returns a source that shows the number of rows that it has read as progress. */
+export function withReadProgress({ progress }: Shell, source: Source): Source {
+  const store = new MeteredStore(source.backend.store);
+  progress.setDetail(() => `read ${formatCount(store.rows, 'row')}`);
+  return { ...source, backend: overrideBackend(source.backend, { store }) };
 }
 
 async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<Source> {

@@ -6,6 +6,9 @@ import { splitAndIndent } from './format.ts';
 /** These codes mean that an argument or a setting is wrong. */
 const usageErrorCodes: ReadonlySet<string> = new Set([
   'usage-wrong',
+  'name-unknown',
+  'job-unknown',
+  'queue-unknown',
   'setting-malformed',
   'setting-missing',
   'region-missing',
@@ -14,8 +17,21 @@ const usageErrorCodes: ReadonlySet<string> = new Set([
   'replay-invalid',
 ]);
 
+/** These errors name options of `jobs.retry`, which are flags here. */
+const retryErrorCodes: readonly string[] = [
+  'retry-needs-step',
+  'step-missing',
+  'step-started-jobs',
+];
+
 export function usageError(message: string, cause?: unknown): Failure {
   return permanent('usage-wrong', message, { cause });
+}
+
+/** @param what - such as `job` */
+export function unknownNameError(what: string, name: string, known: readonly string[]): Failure {
+  const choices = known.length > 0 ? `Use one of ${known.join(', ')}` : 'The deployment has none';
+  return permanent('name-unknown', `there is no ${what} named "${name}". ${choices}`);
 }
 
 /** Prints each error. Returns the exit code: 2 for wrong usage, otherwise 1. */
@@ -23,12 +39,22 @@ export function reportError(
   shell: Pick<Shell, 'log'>,
   commandName: string,
   thrown: unknown,
+  asJson = false,
 ): number {
   const errors: readonly unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown];
   for (const error of errors) {
-    const needsHelp = isFailure(error) && error.code === 'usage-wrong';
-    const hint = needsHelp ? ` (see "lanekeeper ${commandName} --help")` : '';
-    for (const line of splitAndIndent(formatError(error) + hint)) shell.log(line);
+    const { code, text } = describeError(commandName, error);
+    const json = JSON.stringify({ error: code, message: text.replace(`${code}: `, '') });
+    for (const line of asJson ? [json] : splitAndIndent(text)) shell.log(line);
   }
   return errors.some((error) => isFailure(error) && usageErrorCodes.has(error.code)) ? 2 : 1;
+}
+
+function describeError(commandName: string, error: unknown) {
+  const code = isFailure(error) ? error.code : String(Object(error).name ?? 'Error');
+  const text = formatError(error);
+  if (code === 'usage-wrong')
+    return { code, text: `${text} (see "lanekeeper ${commandName} --help")` };
+  if (!retryErrorCodes.includes(code)) return { code, text };
+  return { code, text: text.replace(/(?<=with |use |leave )"(from|force)"/g, '--$1') };
 }

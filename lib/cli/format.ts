@@ -4,11 +4,14 @@ import { formatDistance } from '../operations/format.ts';
 
 type Cell = string | number | undefined;
 
-/** Formats one line for each row, below a header of the rows' keys. A table without rows has no header either. */
+/** Formats one line for each row, below a header of the rows' keys. It leaves out the columns that are empty. */
 export function formatTable(rows: readonly Readonly<Record<string, Cell>>[]): readonly string[] {
-  if (rows[0] === undefined) return [];
-  const header = Object.keys(rows[0]).map((title) => title.toUpperCase());
-  return alignColumns([header, ...rows.map((row) => Object.values(row))]);
+  const titles = Object.keys(rows[0] ?? {}).filter((title) =>
+    rows.some((row) => (row[title] ?? '') !== ''),
+  );
+  if (titles.length === 0) return [];
+  const header = titles.map((title) => title.toUpperCase());
+  return alignColumns([header, ...rows.map((row) => titles.map((title) => row[title]))]);
 }
 
 /** Pads each column to its widest cell, with two spaces between columns. */
@@ -23,6 +26,11 @@ export function alignColumns(rows: readonly (readonly Cell[])[]): readonly strin
       .join('  ')
       .trimEnd(),
   );
+}
+
+/** Puts an empty line between paragraphs, and leaves out those without lines. */
+export function joinParagraphs(paragraphs: readonly (readonly string[])[]): readonly string[] {
+  return paragraphs.flatMap((lines) => (lines.length > 0 ? ['', ...lines] : [])).slice(1);
 }
 
 /** Splits a text such as a stack trace. Its further lines are indented, so that they can't pass for other output. */

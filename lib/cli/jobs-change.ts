@@ -1,106 +1,170 @@
-import type { JobId } from '../core/ids.ts';
-import { previewChange } from '../jobs/client/operator-actions.ts';
-import { type EraseResult, eraseJob } from '../jobs/maintenance/erase.ts';
-import type { Outcome } from '../operations/action.ts';
-import { formatCount } from '../operations/format.ts';
-import { applyJobAction } from '../operations/jobs/actions.ts';
-import { previewJobAction } from '../operations/jobs/preview.ts';
-import type { JobAction } from '../operations/jobs/requests.ts';
+import { checkReason } from '../jobs/client/operator-actions.ts';
+import { formatCount, formatNumber } from '../operations/format.ts';
+import { applyBulkAction, previewBulkAction } from '../operations/jobs/bulk.ts';
+import type { BulkAction, JobAction } from '../operations/jobs/requests.ts';
 import { formatText } from '../operations/text.ts';
-import { type CommandResult, defineCommand, dryRunOption, requireReason } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { jobArguments, parseJobArguments } from './jobs-show.ts';
+import { runJobAction } from './actions.ts';
+import {
+  type Arguments,
+  type CommandResult,
+  defineCommand,
+  dryRunOption,
+  type OptionValues,
+  type Shell,
+} from './command.ts';
+import { connect, type Deployment, deploymentOptions, withReadProgress } from './deployment.ts';
+import { usageError } from './errors.ts';
+import { alignColumns } from './format.ts';
+import { filterOptions, findJob, namesOneJob, parseFilters } from './job-arguments.ts';
+import { toJobJson } from './jobs-list.ts';
+import { addChecks, configOption, parseJsonOption } from './jobs-submit.ts';
 
-export const changeOptions = {
-  reason: { type: 'string', value: 'TEXT', help: "the reason, which the job's event carries" },
+const oneOrManyJobs: Arguments = {
+  usage: 'NAME [KEY]',
+  help: "one job's name and key, or its id. Without a key, all jobs that match the filters",
+  min: 1,
+  max: 2,
+};
+
+const changeOptions = {
+  ...filterOptions,
+  reason: { type: 'string', value: 'TEXT', help: 'why; the job keeps this text' },
+  yes: { type: 'boolean', default: false, help: "don't ask first" },
   'dry-run': dryRunOption,
   ...deploymentOptions,
 } as const;
 
+type ChangeOptions = OptionValues<typeof changeOptions>;
+
+export const jobsRetry = defineCommand({
+  arguments: oneOrManyJobs,
+  options: {
+    from: {
+      type: 'string',
+      value: 'STEP',
+      help: 'forget this step or wait of one job and all after it, so that they run again',
+    },
+    input: { type: 'string', value: 'JSON', help: 'a corrected input for one job, or @FILE' },
+    config: configOption,
+    force: {
+      type: 'boolean',
+      default: false,
+      help: 'retry one job although it is running, is a cancelled child, or has a saved error',
+    },
+    ...changeOptions,
+    status: { type: 'string', value: 'STATUS', help: 'failed (the default), or retrying' },
+  },
+  notes: `A failed job keeps its saved steps. A job that waits for its next attempt starts it now.
+Without a key, it counts the jobs by their error, asks, and retries each group in order. It leaves out
+expected failures unless --error names them. The exit code is 1 if it had to leave out other jobs.`,
+  examples: [
+    'invoice inv-7',
+    'invoice --error TypeError --since 2h',
+    'sync-crm --status retrying --yes',
+    'purchase order-1 --from charge',
+  ],
+  async run(shell, options, args) {
+    const { input, reason, force, from, status = 'failed', 'dry-run': dryRun } = options;
+    checkSelection(args, options, ['from', 'input', 'force']);
+    if (!['failed', 'retrying', 'waiting'].includes(status))
+      throw usageError(`--status must be failed or retrying, got "${status}"`);
+    if (!namesOneJob(args)) return changeMany(shell, 'retry', args, options);
+
+    const connected = await connect(shell, options);
+    const deployment = input === undefined ? connected : await addChecks(connected, options.config);
+    const job = await findJob(deployment.source, args);
+    const retry = { job: { id: job.id }, force, from, reason };
+    const action: JobAction =
+      input === undefined
+        ? { kind: 'retry', ...retry }
+        : { kind: 'correct', ...retry, input: parseJsonOption(shell, '--input', input) };
+    // Steps of parallel branches run again too, which the operator may not expect.
+    if (from !== undefined && !options.yes && !dryRun) {
+      const preview = await runJobAction(deployment, job, action, true);
+      if (preview === 'failed' || !(await confirm(deployment, 'Retry it?'))) return 'failed';
+    }
+    return runJobAction(deployment, job, action, dryRun);
+  },
+});
+
 export const jobsCancel = defineCommand({
-  arguments: jobArguments,
-  notes:
-    'A failed job can be cancelled too. No retry runs it then, and a group that it blocks goes on.',
+  arguments: oneOrManyJobs,
   options: {
     force: {
       type: 'boolean',
       default: false,
-      help: 'cancel a running job without waiting for its worker',
+      help: 'cancel one running job without waiting for its worker',
     },
     ...changeOptions,
   },
+  notes: `A running job is asked to stop. A failed job can be cancelled too, so that no retry runs it.
+Without a key, it needs a filter, counts the jobs and asks. The exit code is 1 if some are left.`,
+  examples: ['invoice inv-7 --reason "ordered twice"', 'payout --group seller-7'],
   async run(shell, options, args) {
     const { force, reason } = options;
-    const action = { kind: 'cancel', job: { id: parseJobArguments(args) }, force, reason } as const;
-    return runJobAction(await connect(shell, options), action, options['dry-run']);
+    checkSelection(args, options, ['force']);
+    if (!namesOneJob(args) && !hasFilter(options))
+      throw usageError('pass a KEY, or a filter such as --status waiting');
+    if (!namesOneJob(args)) return changeMany(shell, 'cancel', args, options);
+
+    const deployment = await connect(shell, options);
+    const job = await findJob(deployment.source, args);
+    const action = { kind: 'cancel', job: { id: job.id }, force, reason } as const;
+    return runJobAction(deployment, job, action, options['dry-run']);
   },
 });
 
-export const jobsErase = defineCommand({
-  arguments: jobArguments,
-  options: {
-    ...changeOptions,
-    reason: { type: 'string', value: 'TEXT', help: "required; the job's tombstone keeps it" },
-  },
-  notes:
-    "If it is interrupted, run it again. docs/reference/cli.md lists the copies that it can't erase.",
-  async run(shell, options, args) {
-    const id = parseJobArguments(args);
-    const reason = requireReason(options.reason);
-    const { backend, printResult } = await connect(shell, options);
-    if (options['dry-run']) {
-      const { kind } = await previewChange(backend, id, { kind: 'erase', reason });
-      const effect = kind === 'changed' ? 'would be erased' : describeErasure(kind);
-      printResult({ id, would: kind }, [`${id}: ${effect}`]);
-      return kind === 'missing' ? 'failed' : 'succeeded';
-    }
-    const result = await eraseJob(backend, id, { reason });
-    printResult({ id, ...result }, formatErasure(id, result));
-    return result.kind === 'missing' ? 'failed' : 'succeeded';
-  },
-});
+const hasFilter = (options: object) => Object.keys(filterOptions).some((flag) => flag in options);
 
-/** Performs an action and prints its outcome. A dry run prints what the console's dialog would say. */
-export async function runJobAction(
-  deployment: Pick<Deployment, 'source' | 'printResult'>,
-  action: JobAction,
-  dryRun: boolean,
+function checkSelection(
+  args: readonly string[],
+  options: Readonly<Record<string, unknown>>,
+  flagsForOneJob: readonly string[],
+): void {
+  if (namesOneJob(args) && hasFilter(options)) throw usageError('pass either a KEY or filters');
+  const flag = flagsForOneJob.find((each) => (options[each] ?? false) !== false);
+  if (flag && !namesOneJob(args)) throw usageError(`--${flag} is for one job, so pass its KEY`);
+}
+
+async function changeMany(
+  shell: Shell,
+  kind: BulkAction['kind'],
+  [name = '']: readonly string[],
+  options: ChangeOptions,
 ): Promise<CommandResult> {
-  const kind = await printJobAction(deployment, action, dryRun);
-  // A job that was already in the desired state counts as a success.
-  return kind === 'done' || kind === 'unchanged' ? 'succeeded' : 'failed';
-}
-
-export async function printJobAction(
-  { source, printResult }: Pick<Deployment, 'source' | 'printResult'>,
-  action: JobAction,
-  dryRun: boolean,
-): Promise<Outcome['kind']> {
-  if (dryRun) {
-    const { id, would, ...preview } = await previewJobAction(source, action);
-    const effects = preview.effects.map(formatText);
-    printResult({ id, would, effects }, [`${id} (dry run): ${effects.join(' ')}`]);
-    return would;
+  const { reason, 'dry-run': dryRun } = options;
+  checkReason(reason);
+  const deployment = await connect(shell, options);
+  const { source, printResult } = deployment;
+  const of = { kind: 'filters', ...(await parseFilters(source, name, options)) } as const;
+  const preview = await previewBulkAction(withReadProgress(shell, source), { kind, of });
+  const { jobs, errors } = preview;
+  const effects = preview.effects.map(formatText);
+  const summary = [`${name}: ${formatCount(jobs.length, 'job')} to ${kind}`, ...effects];
+  if (dryRun || jobs.length === 0) {
+    const result = { name, selected: jobs.length, errors, done: 0, left: preview.left };
+    printResult({ ...result, message: effects.join(' '), dryRun }, summary);
+    return preview.left === 0 ? 'succeeded' : 'failed';
   }
-  const { id, kind, ...outcome } = await applyJobAction(source, action);
+  for (const line of summary) shell.log(line);
+  if (!options.yes && !(await confirm(deployment, preview.title))) return 'failed';
+
+  const outcome = await applyBulkAction(source, { kind, jobs, reason }, (done) =>
+    shell.progress.setDetail(() => `${formatNumber(done)} of ${formatCount(jobs.length, 'job')}`),
+  );
+  const { done } = outcome;
+  const left = preview.left + jobs.length - done;
   const message = formatText(outcome.message);
-  printResult({ id, kind, message }, [`${id}: ${message}`]);
-  return kind;
+  const refused = outcome.left.map(({ job, why }) => toJobJson({ ...job, activity: why }));
+  printResult({ name, selected: jobs.length, errors, done, left, refused, message, dryRun }, [
+    message,
+    ...alignColumns(refused.map(({ key, message }) => [`  ${key}`, message])),
+  ]);
+  return left === 0 ? 'succeeded' : 'failed';
 }
 
-function describeErasure(kind: string): string {
-  if (kind === 'missing') return 'there is no such job. Find jobs with "lanekeeper jobs list NAME"';
-  return kind === 'changed' ? 'erased' : 'already erased';
-}
-
-export function formatErasure(id: JobId, result: EraseResult): readonly string[] {
-  const lines = [`${id}: ${describeErasure(result.kind)}`];
-  if (result.kind === 'missing') return lines;
-  const { objects, rows, left } = result;
-  lines.push(`deleted ${formatCount(objects, 'object')} and ${formatCount(rows, 'related row')}`);
-  if (left > 0)
-    lines.push(
-      `only the sweeper may delete the remaining ${formatCount(left, 'object')}, and does so in its next run`,
-    );
-  return lines;
+async function confirm({ ask, log }: Deployment, question: string): Promise<boolean> {
+  if (/^y(es)?$/i.test((await ask?.(`${question} [y/N] `)) ?? '')) return true;
+  log(ask ? 'Nothing has changed.' : 'Nothing has changed yet. To confirm, add --yes');
+  return false;
 }

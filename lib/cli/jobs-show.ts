@@ -1,28 +1,21 @@
-import type { JobId } from '../core/ids.ts';
+import { identifyError, nameError } from '../core/error-names.ts';
 import { elapsed, formatIsoTime } from '../core/time.ts';
 import { listNeededKeys, parseCandidateKey } from '../jobs/attempt/result-objects.ts';
-import { createJobId, type JobRow } from '../jobs/job-row.ts';
+import type { JobRow } from '../jobs/job-row.ts';
 import { getIncarnationPrefix } from '../jobs/row-format.ts';
 import { formatAge, formatCount } from '../operations/format.ts';
 import { readJobData } from '../operations/jobs/data.ts';
 import { describeJob } from '../operations/jobs/details.ts';
 import { type AttemptFailure, readAttemptFailures } from '../operations/jobs/history.ts';
-import { isJobId, requireJob } from '../operations/jobs/rows.ts';
 import type { ChildrenView, JobData, JobDetails, Span } from '../operations/jobs/views.ts';
 import { listItems, type Section } from '../operations/section.ts';
 import { formatText } from '../operations/text.ts';
 import type { Bucket } from '../ports/bucket.ts';
-import { type Arguments, defineCommand } from './command.ts';
+import { defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { alignColumns, formatTable, splitAndIndent } from './format.ts';
-
-export const jobArguments: Arguments = {
-  usage: 'ID | NAME KEY',
-  help: "the job's id, or two arguments: its name and its key",
-  min: 1,
-  max: 2,
-};
+import { alignColumns, formatTable, joinParagraphs, splitAndIndent } from './format.ts';
+import { findJob, jobArguments } from './job-arguments.ts';
+import { toJobJson } from './jobs-list.ts';
 
 export const jobsShow = defineCommand({
   arguments: jobArguments,
@@ -34,74 +27,84 @@ export const jobsShow = defineCommand({
     },
     ...deploymentOptions,
   },
-  notes: `The generation rises with each attempt, and when an operator takes the job from its worker or retries it.
-The version rises with every change of the job's state.
-A failure is an attempt whose run function threw an error or ran too long.
-A crash is an attempt whose worker never reported back, so that its lease expired.
-An interruption is an attempt that stopped at its abort signal.
-All three count from zero again after each saved step or wait.
-A candidate is an object that an attempt uploaded. It is promoted if it became the job's result.`,
+  notes: `A failure is an attempt that threw an error or ran too long, a crash is one whose worker never reported back,
+and an interruption is one that stopped at its abort signal. All three count from zero after each saved step.`,
+  examples: ['invoice inv-7', 'invoice inv-7 --data'],
   async run(shell, options, args) {
-    const id = parseJobArguments(args);
     const deployment = await connect(shell, options);
-    const report = await readReport(deployment, id, options.data);
-    const sentence = formatText(report.sentence);
-    deployment.printResult({ ...report, sentence }, formatReport(report));
+    const report = await readReport(
+      deployment,
+      await findJob(deployment.source, args),
+      options.data,
+    );
+    const { job, sentence, offers: _buttons, ...rest } = report;
+    const json = { ...toJobJson(job), message: formatText(sentence), ...rest };
+    deployment.printResult(json, formatReport(report));
     return 'succeeded';
   },
 });
 
-export function parseJobArguments([idOrName = '', key]: readonly string[]): JobId {
-  if (key !== undefined) return createJobId(idOrName, key);
-  if (isJobId(idOrName)) return idOrName;
-  throw usageError(
-    `a job id is the job's name, a dash and 32 hex digits, got "${idOrName}". You can also pass the name and the key`,
-  );
-}
-
 /** The console's page of a job, and what only this command shows. */
 interface Report extends JobDetails {
-  readonly failure: JobRow['failure'];
-  readonly failures: readonly AttemptFailure[];
-  readonly candidates: readonly Candidate[];
+  readonly errors: readonly DistinctError[];
+  readonly files: readonly UploadedFile[];
   readonly data: JobData | undefined;
 }
 
-/** An object that an attempt uploaded. */
-type Candidate = { readonly candidate: string; readonly bytes: number; readonly state: string };
+/** The last message and stack trace of an error, and the attempts that have thrown it. */
+interface DistinctError {
+  readonly error: string;
+  readonly message: string;
+  readonly stack: string | undefined;
+  readonly attempts: readonly number[];
+}
+
+type UploadedFile = { readonly file: string; readonly bytes: number; readonly state: string };
 
 export async function readReport(
   { source, progress }: Pick<Deployment, 'source' | 'progress'>,
-  id: JobId,
+  job: JobRow,
   hasData: boolean,
 ): Promise<Report> {
   const { store, bucket } = source.backend;
-  const job = await requireJob(store, id);
   const onProgress = (count: number) =>
     progress.setDetail(() => `counted ${formatCount(count, 'child', 'children')}`);
-  const [details, failures, candidates, data] = await Promise.all([
+  const [details, failures, files, data] = await Promise.all([
     describeJob(source, job, { countsAllChildren: true, onProgress }),
     readAttemptFailures(store, job),
-    listCandidates(bucket, job),
-    hasData ? readJobData(source, id) : undefined,
+    listFiles(bucket, job),
+    hasData ? readJobData(source, job.id) : undefined,
   ]);
-  return { ...details, failure: job.failure, failures, candidates, data };
+  return { ...details, errors: mergeErrors(job, failures), files, data };
 }
 
-async function listCandidates(bucket: Bucket, job: JobRow): Promise<readonly Candidate[]> {
-  const neededKeys = listNeededKeys(job);
-  const needed = job.status === 'succeeded' ? 'promoted' : 'saved by a step';
-  const candidates: Candidate[] = [];
-  for await (const key of bucket.list(getIncarnationPrefix(job))) {
-    if (parseCandidateKey(key) === undefined) continue;
-    const bytes = (await bucket.head(key))?.size ?? 0;
-    candidates.push({
-      candidate: key,
-      bytes,
-      state: neededKeys.includes(key) ? needed : 'not promoted',
+/** The records of attempts expire, and a job can fail without an attempt. So the row's own failure is added. */
+function mergeErrors({ failure }: JobRow, failures: readonly AttemptFailure[]) {
+  const errors = new Map<string, DistinctError>();
+  const add = (each: AttemptFailure['failure'], attempts: readonly number[], stack?: string) => {
+    const known = errors.get(identifyError(each));
+    errors.set(identifyError(each), {
+      error: nameError(each),
+      message: each.message,
+      stack: stack ?? known?.stack,
+      attempts: [...(known?.attempts ?? []), ...attempts],
     });
+  };
+  for (const each of failures) add(each.failure, [each.generation], each.stack);
+  if (failure !== undefined) add(failure, []);
+  return [...errors.values()];
+}
+
+async function listFiles(bucket: Bucket, job: JobRow): Promise<readonly UploadedFile[]> {
+  const neededKeys = listNeededKeys(job);
+  const needed = job.status === 'succeeded' ? 'the result' : 'saved by a step';
+  const files: UploadedFile[] = [];
+  for await (const file of bucket.list(getIncarnationPrefix(job))) {
+    if (parseCandidateKey(file) === undefined) continue;
+    const bytes = (await bucket.head(file))?.size ?? 0;
+    files.push({ file, bytes, state: neededKeys.includes(file) ? needed : 'unused' });
   }
-  return candidates;
+  return files;
 }
 
 export function formatReport(report: Report): readonly string[] {
@@ -111,8 +114,10 @@ export function formatReport(report: Report): readonly string[] {
     ...span.parts.map((part) => formatSpan(part, '  ', data)),
   ]);
   const history = [...changes, ...listItems(refusedWrites)].sort((a, b) => a.time - b.time);
-  const sections = [
+  return joinParagraphs([
+    [formatText(report.sentence)],
     formatFields(report),
+    report.errors.flatMap(formatDistinctError),
     formatTable(spans),
     formatTable(report.children.map(formatChildren)),
     formatTable(
@@ -122,28 +127,23 @@ export function formatReport(report: Report): readonly string[] {
         detail,
       })),
     ),
-    formatFailures(report),
-    formatTable(report.candidates),
+    formatTable(report.files),
     formatGaps({
       'refused writes': refusedWrites,
       'the input': data?.input,
       'the values of steps': data?.spans,
     }),
-  ];
-  return [
-    formatText(report.sentence),
-    ...sections.flatMap((lines) => (lines.length > 0 ? ['', ...lines] : [])),
-  ];
+  ]);
 }
 
-function formatFields({ job, parent, facts, failure, data }: Report): readonly string[] {
+function formatFields({ job, parent, facts, data }: Report): readonly string[] {
   const fields = {
-    job: job.id,
-    key: job.group === undefined ? job.key : `${job.key}, group ${job.group.key}`,
+    job: `${job.name} ${job.key}`,
+    group: job.group?.key,
     status: job.isErased ? `${job.status}, erased` : job.status,
+    id: job.id,
     parent,
     ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
-    failure: failure && `${failure.code}: ${failure.message}`,
     ...(data && formatData(data)),
   };
   return alignColumns(Object.entries(fields).filter(([, text]) => text !== undefined));
@@ -182,38 +182,27 @@ function formatSpan(
   };
 }
 
-function formatChildren({ name, count, progress }: ChildrenView) {
-  if (progress?.kind !== 'read')
-    return {
-      step: name,
-      children: count,
-      succeeded: progress?.kind === 'failed' ? `not read: ${progress.reason}` : '',
-      failed: '',
-      open: '',
-      'for example': '',
-    };
-  const { succeeded, failed, open, examples } = progress.value;
-  // The failed children come first, and the open ones last.
-  const ends = new Set(
-    [examples[0], examples.at(-1)].flatMap((child) =>
-      child ? `${child.id} (${child.status})` : [],
-    ),
+function formatChildren({ name: step, count: children, progress }: ChildrenView) {
+  const counts = progress?.kind === 'read' ? progress.value : undefined;
+  // The failed children come first, and the unfinished ones last.
+  const ends = [counts?.examples[0], counts?.examples.at(-1)].flatMap((child) =>
+    child ? `${child.id} (${child.status})` : [],
   );
   return {
-    step: name,
-    children: count,
-    succeeded,
-    failed,
-    open,
-    'for example': [...ends].join(', '),
+    step,
+    children,
+    succeeded: progress?.kind === 'failed' ? `not read: ${progress.reason}` : counts?.succeeded,
+    failed: counts?.failed,
+    unfinished: counts?.open,
+    'for example': [...new Set(ends)].join(', '),
   };
 }
 
-function formatFailures({ failures }: Report): readonly string[] {
-  return failures.flatMap(({ generation, failure: { code, message }, stack }) => {
-    const text = `attempt ${generation} failed with ${code}: ${message}`;
-    return splitAndIndent(stack ? `${text}\n${stack}` : text);
-  });
+function formatDistinctError({ error, message, stack, attempts }: DistinctError) {
+  const text = message.startsWith(`${error}: `) ? message : `${error}: ${message}`;
+  const when = attempts.length === 1 ? 'attempt' : 'attempts';
+  const title = attempts.length === 0 ? text : `${when} ${attempts.join(', ')} failed with ${text}`;
+  return splitAndIndent(stack ? `${title}\n${stack}` : title);
 }
 
 function formatGaps(

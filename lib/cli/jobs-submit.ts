@@ -1,50 +1,68 @@
+// These commands check their data against the schemas of the project's config.
+
 import { pathToFileURL } from 'node:url';
 import { parseForeignJson, tryParseJson } from '../core/json.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
+import { runJobAction } from './actions.ts';
 import { defineCommand, dryRunOption, readTextOrFile, type Shell } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { runJobAction } from './jobs-change.ts';
+import { findJob, jobArguments } from './job-arguments.ts';
 
 export const configOption = {
   type: 'string',
   value: 'FILE',
-  help: 'the config that lists the job (default: lanekeeper.config.ts)',
+  help: "your project's config (default: lanekeeper.config.ts)",
 } as const;
 
 export const jobsSubmit = defineCommand({
-  arguments: {
-    usage: 'NAME KEY',
-    help: "the job's name, and your own id for this job",
-    min: 2,
-    max: 2,
-  },
+  arguments: { usage: 'NAME KEY', help: "the job's name, and your id for it", min: 2, max: 2 },
   options: {
-    input: {
-      type: 'string',
-      value: 'JSON',
-      default: '{}',
-      help: 'the input, or @FILE to read it from a file',
-    },
+    input: { type: 'string', value: 'JSON', default: '{}', help: 'the input, or @FILE' },
     config: configOption,
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
-  notes:
-    'Submitting a key again with the same input changes nothing, so the command is safe to repeat.',
+  notes: 'Submitting a key again with the same input changes nothing.',
+  examples: [`invoice inv-7 --input '{"order":"o-7"}'`, 'invoice inv-8 --input @order.json'],
   async run(shell, options, [name = '', key = '']) {
-    const input = parseInput(shell, options.input);
+    const input = parseJsonOption(shell, '--input', options.input);
     const deployment = await addChecks(await connect(shell, options), options.config);
-    return runJobAction(deployment, { kind: 'submit', name, key, input }, options['dry-run']);
+    const action = { kind: 'submit', name, key, input } as const;
+    return runJobAction(deployment, action, action, options['dry-run']);
   },
 });
 
-export function parseInput(shell: Shell, argument: string): unknown {
-  const input = tryParseJson(readTextOrFile(shell, argument), parseForeignJson);
-  if (input !== undefined) return input;
+export const jobsNotify = defineCommand({
+  arguments: jobArguments,
+  options: {
+    name: { type: 'string', value: 'NAME', help: "required; the notification's name" },
+    id: { type: 'string', value: 'ID', help: 'required; a job accepts each id once' },
+    data: { type: 'string', value: 'JSON', default: 'null', help: 'the data, or @FILE' },
+    config: configOption,
+    'dry-run': dryRunOption,
+    ...deploymentOptions,
+  },
+  notes: "A notification can't be taken back.",
+  examples: [`refund order-1 --name approval --id review-1 --data '{"approved":true}'`],
+  async run(shell, options, args) {
+    const { name, id } = options;
+    if (name === undefined || id === undefined)
+      throw usageError('--name NAME and --id ID are required');
+    const data = parseJsonOption(shell, '--data', options.data);
+    const deployment = await addChecks(await connect(shell, options), options.config);
+    const job = await findJob(deployment.source, args);
+    const action = { kind: 'notify', job: { id: job.id }, name, id, data } as const;
+    return runJobAction(deployment, job, action, options['dry-run']);
+  },
+});
+
+export function parseJsonOption(shell: Shell, flag: string, argument: string): unknown {
+  const value = tryParseJson(readTextOrFile(shell, argument), parseForeignJson);
+  if (value !== undefined) return value;
   throw usageError(
-    `--input must be JSON in quotes, such as '{"id":"7"}', or @FILE for a file with JSON, got ${argument.slice(0, 80)}`,
+    `${flag} must be JSON in quotes, such as '{"id":"7"}', or @FILE for a file with JSON, got ${argument.slice(0, 80)}`,
   );
 }
 

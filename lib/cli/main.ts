@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { statSync } from 'node:fs';
 import * as module from 'node:module';
+import { createInterface } from 'node:readline';
 import { runCommand } from './commands.ts';
 import { withProgress } from './progress.ts';
 
@@ -17,7 +18,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 if (statSync('.env', { throwIfNoEntry: false })?.isDirectory() === false)
   process.loadEnvFile('.env');
 
-const { env, stdout, stderr } = process;
+const { env, stdin, stdout, stderr } = process;
 process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (progress) => {
   const writeLine = (stream: NodeJS.WriteStream, line: string) => {
     progress.clear();
@@ -30,12 +31,21 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
     print: (line) => writeLine(stdout, line),
     log: (line) => writeLine(stderr, line),
     progress,
+    ask: stdin.isTTY && stderr.isTTY ? (text) => progress.pauseFor(() => ask(text)) : undefined,
     waitForInterrupt,
   });
 });
 
 // A config that a command has loaded may keep connections open, such as the pool of its database.
 stdout.write('', () => stderr.write('', () => process.exit()));
+
+/** Ctrl-C and Ctrl-D give an empty answer. */
+async function ask(question: string): Promise<string> {
+  const terminal = createInterface({ input: stdin, output: stderr });
+  return new Promise<string>((resolve) => {
+    terminal.once('close', () => resolve('')).question(question, resolve);
+  }).finally(() => terminal.close());
+}
 
 /** Resolves at the first SIGINT or SIGTERM. A second one exits immediately, which also kills all worker processes. */
 function waitForInterrupt(): Promise<void> {

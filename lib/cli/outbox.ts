@@ -1,130 +1,130 @@
-import { permanent } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
 import { createEngine } from '../jobs/client/early-send.ts';
-import { type Decision, updateJob } from '../jobs/follow-up/engine.ts';
-import type { JobRow } from '../jobs/job-row.ts';
+import { updateJob } from '../jobs/follow-up/engine.ts';
 import { buildTransition } from '../jobs/job-writes.ts';
-import {
-  findUnpublished,
-  readBacklog,
-  resendEvents,
-  type UnpublishedEvent,
-} from '../operations/events.ts';
-import { formatCount, formatNumber } from '../operations/format.ts';
+import { findUnpublished, readBacklog, resendEvents } from '../operations/events.ts';
+import { formatCount, formatDistance, formatNumber } from '../operations/format.ts';
+import { getJobName } from '../operations/jobs/rows.ts';
 import { defineCommand, dryRunOption, parseInteger } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatTable, formatTime } from './format.ts';
+import { formatTable } from './format.ts';
+import { findJob, jobArguments } from './job-arguments.ts';
+import { databaseOptions, dropRow, listRows } from './postgres.ts';
 
 const limitOption = {
   type: 'string',
   value: 'N',
   default: '1000',
-  help: 'stop after this many jobs',
+  help: 'stop after this many jobs or groups',
 } as const;
 
-export const outboxBacklog = defineCommand({
-  options: { limit: limitOption, ...deploymentOptions },
-  notes: 'It shows the first unpublished event of each job. The later ones wait behind it.',
+const postgresOptions = {
+  postgres: {
+    type: 'boolean',
+    default: false,
+    help: 'use the outbox in PostgreSQL, through the connection of your config on this machine',
+  },
+  ...databaseOptions,
+} as const;
+
+export const outboxList = defineCommand({
+  options: { limit: limitOption, ...postgresOptions, ...deploymentOptions },
+  notes:
+    'It shows the first event of each job, or the first row of each group. The others wait behind it.',
+  examples: ['--stack shop', '--postgres'],
   async run(shell, options) {
-    const limit = parseInteger('--limit', options.limit);
+    const limit = parseInteger('--limit', options.limit, { max: 10_000 });
+    if (usesPostgres(options)) return listRows(shell, options, limit);
     const deployment = await connect(shell, options);
-    const backlog = await listBacklog(deployment, limit);
-    deployment.printList(backlog, formatBacklog(backlog, deployment.backend.clock.now()));
+    const events = (await listBacklog(deployment, limit)).map(
+      ({ job, key, type, time, nextTry, error, event }) => {
+        return { name: getJobName(job), key, type, time, nextTry, error, id: event };
+      },
+    );
+    const formatTime = (time: Instant) =>
+      formatDistance(time, deployment.source.backend.clock.now());
+    const rows = events.map(({ name, key, type, time, nextTry, error }) => ({
+      name,
+      key,
+      event: type,
+      since: formatTime(time),
+      'next try': nextTry && formatTime(nextTry),
+      error,
+    }));
+    deployment.printList(
+      events,
+      rows.length > 0 ? formatTable(rows) : ['no events wait to be sent'],
+    );
     return 'succeeded';
   },
 });
 
 export const outboxRetry = defineCommand({
   options: { limit: limitOption, 'dry-run': dryRunOption, ...deploymentOptions },
-  notes: "The exit code is 1 if a target didn't accept an event.",
+  notes: "It sends with your own credentials. The exit code is 1 if an event wasn't accepted.",
+  examples: ['--stack shop'],
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit);
     const deployment = await connect(shell, options);
     const backlog = await listBacklog(deployment, limit);
-    if (!options['dry-run']) return retryBacklog(deployment, backlog);
-    deployment.printResult({ jobs: backlog.length, dryRun: true }, [
-      `would send the events of ${formatCount(backlog.length, 'job')}`,
+    const total = formatCount(backlog.length, 'job');
+    if (options['dry-run']) {
+      deployment.printResult({ jobs: backlog.length, dryRun: true }, [
+        `would send the events of ${total}`,
+      ]);
+      return 'succeeded';
+    }
+    const { published, unsent } = await resendEvents(deployment.source, backlog, (count) =>
+      shell.progress.setDetail(() => `${formatNumber(count)} of ${total}`),
+    );
+    const left = unsent.map(({ event, reason }) => {
+      const known = backlog.find(({ job }) => event.startsWith(job));
+      return { name: known && getJobName(known.job), key: known?.key, error: reason };
+    });
+    deployment.printResult({ jobs: backlog.length, published, left, dryRun: false }, [
+      ...left.map(({ name, key, error }) => `${name} ${key}: its event was not accepted: ${error}`),
+      `published the events of ${formatNumber(published)} of ${total}`,
+    ]);
+    return left.length === 0 ? 'succeeded' : 'failed';
+  },
+});
+
+export const outboxDrop = defineCommand({
+  arguments: { ...jobArguments, help: "the job's name and key. With --postgres, the id of a row" },
+  options: { ...postgresOptions, 'dry-run': dryRunOption, ...deploymentOptions },
+  notes: `The job's first unpublished event then counts as published, and its group continues. Consumers see a gap.
+With --postgres, it deletes the row and prints its body, which is then the only copy.`,
+  examples: ['invoice inv-7', '--postgres 6f1c0c1e-53b0-4c5e-9d0a-7b1f2e8a4c11'],
+  async run(shell, options, args) {
+    if (usesPostgres(options)) return dropRow(shell, options, args.join(' '));
+    const dryRun = options['dry-run'];
+    const { source, printResult } = await connect(shell, options);
+    const seen = await findJob(source, args);
+    const event = findUnpublished(seen);
+    // It is a transition and not a mark, so that the mark of a follow-up that is under way can't undo it.
+    const isDropped = await updateJob(createEngine(source.backend), seen.id, (job, now) => {
+      if (!job || !event || findUnpublished(job)?.id !== event.id) return { result: false };
+      const transition = buildTransition(job, { set: { published: event.sequence } }, now);
+      return dryRun ? { result: true } : { result: true, transition };
+    });
+    const { name, key } = seen;
+    const dropped = `${dryRun ? 'would drop' : 'dropped'} its event ${event?.type}`;
+    printResult({ name, key, kind: isDropped ? 'done' : 'unchanged', id: event?.id, dryRun }, [
+      `${name} ${key}: ${isDropped ? dropped : 'it has no unpublished event'}`,
     ]);
     return 'succeeded';
   },
 });
 
-export const outboxDrop = defineCommand({
-  arguments: { usage: 'EVENT', help: 'an event id from "outbox backlog"', min: 1, max: 1 },
-  options: { 'dry-run': dryRunOption, ...deploymentOptions },
-  notes: 'The event then counts as published. Consumers see a gap in its sequence.',
-  async run(shell, options, [event = '']) {
-    const id = parseEventArgument(event);
-    const dryRun = options['dry-run'];
-    const { backend, printResult } = await connect(shell, options);
-    const kind = await updateJob(createEngine(backend), id, (job, now) => {
-      const decision = decideDrop(job, event, now);
-      return dryRun ? { result: decision.result } : decision;
-    });
-    const dropped = `${dryRun ? 'would drop' : 'dropped'} ${event}`;
-    printResult({ kind, event, dryRun }, [
-      kind === 'dropped' ? dropped : `${event} was already published or dropped`,
-    ]);
-    return 'succeeded';
-  },
-});
+/** The database is the one that the config reaches from here, so it must not look as if `--stack` had chosen it. */
+function usesPostgres({ postgres, stack }: { postgres: boolean; stack?: string }): boolean {
+  if (!postgres || stack === undefined) return postgres;
+  throw usageError('--postgres uses the connection of your config, so leave out --stack');
+}
 
 async function listBacklog({ source, log }: Deployment, limit: number) {
   const { kind, value } = await readBacklog(source, limit);
   if (kind === 'cut-off') log(`stopped at ${limit}. Raise --limit to include the others`);
   return value;
-}
-
-function formatBacklog(backlog: readonly UnpublishedEvent[], now: Instant): readonly string[] {
-  if (backlog.length === 0) return ['no events wait for their target'];
-  return formatTable(
-    backlog.map(({ event, type, time, nextTry, error }) => ({
-      event,
-      type,
-      since: formatTime(time, now),
-      'next try': nextTry && formatTime(nextTry, now),
-      'last error': error,
-    })),
-  );
-}
-
-async function retryBacklog(deployment: Deployment, backlog: readonly UnpublishedEvent[]) {
-  const formatShare = (count: number) =>
-    `${formatNumber(count)} of ${formatCount(backlog.length, 'job')}`;
-  const { published, unsent } = await resendEvents(deployment.source, backlog, (count) =>
-    deployment.progress.setDetail(() => formatShare(count)),
-  );
-  deployment.printResult({ jobs: backlog.length, published, unsent, dryRun: false }, [
-    ...unsent.map(({ event, reason }) => `${event} was not accepted: ${reason}`),
-    `published the events of ${formatShare(published)}`,
-  ]);
-  return unsent.length === 0 ? 'succeeded' : 'failed';
-}
-
-function parseEventArgument(event: string): JobId {
-  const [, id] = /^([A-Za-z0-9-]{1,64}-[0-9a-f]{32}):\w+:\d+$/.exec(event) ?? [];
-  if (id !== undefined) return id as JobId;
-  throw usageError(`EVENT must be an id from "lanekeeper outbox backlog", got "${event}"`);
-}
-
-/** It is a transition and not a mark, so that the mark of a follow-up that is under way can't undo it. */
-function decideDrop(
-  job: JobRow | undefined,
-  eventId: string,
-  now: Instant,
-): Decision<'dropped' | 'already'> {
-  const event = job?.events.find(({ id }) => id === eventId);
-  if (job === undefined || event === undefined)
-    throw permanent(
-      'event-unknown',
-      `there is no event ${eventId}. Find events with "lanekeeper outbox backlog"`,
-    );
-  if (event.sequence <= job.published) return { result: 'already' };
-  const first = findUnpublished(job);
-  if (first !== event)
-    throw permanent('events-unpublished', `${eventId} waits behind ${first?.id}. Drop that first`);
-  const transition = buildTransition(job, { set: { published: event.sequence } }, now);
-  return { result: 'dropped', transition };
 }

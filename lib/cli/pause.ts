@@ -1,7 +1,9 @@
+import { transient } from '../core/failure.ts';
 import { addDuration, type Duration, seconds } from '../core/time.ts';
 import { findQueue } from '../operations/queues/find-queue.ts';
 import { mappingStates } from '../operations/queues/pause.ts';
 import type { PauseAction } from '../operations/queues/views.ts';
+import { runQueueAction } from './actions.ts';
 import {
   type Command,
   defineCommand,
@@ -10,10 +12,9 @@ import {
   queueArgument,
 } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { runQueueAction } from './queue-action.ts';
 
-export const pause = definePauseCommand('pause');
-export const resume = definePauseCommand('resume');
+export const queuesPause = definePauseCommand('pause');
+export const queuesResume = definePauseCommand('resume');
 
 function definePauseCommand(kind: PauseAction['kind']): Command {
   return defineCommand({
@@ -23,10 +24,16 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
       'dry-run': dryRunOption,
       ...deploymentOptions,
     },
+    examples: ['invoice --stack shop'],
     async run(shell, options, [queue = '']) {
       const timeout = seconds(parseInteger('--wait', options.wait));
       const deployment = await connect(shell, options);
-      const result = await runQueueAction(deployment, { kind, queue }, options['dry-run']);
+      const result = await runQueueAction(
+        deployment,
+        { name: queue },
+        { kind, queue },
+        options['dry-run'],
+      );
       if (result === 'failed' || options['dry-run']) return result;
       return waitForLambda(deployment, { kind, queue }, timeout);
     },
@@ -35,10 +42,10 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
 
 /** Polls the queue's mappings until all have reached their new state, or the time is up. */
 async function waitForLambda(
-  { source, log, progress }: Deployment,
+  { source, progress }: Deployment,
   { kind, queue }: PauseAction,
   timeout: Duration,
-) {
+): Promise<'succeeded'> {
   const { clock } = source.backend;
   const { final } = mappingStates[kind];
   const { arn } = await source.queues.describe((await findQueue(source, queue)).address);
@@ -49,13 +56,12 @@ async function waitForLambda(
       .map(({ id, state }) => `${id} is ${state}`)
       .join(', ');
     if (pending === '') return 'succeeded';
-    if (clock.now() >= deadline) {
-      log(
-        `state-not-reached: the mapping ${pending}, not ${final}. Run the command again, or check it in Lambda`,
+    if (clock.now() >= deadline)
+      throw transient(
+        'state-not-reached',
+        `the event source mapping ${pending}, not ${final}. Run the command again, or check it in Lambda`,
       );
-      return 'failed';
-    }
-    progress.setDetail(() => `the mapping ${pending}`);
+    progress.setDetail(() => `the event source mapping ${pending}`);
     await clock.sleep(seconds(2));
   }
 }

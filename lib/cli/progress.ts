@@ -45,6 +45,7 @@ export class Progress {
   readonly #timer: NodeJS.Timeout;
   #seconds = 0;
   #hasOtherOutput = false;
+  #isPaused = false;
   #getDetail = (): string => '';
 
   constructor(name: string, { stream, env }: ProgressSettings) {
@@ -67,6 +68,15 @@ export class Progress {
     if (this.#isLive && this.#seconds > 0) this.#stream.write(eraseLine);
   }
 
+  /** Shows nothing while the task runs, such as a question to the user. */
+  async pauseFor<T>(task: () => Promise<T>): Promise<T> {
+    this.clear();
+    this.#isPaused = true;
+    return task().finally(() => {
+      this.#isPaused = false;
+    });
+  }
+
   end(): void {
     clearInterval(this.#timer);
     this.clear();
@@ -74,6 +84,7 @@ export class Progress {
   }
 
   #tick(): void {
+    if (this.#isPaused) return;
     this.#seconds += 1;
     if (this.#isLive) this.#stream.write(`${eraseLine}${this.#formatLiveLine()}`);
     else if (this.#seconds === 1 || this.#seconds % secondsBetweenLogLines === 0) {

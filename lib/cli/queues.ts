@@ -3,49 +3,20 @@ import { parseGroupId } from '../core/ids.ts';
 import { countBytes } from '../core/json.ts';
 import { formatCount } from '../operations/format.ts';
 import { findQueue } from '../operations/queues/find-queue.ts';
-import { readQueues } from '../operations/queues/queues.ts';
-import type { Section } from '../operations/section.ts';
 import type { OutgoingMessage, Sender } from '../ports/sender.ts';
 import { defineCommand, dryRunOption, readTextOrFile } from './command.ts';
 import { connect, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
-import { formatTable } from './format.ts';
-
-export const queuesList = defineCommand({
-  options: deploymentOptions,
-  notes: 'SQS only estimates its counts. The exit code is 1 if something could not be read.',
-  async run(shell, options) {
-    const { source, printList } = await connect(shell, options);
-    const queues = await readQueues(source);
-    const problems = new Set<string>();
-    function formatCell<Value>(section: Section<Value>, format: (value: Value) => string | number) {
-      if (section.kind !== 'failed') return format(section.value);
-      problems.add(section.reason);
-      return '?';
-    }
-    const rows = queues.map(({ name, kind, messages, deadLetters, reading }) => ({
-      queue: name,
-      kind,
-      waiting: formatCell(messages, ({ waiting }) => waiting),
-      'in flight': formatCell(messages, ({ inFlight }) => inFlight),
-      'dead letters': formatCell(deadLetters, (count) => count ?? ''),
-      state: formatCell(reading, (state) => (state === 'unmapped' ? 'no mapping' : state)),
-    }));
-    printList(queues, rows.length > 0 ? formatTable(rows) : ['the deployment names no queue']);
-    for (const problem of problems) shell.log(problem);
-    return problems.size === 0 ? 'succeeded' : 'failed';
-  },
-});
 
 export const queuesSend = defineCommand({
   arguments: {
-    usage: 'QUEUE BODY',
+    usage: 'NAME BODY',
     help: "a queue's name, URL or ARN; and the message, or @FILE to read it from a file",
     min: 2,
     max: 2,
   },
   options: {
-    group: { type: 'string', value: 'ID', help: 'the message group, which a FIFO queue requires' },
+    group: { type: 'string', value: 'KEY', help: 'the message group, which a FIFO queue requires' },
     id: {
       type: 'string',
       value: 'ID',
@@ -56,11 +27,13 @@ export const queuesSend = defineCommand({
   },
   notes:
     'The body is sent as it is, and no schema checks it. To start a job, use "lanekeeper jobs submit".',
+  examples: [`orders '{"id":7}' --group cust-2`],
   async run(shell, options, [name = '', bodyOrFile = '']) {
     const { group, 'dry-run': dryRun } = options;
     const body = readTextOrFile(shell, bodyOrFile);
     if (body === '') throw usageError('the body is empty, but SQS requires at least one character');
-    const { source, backend, printResult } = await connect(shell, options);
+    const { source, printResult } = await connect(shell, options);
+    const { backend } = source;
     const queue = await findQueue(source, name);
     if (queue.kind === 'job')
       throw usageError(
@@ -76,7 +49,7 @@ export const queuesSend = defineCommand({
     if (!dryRun) await sendMessage(backend.sender, arn, message);
     const bytes = countBytes(body);
     const destination = isFifo ? `group ${group} of ${name}` : name;
-    printResult({ queue: arn, ...(isFifo && { groupId: group, id }), bytes, dryRun }, [
+    printResult({ name, ...(isFifo && { group, id }), bytes, dryRun }, [
       `${dryRun ? 'would send' : 'sent'} ${formatCount(bytes, 'byte')} to ${destination}`,
     ]);
     return 'succeeded';
@@ -89,7 +62,7 @@ function checkFifoOptions(
   { group, id }: { group?: string; id?: string },
 ): void {
   if (isFifo && group === undefined)
-    throw usageError(`"${name}" is a FIFO queue, so --group ID is required`);
+    throw usageError(`"${name}" is a FIFO queue, so --group KEY is required`);
   if (!isFifo && (group ?? id) !== undefined)
     throw usageError(`"${name}" is a standard queue, so leave out --group and --id`);
 }

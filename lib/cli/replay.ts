@@ -1,51 +1,55 @@
 import { busConsumerName } from '../core/resources.ts';
+import { formatIsoTime } from '../core/time.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
 import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
-import { defineCommand, dryRunOption, parseInteger } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { jobArguments, parseJobArguments } from './jobs-show.ts';
-import { withReadProgress } from './read-progress.ts';
+import {
+  defineCommand,
+  defineSinceOption,
+  dryRunOption,
+  parseInteger,
+  parseTime,
+} from './command.ts';
+import { connect, type Deployment, deploymentOptions, withReadProgress } from './deployment.ts';
+import { unknownNameError, usageError } from './errors.ts';
+import { checkJobName, findJob, namesOneJob } from './job-arguments.ts';
 
-export const replay = defineCommand({
-  arguments: { ...jobArguments, help: 'only events of this job (optional)', min: 0 },
+export const outboxReplay = defineCommand({
+  arguments: { usage: '[NAME [KEY]]', help: 'only events of these jobs', min: 0, max: 2 },
   options: {
-    group: { type: 'string', value: 'ID', help: 'only events of this message group' },
-    since: {
-      type: 'string',
-      value: 'TIME',
-      help: 'only events since this time, such as 2026-12-01T13:00:00Z',
-    },
-    until: { type: 'string', value: 'TIME', help: 'only events before this time' },
-    name: { type: 'string', value: 'NAME', help: 'only events of jobs with this name' },
-    for: {
-      type: 'string',
-      value: 'A,B',
-      help: 'only for these consumers; all others skip the events',
-    },
+    group: { type: 'string', value: 'KEY', help: 'only events of this group' },
+    since: defineSinceOption('happened'),
+    until: { type: 'string', value: 'TIME', help: 'only what happened before this time' },
+    for: { type: 'string', value: 'A,B', help: 'only for these consumers' },
     as: {
       type: 'string',
-      value: 'NAME',
-      help: 'those consumers also repeat the events that they remember, once for each NAME',
+      value: 'LABEL',
+      help: 'those consumers also repeat the events that they remember, once for each LABEL',
     },
     rate: { type: 'string', value: 'N', default: '100', help: 'maximum events per second' },
     'dry-run': dryRunOption,
     ...deploymentOptions,
   },
   notes: `Without --for, every consumer repeats the events that are older than 36 days, because it has forgotten them.
-Without a job, it scans the entire jobs table.
-The exit code is 1 if a target didn't accept all events, or if a row is malformed or from a newer deployment.`,
+Without a KEY, it needs --since or --group, and scans the entire jobs table.
+The exit code is 1 if the topic didn't accept all events, or if a job could not be read.`,
+  examples: ['invoice --since 2026-01-01T00:00Z --for totals', 'invoice inv-7 --for mail --as fix'],
   async run(shell, options, args) {
-    const { group, name, since, until, 'dry-run': dryRun } = options;
+    const { group, 'dry-run': dryRun } = options;
     const consumers = options.for?.split(',');
     if (options.as !== undefined && consumers === undefined)
       throw usageError('--as needs --for, with the consumers that process the events again');
     const rate = parseInteger('--rate', options.rate);
-    const job = args.length === 0 ? undefined : parseJobArguments(args);
     const deployment = await connect(shell, options);
+    const { source } = deployment;
+    const [since, until] = (['since', 'until'] as const)
+      .map((flag) => parseTime(`--${flag}`, options[flag], source.backend.clock.now()))
+      .map((time) => (time === undefined ? undefined : formatIsoTime(time)));
+    const job = namesOneJob(args) ? (await findJob(source, args)).id : undefined;
+    const name = job === undefined ? args[0] : undefined;
+    if (name !== undefined) await checkJobName(source, name);
     if (consumers !== undefined) checkConsumers(deployment, consumers);
     const report = await replayEvents(
-      withReadProgress(deployment),
+      withReadProgress(shell, source).backend,
       { job, group, name, since, until },
       { for: consumers, as: options.as, rate, dryRun },
     );
@@ -62,9 +66,7 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   if (known.some((name) => name !== busConsumerName))
-    throw usageError(
-      `--for names "${unknown}", which is no consumer of this deployment. Use one of ${known.join(', ')}. For a consumer in another app, call replayEvents`,
-    );
+    throw unknownNameError('consumer', unknown, known);
   log(`this deployment lists no consumers. The replay has no effect unless "${unknown}" exists`);
 }
 
@@ -75,7 +77,7 @@ function formatReport(report: ReplayReport, dryRun: boolean): readonly string[] 
   if (unsent[0] !== undefined)
     lines.push(
       `could not send ${formatCount(unsent.length, 'event')}, starting with ${unsent[0].event} of group ${unsent[0].group}`,
-      'Run the command again when the target has recovered. Consumers recognize duplicates by their ids',
+      'Run the command again when the topic has recovered. Consumers recognize duplicates by their ids',
     );
   if (erased > 0) lines.push(`skipped ${formatCount(erased, 'event')} erased during the replay`);
   if (unreadable > 0)

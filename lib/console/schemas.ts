@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { permanent } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import type { SeenJob } from '../operations/jobs/requests.ts';
+import { statusFilters } from '../operations/jobs/select.ts';
 
 /** Checks the query or the body of a request. @throws Failure `request-invalid` */
 export function validate<Target extends 'query' | 'json', Schema extends v.GenericSchema>(
@@ -46,10 +47,7 @@ const job = v.object({
   generation: v.number(),
   status: v.picklist(['queued', 'running', 'waiting', 'succeeded', 'failed', 'cancelled'] as const),
 });
-const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.pipe(
-  v.array(job),
-  v.maxLength(1000),
-);
+const jobs: v.GenericSchema<readonly v.InferInput<typeof job>[], readonly SeenJob[]> = v.array(job);
 const retryOrCancel = v.picklist(['retry', 'cancel'] as const);
 const change = { job, force: v.optional(v.boolean()), from: optionalText, reason: optionalText };
 
@@ -66,9 +64,11 @@ export const bulkSelection = v.object({
   of: v.variant('kind', [
     v.object({ kind: v.literal('jobs'), jobs }),
     v.object({
-      kind: v.literal('tab'),
-      tab: v.picklist(['active', 'waiting', 'failed']),
+      kind: v.literal('filters'),
       name: optionalText,
+      status: v.optional(v.picklist(statusFilters)),
+      error: optionalText,
+      since: v.optional(v.number()),
       group: optionalText,
     }),
   ] as const),

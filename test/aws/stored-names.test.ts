@@ -147,7 +147,7 @@ describe('targets that are stored in the bucket', () => {
     const queue = settings.targets?.['commands-count'];
     const targets = await store({ 'commands-count': queue, 'commands-sum': queue });
 
-    const result = await runCli(['pause', 'sum', '--dry-run'], {
+    const result = await runCli(['queues', 'pause', 'sum', '--dry-run'], {
       env: deploymentEnv({ ...settings, targets }),
     });
 

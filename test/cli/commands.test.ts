@@ -10,12 +10,12 @@ import { runCli, spawnCli, splitLines } from '../support/cli.ts';
 
 describe('help', () => {
   it.each(commands.map(({ name }) => name))('describes the options of %s', async (name) => {
-    const { code, stdout, stderr } = await runCli([...name.split(' '), '--help']);
-    const changesDeployment = !/^(init|build|console|dev|doctor)$| (list|show|backlog|sql)$/.test(
+    const { code, stdout, stderr } = await runCli([...name.split(' '), '-h']);
+    const changesDeployment = !/^(init|build|console|dev|doctor|status)$| (list|show|sql)$/.test(
       name,
     );
 
-    expect(stdout).toMatch(new RegExp(`^lanekeeper ${name}: .+\n\n`));
+    expect(stdout).toMatch(new RegExp(`^lanekeeper ${name}\\b.*: .+\n\n`));
     expect(stdout.includes('--json')).toBe(
       !['init', 'build', 'console', 'postgres sql'].includes(name),
     );
@@ -34,6 +34,7 @@ describe('help', () => {
   it.each([
     [[], 0],
     [['--help'], 0],
+    [['-h'], 0],
     [['jobs', '--help'], 0],
     [['jobs'], 2],
     [['jobs', 'fly'], 2],
@@ -42,7 +43,7 @@ describe('help', () => {
   ])('lists the commands for %j, and exits with %d', async (args, expectedCode) => {
     const { code, stdout, stderr } = await runCli(args);
 
-    expect(stdout + stderr).toContain('lanekeeper jobs show');
+    expect(stdout + stderr).toMatch(/\n {2}jobs show +Show/);
     expect(code).toBe(expectedCode);
     expect(stderr === '').toBe(code === 0);
   });
@@ -63,30 +64,20 @@ describe('--version', () => {
 describe('wrong usage', () => {
   it.each([
     ['jobs list a', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],
-    ['jobs list a --older-than 3', /^usage-wrong: --older-than must be an age .* "3"/],
-    ['jobs list a --status done', /^usage-wrong: --status must be one of .* "done"/],
-    ['jobs show april', /^usage-wrong: a job id .* got "april"/],
-    ['jobs cancel', /^usage-wrong: expected ID \| NAME KEY/],
-    ['jobs list', /^usage-wrong: expected NAME/],
-    ['jobs retry --name a --force', /^usage-wrong: --force and --from are for one job/],
-    ['jobs retry --name a --from b', /^usage-wrong: --force and --from are for one job/],
-    ['jobs retry --code bad', /^usage-wrong: pass either one job, or --name/],
-    ['jobs retry', /^usage-wrong: pass either one job, or --name/],
-    ['jobs retry a b --code bad', /^usage-wrong: pass either one job, or --name/],
-    ['jobs retry --name a --input 1', /^usage-wrong: --input corrects one job/],
-    [
-      'jobs retry --name a --status running',
-      /^usage-wrong: --status must be failed or waiting.*"running"/,
-    ],
+    ['jobs cancel', /^usage-wrong: expected NAME \[KEY\]/],
+    ['jobs cancel a', /^usage-wrong: pass a KEY, or a filter/],
+    ['jobs retry a --force', /^usage-wrong: --force is for one job, so pass its KEY/],
+    ['jobs retry a --input 1', /^usage-wrong: --input is for one job/],
+    ['jobs retry a b --error bad', /^usage-wrong: pass either a KEY or filters/],
+    ['jobs retry a --status running', /^usage-wrong: --status must be failed or .*"running"/],
     ['jobs erase a b', /^usage-wrong: --reason TEXT is required/],
     ['jobs notify a b --name c', /^usage-wrong: --name NAME and --id ID are required/],
     ['jobs notify a b --name c --id d --data yes', /^usage-wrong: --data must be JSON .* got yes/],
-    ['jobs erase count a', /^usage-wrong: --reason TEXT is required/],
-    ['outbox drop e', /^usage-wrong: EVENT must be an id .* got "e"/],
-    ['pause count --wait 0.5', /^usage-wrong: --wait must be an integer/],
-    ['replay --group G --as x', /^usage-wrong: --as needs --for/],
-    ['replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],
-    ['replay job-1', /^usage-wrong: a job id .*"job-1"/],
+    ['outbox drop e --postgres', /^usage-wrong: --postgres needs the id .* got "e"/],
+    ['outbox list --postgres --stack shop', /^usage-wrong: .* leave out --stack/],
+    ['queues pause count --wait 0.5', /^usage-wrong: --wait must be an integer/],
+    ['outbox replay --group G --as x', /^usage-wrong: --as needs --for/],
+    ['outbox replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],
     ['doctor', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],
     ['doctor prod', /^usage-wrong: expected no arguments, got "prod"/],
     ['doctor --stack x --endpoint localhost:4566', /^setting-malformed: .*got "localhost:4566"/],

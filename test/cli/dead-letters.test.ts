@@ -1,7 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { deadLetterAttribute } from '../../lib/batch/sqs-messages.ts';
-import { formatDeadLetters } from '../../lib/cli/dead-letters.ts';
-import type { Instant } from '../../lib/core/time.ts';
 import { parseDeadLetterReason } from '../../lib/queue/dead-letter.ts';
 import { splitLines } from '../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
@@ -16,22 +14,20 @@ describe('lanekeeper dead-letters', () => {
     await queue.drain();
   });
 
-  it('lists dead letters by group and code, and shows one with its body', async () => {
+  it('lists dead letters by group and error, and shows one with its body', async () => {
     const all = await deadLetters('list', 'orders');
     const byGroup = await deadLetters('list', 'orders', '--group', 'B', '--json');
-    const byCode = await deadLetters('list', queue.name, '--code', 'other');
+    const byError = await deadLetters('list', queue.name, '--error', 'other');
     const letter = JSON.parse(byGroup.stdout);
-    const show = await deadLetters('show', 'orders', letter.id);
+    const show = await deadLetters('list', 'orders', '--id', letter.id);
 
     expect(splitLines(all.stdout)).toHaveLength(4);
-    expect(splitLines(all.stdout)[1]).toMatch(/ [AB] +.* +1 +bad +[AB][12] is bad$/);
-    expect(letter).toMatchObject({ groupId: 'B', code: 'bad', attempt: 1 });
+    expect(splitLines(all.stdout)[1]).toMatch(/^[AB] +.* +1 +bad +[AB][12] is bad$/);
+    expect(letter).toMatchObject({ name: 'orders', group: 'B', error: 'bad', attempt: 1 });
     expect(letter).not.toHaveProperty('body');
-    expect(byCode.stdout).toBe('no dead letters found\n');
-    const failedAt = new Date(letter.failedAt).toISOString();
-    expect(splitLines(show.stdout)).toEqual([
-      expect.stringContaining(`message ${letter.id} of group B, failed at ${failedAt} (`),
-      'bad: B1 is bad',
+    expect(byError.stdout).toBe('no dead letters found\n');
+    expect(splitLines(show.stdout).slice(1)).toEqual([
+      expect.stringContaining(letter.id),
       '',
       'B1',
     ]);
@@ -47,10 +43,10 @@ describe('lanekeeper dead-letters', () => {
 
     expect(splitLines(dryRun.stdout)).toHaveLength(3);
     expect(dryRun.stderr).toBe('would send back 2 dead letters\n');
-    expect(redrive.stdout).toMatch(/^(sent back message \S+ of group A, failed at .*\n){2}$/);
+    expect(redrive.stdout).toMatch(/^(sent back message \S+ of group A\n){2}$/);
     expect(redrive.stderr).toBe('sent back 2 dead letters\n');
     expect(queue.processedBodies).toEqual(['A3', 'A1', 'A2']);
-    expect(JSON.parse(remaining.stdout)).toMatchObject({ groupId: 'B' });
+    expect(JSON.parse(remaining.stdout)).toMatchObject({ group: 'B' });
   });
 
   it('purges only with either a filter or --all, and nothing in a dry run', async () => {
@@ -63,7 +59,7 @@ describe('lanekeeper dead-letters', () => {
     expect([neither.code, both.code, dryRun.code, purge.code]).toEqual([2, 2, 0, 0]);
     expect(splitLines(dryRun.stdout)).toHaveLength(2);
     expect(dryRun.stderr).toBe('would delete 1 dead letter\n');
-    expect(purge.stdout).toMatch(/^deleted message \S+ of group B, failed at /);
+    expect(purge.stdout).toMatch(/^deleted message \S+ of group B\n/);
     expect(purge.stderr).toBe('deleted 1 dead letter\n');
     expect(remaining.stdout).toBe('no dead letters found\n');
   });
@@ -73,23 +69,6 @@ describe('lanekeeper dead-letters', () => {
 
     expect(stderr).toContain('has no dead-letter queue. Pass the source queue');
     expect(code).toBe(1);
-  });
-
-  it('leaves the attempts blank if they are unknown', () => {
-    const letter = {
-      id: 'm-1',
-      groupId: 'A',
-      sequenceNumber: '7',
-      failedAt: 0 as Instant,
-      code: 'bad',
-      reason: 'A1 is bad',
-      attempt: undefined,
-    };
-
-    expect(formatDeadLetters([letter], 7_200_000 as Instant)).toEqual([
-      'MESSAGE  GROUP  FAILED AT                           ATTEMPTS  CODE  REASON',
-      'm-1      A      1970-01-01T00:00:00.000Z (2 h ago)            bad   A1 is bad',
-    ]);
   });
 
   it('says so if it stops at its limit', async () => {

@@ -55,11 +55,6 @@ export async function createWaitingJob(backend: Backend, key: string): Promise<J
   return result.id;
 }
 
-/** Its first attempt has thrown an error. */
-export async function createRetryingJob(backend: Backend, key: string): Promise<JobId> {
-  return runAttempt(backend, await submit(backend, key), () => Promise.reject(new Error('again')));
-}
-
 /** Makes a job's row look as if its first attempt were running. */
 export async function createRunningJob(backend: Backend, key: string): Promise<JobId> {
   const { id } = await submit(backend, key);
@@ -133,8 +128,4 @@ function withLateClock(backend: Backend): Backend {
 
 export function readJobRow(backend: Backend, id: JobId) {
   return backend.store.read('jobs', jobRowKey(id));
-}
-
-export async function readEventId(backend: Backend, id: JobId, number: number): Promise<string> {
-  return `${id}:${(await readJobRow(backend, id))?.['incarnation']}:${number}`;
 }

@@ -1,24 +1,30 @@
 import { describe, expect, it } from 'vitest';
-import { parseAge } from '../../lib/cli/command.ts';
+import { parseTime } from '../../lib/cli/command.ts';
 import { formatTable, formatTime } from '../../lib/cli/format.ts';
 import { hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { formatAge } from '../../lib/operations/format.ts';
 import { testTime } from '../support/job-rows.ts';
 
-describe('parseAge', () => {
+describe('--since', () => {
   it.each([
     ['90s', seconds(90)],
     ['15m', minutes(15)],
     ['2h', hours(2)],
     ['1.5h', minutes(90)],
     ['3d', hours(72)],
+    ['2026-09-21T16:13:00+02:00', seconds(20)],
   ])('accepts %s', (text, age) => {
-    expect(parseAge('--older-than', text)).toBe(age);
+    expect(parseTime('--since', text, testTime(0))).toBe(testTime(0) - age);
   });
 
-  it.each(['', '15', 'm', '15 m', '-3m', '3w', 'constructor'])('rejects %j', (text) => {
-    expect(() => parseAge('--older-than', text)).toThrow('--older-than must be an age such as 90s');
-  });
+  it.each(['', '15', 'm', '15 m', '-3m', '3w', '2026-12-01', 'constructor'])(
+    'rejects %j',
+    (text) => {
+      expect(() => parseTime('--since', text, testTime(0))).toThrow(
+        '--since must be an age such as',
+      );
+    },
+  );
 });
 
 describe('the output', () => {

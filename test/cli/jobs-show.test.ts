@@ -3,6 +3,7 @@ import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
 import type { JobId } from '../../lib/core/ids.ts';
 import { minutes } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
+import { requireJob } from '../../lib/operations/jobs/rows.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import { plantParent } from '../operations/plant.ts';
 import { denyReads, payout, secret, startProject } from '../operations/project.ts';
@@ -16,7 +17,9 @@ async function show(source: Source, id: JobId, hasData = false) {
     },
     end() {},
   };
-  const lines = formatReport(await readReport({ source, progress }, id, hasData));
+  const lines = formatReport(
+    await readReport({ source, progress }, await requireJob(source.backend.store, id), hasData),
+  );
   return { output: lines.join('\n'), progress: getProgress() };
 }
 
@@ -36,9 +39,10 @@ describe('the output of "jobs show"', () => {
     expect((await show(source, id)).output).toMatch(/Z +2 s +Its turn +done\n/);
   });
 
-  it('has the failure and the stack trace of each attempt', async () => {
+  it('has each distinct error once, with its stack trace', async () => {
     const job = countJob(async function countAgain({ input, generation }) {
       if (generation < 3) throw new Error(`try ${generation}`);
+      if (generation < 4) throw new TypeError('no total');
       return input;
     });
     const { local, source } = startProject({ jobs: [job] });
@@ -46,7 +50,7 @@ describe('the output of "jobs show"', () => {
     await local.runUntilIdle();
 
     expect((await show(source, id)).output).toMatch(
-      /\nattempt 1 failed .*try 1.*countAgain.*\nattempt 2 failed .*try 2.*countAgain/s,
+      /\nattempts 1, 2 failed with Error: try 2\n.*countAgain.*\nattempt 3 failed with TypeError: no total\n/s,
     );
   });
 

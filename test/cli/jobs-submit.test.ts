@@ -16,11 +16,11 @@ describe('lanekeeper jobs submit', () => {
 
     expect(await submit(...args)).toEqual({
       code: 0,
-      stdout: `${id}: The job is submitted.\n`,
+      stdout: 'count may: The job is submitted.\n',
       stderr: '',
     });
-    expect((await submit(...args)).stdout).toBe(`${id}: ${exists}\n`);
-    expect((await submit(...args, '--dry-run')).stdout).toBe(`${id} (dry run): ${exists}\n`);
+    expect((await submit(...args)).stdout).toBe(`count may: ${exists}\n`);
+    expect((await submit(...args, '--dry-run')).stdout).toBe(`count may (dry run): ${exists}\n`);
     expect(await readJobRow(backend, id)).toMatchObject({
       input: '{"n":5}',
       groupId: id,
@@ -34,7 +34,13 @@ describe('lanekeeper jobs submit', () => {
 
     const { stdout } = await submit('count', 'dry', '--input', input, '--dry-run', '--json');
 
-    expect(JSON.parse(stdout)).toEqual({ id, would: 'done', effects: ['The job is created.'] });
+    expect(JSON.parse(stdout)).toEqual({
+      name: 'count',
+      key: 'dry',
+      kind: 'done',
+      message: 'The job is created.',
+      dryRun: true,
+    });
     expect(await readJobRow(backend, id)).toBeUndefined();
     expect(await Readable.from(backend.bucket.list(`inputs/${id}/`)).toArray()).toEqual([]);
   });
@@ -45,7 +51,7 @@ describe('lanekeeper jobs submit', () => {
     ['count new --input {"n":"2"}', 1, /^input-invalid: /],
     ['count new --input {n:2}', 2, /--input must be JSON .* got \{n:2\}/],
     ['count new --input @none.json', 2, /could not read .*none\.json/],
-    ['sum new', 1, /^job-unknown: .* has no job "sum"/],
+    ['sum new', 2, /^job-unknown: .* has no job "sum"/],
   ])('refuses "%s"', async (line, code, message) => {
     await submit('count', 'used', '--input', '{"n":1}');
 

@@ -1,17 +1,12 @@
 import { Readable } from 'node:stream';
-import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { formatErasure } from '../../lib/cli/jobs-change.ts';
-import { formatJobs, parseJobFilter } from '../../lib/cli/jobs-list.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, defineJob, permanent } from '../../lib/index.ts';
+import { describeErasure } from '../../lib/cli/jobs-erase.ts';
+import { createJobs } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
-import { followUpJob, readCommandRecord } from '../aws/support/command-record.ts';
+import { followUpJob } from '../aws/support/command-record.ts';
 import { createStack } from '../aws/support/deployment.ts';
 import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
-import { queuedJob, testTime } from '../support/job-rows.ts';
 import {
-  context,
   createCliDeployment,
   createFailedJob,
   createJobWithStaleWorker,
@@ -25,74 +20,6 @@ import {
 const { backend, settings, lanekeeper } = await createCliDeployment();
 const missingId = createJobId('count', 'missing');
 
-describe('lanekeeper jobs list', () => {
-  it('filters jobs by status, group and age', async () => {
-    const queuedId = await createQueuedJob(backend, 'list-queued');
-    const doneId = await createSucceededJob(backend, 'list-done');
-    const payout = defineJob({
-      name: 'payout',
-      input: v.string(),
-      group: { key: (customer) => customer, name: 'account' },
-      run: async () => {},
-    });
-    for (const key of ['ada', 'bob']) await createJobs(backend).submit(payout, { key, input: key });
-
-    const byStatus = await lanekeeper('jobs', 'list', 'count', '--status', 'queued');
-    const byGroup = await lanekeeper('jobs', 'list', 'payout', '--group', 'bob', '--json');
-    const byAge = await lanekeeper('jobs', 'list', 'count', '--older-than', '1h');
-
-    expect([byStatus.code, byGroup.code, byAge.code]).toEqual([0, 0, 0]);
-    expect(byStatus.stdout).toMatch(
-      /^JOB +STATUS +LAST CHANGE +GEN +GROUP +KEY +WHAT IS HAPPENING\n/,
-    );
-    expect(byStatus.stdout).toContain(`${queuedId}  queued  `);
-    expect(byStatus.stdout).not.toContain(doneId);
-    expect(parseJsonLines(byGroup.stdout)).toMatchObject([
-      { id: createJobId('payout', 'bob'), groupId: 'bob', generation: 0 },
-    ]);
-    expect(byAge.stdout).toBe('no jobs found\n');
-  });
-
-  it('stops at the limit, and says that there are more jobs', async () => {
-    for (const key of ['limit-1', 'limit-2', 'limit-3']) await createQueuedJob(backend, key);
-
-    const { stdout, stderr, code } = await lanekeeper(
-      'jobs',
-      'list',
-      'count',
-      '--limit',
-      '2',
-      '--json',
-    );
-
-    expect(parseJsonLines(stdout)).toHaveLength(2);
-    expect(stderr).toContain(
-      'stopped at 2. Add a filter, or raise --limit to include the others\n',
-    );
-    expect(code).toBe(0);
-  });
-
-  it('shows how long ago each job changed', () => {
-    const job = queuedJob({ group: 'group#export#a' });
-
-    expect(formatJobs([job], testTime(120_000))).toEqual([
-      `${'JOB'.padEnd(job.id.length)}  STATUS  LAST CHANGE  GEN  GROUP  KEY  WHAT IS HAPPENING`,
-      `${job.id}  queued  2 min ago    0    A      a    No worker has taken it yet`,
-    ]);
-  });
-
-  it.each([
-    [{}, true],
-    [{ code: 'bad' }, false],
-    [{ 'older-than': '1m' }, true],
-    [{ 'older-than': '61s' }, false],
-    [{ 'newer-than': '1m' }, true],
-    [{ 'newer-than': '59s' }, false],
-  ])('with %j, includes a job that was queued a minute ago: %s', (options, isIncluded) => {
-    expect(parseJobFilter(options).matches(queuedJob(), testTime(60_000))).toBe(isIncluded);
-  });
-});
-
 describe('lanekeeper jobs show', () => {
   it('shows a crash and the refused write of the stale worker', async () => {
     const id = await createJobWithStaleWorker(backend, 'zombie');
@@ -103,9 +30,9 @@ describe('lanekeeper jobs show', () => {
     expect(splitLines(maskTimesAndIds(stdout))).toEqual([
       'It succeeded <age> ago.',
       '',
-      `job            ${id}`,
-      'key            zombie',
+      'job            count zombie',
       'status         succeeded',
+      `id             ${id}`,
       'version        6, generation 2',
       'last change    <time> (<age> ago)',
       'attempts used  failures 0, crashes 1, interruptions 0',
@@ -122,9 +49,9 @@ describe('lanekeeper jobs show', () => {
       '<time>  Event           count.succeeded, not published yet',
       '<time>  Write refused   "complete" of attempt 1: attempt-ended in generation 2',
       '',
-      'CANDIDATE  BYTES  STATE',
-      `results/${id}/<1>/0000000001/<3>/n.txt  5      not promoted`,
-      `results/${id}/<1>/0000000002/<2>/n.txt  1      promoted`,
+      'FILE  BYTES  STATE',
+      `results/${id}/<1>/0000000001/<3>/n.txt  5      unused`,
+      `results/${id}/<1>/0000000002/<2>/n.txt  1      the result`,
     ]);
   });
 
@@ -134,7 +61,9 @@ describe('lanekeeper jobs show', () => {
     const withoutData = await lanekeeper('jobs', 'show', id, '--json');
     const withData = await lanekeeper('jobs', 'show', id, '--data');
 
-    expect(parseJsonLines(withoutData.stdout)).toMatchObject([{ job: { id, status: 'queued' } }]);
+    expect(parseJsonLines(withoutData.stdout)).toMatchObject([
+      { name: 'count', key: 'data', status: 'queued' },
+    ]);
     expect(withoutData.stdout).not.toContain('4711');
     expect(withData.stdout).toContain('input          {"n":4711}');
   });
@@ -146,7 +75,10 @@ describe('lanekeeper jobs show', () => {
 
     const { stdout, code } = await runCli(['jobs', 'show', id, ...options]);
 
-    expect([code, splitLines(stdout)[2]]).toEqual([0, `job            ${id}`]);
+    expect([code, splitLines(stdout)[2]]).toEqual([
+      0,
+      expect.stringMatching(/^job +count by-stack$/),
+    ]);
   });
 
   it('exits with 1 if the job does not exist', async () => {
@@ -189,10 +121,18 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const first = await lanekeeper('jobs', 'cancel', id, '--reason', 'not needed');
     const second = await lanekeeper('jobs', 'cancel', 'count', 'cancel', '--json');
 
-    expect([first.code, first.stdout]).toEqual([0, `${id}: The job is cancelled.\n`]);
+    expect([first.code, first.stdout]).toEqual([0, 'count cancel: The job is cancelled.\n']);
     expect([second.code, parseJsonLines(second.stdout)]).toEqual([
       0,
-      [{ id, kind: 'unchanged', message: 'The job is already cancelled.' }],
+      [
+        {
+          name: 'count',
+          key: 'cancel',
+          kind: 'unchanged',
+          message: 'The job is already cancelled.',
+          dryRun: false,
+        },
+      ],
     ]);
     expect(await readJobRow(backend, id)).toMatchObject({
       status: 'cancelled',
@@ -207,12 +147,12 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const force = await lanekeeper('jobs', 'cancel', id, '--force');
 
     expect(request.stdout).toBe(
-      `${id}: Its worker is asked to stop. Only a cancel by force ends the job without its worker.\n`,
+      `count force: Its worker is asked to stop. Only a cancel by force ends the job without its worker.\n`,
     );
     expect([request.code, force.code, force.stdout]).toEqual([
       0,
       0,
-      `${id}: The job is cancelled.\n`,
+      'count force: The job is cancelled.\n',
     ]);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'cancelled', generation: 2 });
   });
@@ -226,31 +166,6 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect((await lanekeeper('jobs', 'retry', id, '--force')).code).toBe(0);
     await followUpJob(backend, id);
     expect(await readJobRow(backend, id)).toMatchObject({ status: 'queued', generation: 2 });
-  });
-
-  it('lets the group of a failed job go on with cancel', async () => {
-    const job = defineJob({
-      name: 'blocking',
-      input: v.null(),
-      group: { key: () => 'ada', onFailure: 'block' },
-      run: async () => {
-        throw permanent('bad', 'bad input');
-      },
-    });
-    const id = createJobId('blocking', 'a');
-    await createJobs(backend).submit(job, { key: 'a', input: null });
-    await createHandler(job, backend)(
-      { Records: [await readCommandRecord(backend, { id })] },
-      context,
-    );
-    expect((await lanekeeper('jobs', 'show', id)).stdout).toContain(
-      'it has the turn in the group ada',
-    );
-
-    const { stdout } = await lanekeeper('jobs', 'cancel', id);
-
-    expect(stdout).toBe(`${id}: The job is cancelled.\n`);
-    expect(await readJobRow(backend, id)).not.toHaveProperty('turn');
   });
 
   it('retries a job that failed, but not one that succeeded', async () => {
@@ -285,9 +200,11 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const second = await lanekeeper('jobs', 'erase', id, '--reason', 'request 7', '--json');
     const show = await lanekeeper('jobs', 'show', id, '--data');
 
-    expect(first.stdout).toBe(`${id}: erased\ndeleted 2 objects and 1 related row\n`);
+    expect(first.stdout).toBe(
+      'count erase: The job is erased. Deleted 2 files and 1 related row.\n',
+    );
     expect(parseJsonLines(second.stdout)).toEqual([
-      { id, kind: 'already', objects: 1, left: 0, rows: 0 },
+      { name: 'count', key: 'erase', kind: 'already', objects: 1, left: 0, rows: 0, dryRun: false },
     ]);
     for (const prefix of [`inputs/${id}/`, `results/${id}/`])
       expect(await Readable.from(backend.bucket.list(prefix)).toArray()).toEqual([]);
@@ -302,7 +219,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     });
     expect(row).not.toHaveProperty('input');
     expect(await createJobs(backend).get(testJob, 'erase')).toMatchObject({ status: 'erased' });
-    expect(show.stdout).toMatch(/succeeded, erased\nversion +7, generation 2\n/);
+    expect(show.stdout).toMatch(/succeeded, erased\n/);
     expect(show.stdout).toMatch(/erase reason +request 7/);
   });
 
@@ -317,21 +234,10 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     expect([code, (await readJobRow(backend, id))?.['status']]).toEqual([1, 'queued']);
   });
 
-  it('reports the objects of an erased job that only the sweeper may delete', () => {
-    const { id } = queuedJob();
-
-    expect(formatErasure(id, { kind: 'changed', objects: 0, left: 2, rows: 1 })).toEqual([
-      `${id}: erased`,
-      'deleted 0 objects and 1 related row',
-      'only the sweeper may delete the remaining 2 objects, and does so in its next run',
-    ]);
-  });
-
-  it('exits with 1 if the job does not exist', async () => {
-    expect(await lanekeeper('jobs', 'cancel', missingId)).toMatchObject({
-      code: 1,
-      stdout: `${missingId}: There is no such job. Find jobs with "lanekeeper jobs list NAME".\n`,
-    });
+  it('reports the files of an erased job that only the cleanup may delete', () => {
+    expect(describeErasure({ kind: 'changed', objects: 0, left: 2, rows: 1 })).toBe(
+      'The job is erased. Deleted 0 files and 1 related row. The next cleanup deletes the remaining 2 files.',
+    );
   });
 });
 
@@ -344,5 +250,5 @@ function maskTimesAndIds(text: string): string {
     .replace(/\d+ (s|min|h)(?= ago|\))/g, '<age>')
     .replace(ulidPattern, (ulid) => `<${ulids.indexOf(ulid) + 1}>`)
     .replace(/(?<=<time> {2})\d+ (s|min) +/g, '<took>  ')
-    .replace(/^(START|TIME|CANDIDATE) .*/gm, (header) => header.replace(/ +/g, '  '));
+    .replace(/^(START|TIME|FILE) .*/gm, (header) => header.replace(/ +/g, '  '));
 }

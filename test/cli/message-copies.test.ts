@@ -82,7 +82,7 @@ it('does not blame SQS for a dead letter whose ten attributes left no space for 
   const { stdout } = await queue.lanekeeper('dead-letters', 'list', 'orders', '--json');
 
   expect(JSON.parse(stdout)).toMatchObject({
-    code: 'unknown',
-    reason: expect.stringContaining('no space for the reason'),
+    error: 'unknown',
+    message: expect.stringContaining('no space for the reason'),
   });
 });

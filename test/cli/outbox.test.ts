@@ -8,7 +8,6 @@ import {
   createCliDeployment,
   createFailedJob,
   createSucceededJob,
-  readEventId,
   readJobRow,
 } from './deployment.ts';
 
@@ -20,44 +19,42 @@ async function createBacklog() {
   const { backend } = deployment;
   const reject = (id: JobId) => followUpJob(backend, id, { kind: 'refused', reason: 'too large' });
   const older = await reject(await createFailedJob(backend, 'older'));
-  const newer = await reject(await createSucceededJob(backend, 'newer'));
-  const olderEvent = await readEventId(backend, older, 1);
-  const newerEvent = await readEventId(backend, newer, 1);
+  await reject(await createSucceededJob(backend, 'newer'));
   const list = async (...flags: string[]) =>
-    (await deployment.lanekeeper('outbox', 'backlog', ...flags)).stdout;
-  return { ...deployment, reject, older, olderEvent, newerEvent, list };
+    (await deployment.lanekeeper('outbox', 'list', ...flags)).stdout;
+  return { ...deployment, reject, older, list };
 }
 
-describe('lanekeeper outbox backlog', () => {
+describe('lanekeeper outbox list', () => {
   it('leaves out the events that were published, or that the relay is about to publish', async () => {
     await followUpJob(backend, await createSucceededJob(backend, 'published'));
     await createSucceededJob(backend, 'pending');
 
-    const { code, stdout } = await lanekeeper('outbox', 'backlog');
+    const { code, stdout } = await lanekeeper('outbox', 'list');
 
-    expect([code, stdout]).toEqual([0, 'no events wait for their target\n']);
+    expect([code, stdout]).toEqual([0, 'no events wait to be sent\n']);
   });
 
   it('lists the events that were not accepted, oldest first, up to the limit', async () => {
-    const { lanekeeper, olderEvent, newerEvent, list } = await createBacklog();
+    const { lanekeeper, list } = await createBacklog();
 
-    const limited = await lanekeeper('outbox', 'backlog', '--limit', '1', '--json');
+    const limited = await lanekeeper('outbox', 'list', '--limit', '1', '--json');
 
     expect(splitLines(await list())).toEqual([
-      expect.stringMatching(/^EVENT +TYPE +SINCE +NEXT TRY +LAST ERROR$/),
-      expect.stringMatching(`^${olderEvent} +count.failed .* too large$`),
-      expect.stringMatching(`^${newerEvent} +count.succeeded `),
+      expect.stringMatching(/^NAME +KEY +EVENT +SINCE +NEXT TRY +ERROR$/),
+      expect.stringMatching(/^count +older +count.failed .* too large$/),
+      expect.stringMatching(/^count +newer +count.succeeded /),
     ]);
     expect(parseJsonLines(limited.stdout)).toHaveLength(1);
     expect(limited.stderr).toContain('stopped at 1.');
   });
 
   it('still lists the event of a job that was retried', async () => {
-    const { lanekeeper, reject, older, olderEvent, list } = await createBacklog();
+    const { lanekeeper, reject, older, list } = await createBacklog();
     await lanekeeper('jobs', 'retry', older);
     await reject(older);
 
-    expect(await list()).toContain(olderEvent);
+    expect(await list()).toContain('older');
   });
 });
 
@@ -78,30 +75,36 @@ describe('lanekeeper outbox retry', () => {
   });
 
   it('names the events that are still not accepted, and exits with 1', async () => {
-    const { settings, olderEvent, list } = await createBacklog();
+    const { settings, list } = await createBacklog();
     const targets = { events: settings.targets?.['events']?.replace('.fifo', '-gone.fifo') ?? '' };
     const env = { ...deploymentEnv({ ...settings, targets }), LANEKEEPER_JOBS: '{}' };
 
     const { code, stdout } = await runCli(['outbox', 'retry'], { env });
 
-    expect(stdout).toContain(`${olderEvent} was not accepted: `);
+    expect(stdout).toContain('count older: its event was not accepted: ');
     expect([code, splitLines(stdout).at(-1)]).toEqual([1, 'published the events of 0 of 2 jobs']);
-    expect(await list()).toContain(olderEvent);
+    expect(await list()).toContain('older');
   });
 });
 
 describe('lanekeeper outbox drop', () => {
   it('drops a rejected event once, and leaves the others', async () => {
-    const { backend, lanekeeper, older, olderEvent, newerEvent, list } = await createBacklog();
+    const { backend, lanekeeper, older, list } = await createBacklog();
 
-    const dryRun = await lanekeeper('outbox', 'drop', olderEvent, '--dry-run');
-    const first = await lanekeeper('outbox', 'drop', olderEvent);
-    const second = await lanekeeper('outbox', 'drop', olderEvent, '--json');
+    const dryRun = await lanekeeper('outbox', 'drop', 'count', 'older', '--dry-run');
+    const first = await lanekeeper('outbox', 'drop', 'count', 'older');
+    const second = await lanekeeper('outbox', 'drop', 'count', 'older', '--json');
 
-    expect(dryRun).toMatchObject({ code: 0, stdout: `would drop ${olderEvent}\n` });
-    expect(first).toMatchObject({ code: 0, stdout: `dropped ${olderEvent}\n` });
-    expect(parseJsonLines(second.stdout)).toMatchObject([{ kind: 'already', event: olderEvent }]);
-    expect(parseJsonLines(await list('--json'))).toMatchObject([{ event: newerEvent }]);
+    expect(dryRun).toMatchObject({
+      code: 0,
+      stdout: 'count older: would drop its event count.failed\n',
+    });
+    expect(first).toMatchObject({
+      code: 0,
+      stdout: 'count older: dropped its event count.failed\n',
+    });
+    expect(parseJsonLines(second.stdout)).toMatchObject([{ kind: 'unchanged', key: 'older' }]);
+    expect(parseJsonLines(await list('--json'))).toMatchObject([{ name: 'count', key: 'newer' }]);
     expect(await readJobRow(backend, older)).toMatchObject({ status: 'failed', published: 1 });
   });
 
@@ -115,36 +118,32 @@ describe('lanekeeper outbox drop', () => {
     await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
     const { stdout } = await lanekeeper('jobs', 'show', second.id);
-    const [, command = ''] = /"lanekeeper (outbox drop [^" ]+)/.exec(stdout) ?? [];
+    const [, command = ''] = /"lanekeeper (outbox drop count first)/.exec(stdout) ?? [];
     expect(await lanekeeper(...command.split(' '))).toMatchObject({ code: 0 });
     await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
     expect(stdout).toMatch(/^It waits for its turn .* behind count first.* "too large"/);
     expect(await jobs.get(job, 'second')).toMatchObject({ status: 'queued' });
   });
-
-  it('refuses an unknown event, and one that waits behind another', async () => {
-    const { backend, lanekeeper, older, olderEvent } = await createBacklog();
-    await lanekeeper('jobs', 'retry', older);
-    await lanekeeper('jobs', 'cancel', older);
-
-    const behind = await lanekeeper('outbox', 'drop', await readEventId(backend, older, 2));
-    const unknown = await lanekeeper('outbox', 'drop', await readEventId(backend, older, 3));
-
-    expect(behind.stderr).toContain(`waits behind ${olderEvent}`);
-    expect(unknown.stderr).toMatch(/^event-unknown: /);
-    expect([behind.code, unknown.code]).toEqual([1, 1]);
-  });
 });
 
-describe('lanekeeper replay', () => {
+describe('lanekeeper outbox replay', () => {
   it('publishes the events of a group or a job again, and only counts them in a dry run', async () => {
     const group = await followUpJob(backend, await createSucceededJob(backend, 'one'));
     await followUpJob(backend, await createSucceededJob(backend, 'two'));
 
-    const dryRun = await lanekeeper('replay', '--group', group, '--dry-run');
-    const byJob = await lanekeeper('replay', 'count', 'two', '--as', 'fix', '--for', 'mail');
-    const byGroup = await lanekeeper('replay', '--group', group, '--json');
+    const dryRun = await lanekeeper('outbox', 'replay', '--group', group, '--dry-run');
+    const byJob = await lanekeeper(
+      'outbox',
+      'replay',
+      'count',
+      'two',
+      '--as',
+      'fix',
+      '--for',
+      'mail',
+    );
+    const byGroup = await lanekeeper('outbox', 'replay', '--group', group, '--json');
 
     expect(dryRun).toMatchObject({ code: 0, stdout: 'would send 1 event from 1 job\n' });
     expect(byJob).toMatchObject({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n' });
@@ -159,23 +158,21 @@ describe('lanekeeper replay', () => {
     const targets = { ...settings.targets, 'consumer-mail': 'https://sqs.example/1/mail.fifo' };
     const env = deploymentEnv({ ...settings, targets });
     const replayFor = (names: string) =>
-      runCli(['replay', 'count', 'three', '--for', names], { env });
+      runCli(['outbox', 'replay', 'count', 'three', '--for', names], { env });
 
     const misspelled = await replayFor('mail,mial');
     const known = await replayFor('mail');
 
     expect(misspelled).toMatchObject({ code: 2, stdout: '' });
-    expect(misspelled.stderr).toContain(
-      '"mial", which is no consumer of this deployment. Use one of mail.',
-    );
+    expect(misspelled.stderr).toContain('there is no consumer named "mial". Use one of mail');
     expect(known).toEqual({ code: 0, stdout: 'sent 1 of 1 event from 1 job\n', stderr: '' });
   });
 
   it.each([
     ['no filter', [], /^replay-invalid: a replay needs a job, a group or a start time/],
-    ['a time without a zone', ['--since', '2026-12-01'], /^replay-invalid: .*"2026-12-01"/],
+    ['a time without a zone', ['--since', '2026-12-01'], /^usage-wrong: .*"2026-12-01"/],
   ])('exits with 2 for %s', async (_, args, message) => {
-    const { code, stdout, stderr } = await lanekeeper('replay', ...args);
+    const { code, stdout, stderr } = await lanekeeper('outbox', 'replay', ...args);
 
     expect(stderr).toMatch(message);
     expect([code, stdout]).toEqual([2, '']);

@@ -9,19 +9,19 @@ const { settings, lanekeeper } = await createCliDeployment();
 const queueArn = await readQueueArn(settings.targets?.['commands-count'] ?? '');
 const lambda = new LambdaClient({});
 
-describe('lanekeeper pause and resume', () => {
-  it('exit with 1 and list the known names if the queue does not exist', async () => {
-    const { code, stdout, stderr } = await lanekeeper('pause', 'missing');
+describe('lanekeeper queues pause and resume', () => {
+  it('exit with 2 and list the known names if the queue does not exist', async () => {
+    const { code, stdout, stderr } = await lanekeeper('queues', 'pause', 'missing');
 
     expect(stderr).toMatch(/^queue-unknown: .*"missing". Pass one of .*count.*\n$/);
-    expect([code, stdout]).toEqual([1, '']);
+    expect([code, stdout]).toEqual([2, '']);
   });
 
   it('exit with 1 if no function reads the queue', async () => {
-    expect(await lanekeeper('pause', 'count')).toMatchObject({
+    expect(await lanekeeper('queues', 'pause', 'count')).toMatchObject({
       code: 1,
       stdout: expect.stringMatching(
-        /^No event source mapping reads .* scale their service instead/,
+        /^count: No event source mapping reads .* scale their service instead/,
       ),
     });
   });
@@ -29,15 +29,15 @@ describe('lanekeeper pause and resume', () => {
   it('disable and enable the queue’s event source mapping, except in a dry run', async () => {
     await createMapping(queueArn);
 
-    const dryRun = await lanekeeper('pause', 'count', '--dry-run');
-    expect(dryRun.stdout).toMatch(/^A dry run changes nothing.*\nNothing reads /);
+    const dryRun = await lanekeeper('queues', 'pause', 'count', '--dry-run');
+    expect(dryRun.stdout).toMatch(/^count \(dry run\): Nothing reads /);
     expect(await readStates()).toEqual(['Enabled']);
 
-    const pause = await lanekeeper('pause', queueArn);
-    expect(pause.stdout).toBe('Sent a request to pause the queue count.\n');
+    const pause = await lanekeeper('queues', 'pause', queueArn);
+    expect(pause.stdout).toContain('Sent a request to pause the queue count.\n');
     expect(await readStates()).toEqual(['Disabled']);
 
-    const resume = await lanekeeper('resume', 'count', '--json');
+    const resume = await lanekeeper('queues', 'resume', 'count', '--json');
     expect(parseJsonLines(resume.stdout)).toMatchObject([{ kind: 'done', dryRun: false }]);
     expect(await readStates()).toEqual(['Enabled']);
     expect([dryRun.code, pause.code, resume.code]).toEqual([0, 0, 0]);

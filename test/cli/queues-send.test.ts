@@ -36,7 +36,7 @@ describe('lanekeeper queues send', () => {
     expect((await send('orders a --group A --dry-run')).stdout).toBe(
       'would send 1 byte to group A of orders\n',
     );
-    expect((await send('orders a')).stderr).toContain('--group ID is required');
+    expect((await send('orders a')).stderr).toContain('--group KEY is required');
     expect((await send(`orders ${'x'.repeat(1_100_000)} --group A`)).code).toBe(1);
     expect(await receive()).toEqual([]);
   });

@@ -16,7 +16,7 @@ it('reindex gives ended jobs the deployed retention, unless it is a dry run', as
   expect(before).not.toHaveProperty('dueAt');
   expect([code, stdout]).toEqual([
     0,
-    'updated the index keys or the expiry of 1 of 1 job\nrepaired 0 lines of groups and limits\n',
+    'updated the index keys or the expiry of 1 of 1 job\nrepaired 0 groups or limits\n',
   ]);
   expect(await readJobRow(backend, id)).toMatchObject({
     dueKey: expect.stringMatching(/^clean#/),

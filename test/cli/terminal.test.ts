@@ -27,7 +27,7 @@ describe('control characters', () => {
   });
 
   it('are shown as text in an error, whose further lines are indented', async () => {
-    const { stderr } = await runCli(['jobs', 'show', `${hostile}\nforged`]);
+    const { stderr } = await runCli(['jobs', 'list', 'a', '--limit', `${hostile}\nforged`]);
 
     expect(splitLines(stderr)).toEqual([
       expect.stringContaining(visible),

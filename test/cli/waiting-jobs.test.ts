@@ -1,7 +1,5 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { scheduleRowKey } from '../../lib/timer/schedule-rows.ts';
-import { deploymentEnv, runCli, splitLines } from '../support/cli.ts';
 import { createCliDeployment, createWaitingJob, readJobRow } from './deployment.ts';
 
 const notifyFlags = [
@@ -29,7 +27,7 @@ describe('a waiting job', () => {
 
     const { stdout } = await lanekeeper('jobs', 'list', 'order', '--status', 'waiting');
 
-    expect(stdout).toMatch(/order-1 +For the notification "approval", 2 days left/);
+    expect(stdout).toMatch(/order-1 .* For the notification "approval", 2 days left/);
     expect(await show()).toMatch(
       /charge +done +step, saved by attempt 1\n.*approval +open +notification, times out \d/,
     );
@@ -49,7 +47,7 @@ describe('a waiting job', () => {
     const { id, lanekeeper, readRow } = await setUp();
     const before = await readRow();
 
-    expect(await lanekeeper('jobs', 'retry', id, '--force')).toMatchObject({ code: 0 });
+    expect(await lanekeeper('jobs', 'retry', id, '--force')).toMatchObject({ code: 1 });
 
     expect(await readRow()).toEqual(before);
   });
@@ -61,10 +59,10 @@ describe('lanekeeper jobs notify', () => {
 
     expect(await notify('order', 'order-1')).toMatchObject({
       code: 0,
-      stdout: `${id}: The job has the notification.\n`,
+      stdout: 'order order-1: The job has the notification.\n',
     });
     expect(JSON.parse((await notify(id, '--json')).stdout)).toMatchObject({
-      id,
+      key: 'order-1',
       kind: 'unchanged',
     });
     expect(await show()).toMatch(/\nstatus +queued/);
@@ -74,8 +72,8 @@ describe('lanekeeper jobs notify', () => {
     ['order order-1 --dry-run', 0, /\(dry run\): The job waits for "approval"/],
     ['order order-1 --data={"approved":1}', 1, /^notification-invalid: .*approved/],
     ['order order-1 --name=aproval', 1, /^notification-unknown: .*"aproval"/],
-    ['order order-2', 1, /There is no such job/],
-    ['invoice order-1', 1, /^job-unknown: .* has no job "invoice"/],
+    ['order order-2', 1, /^job-missing: there is no order with the key "order-2"/],
+    ['invoice order-1', 2, /^name-unknown: there is no job named "invoice"/],
   ])('changes nothing for "%s"', async (args, expectedCode, message) => {
     const { notify, readRow } = await setUp();
     const rowBefore = await readRow();
@@ -93,33 +91,8 @@ describe('lanekeeper jobs notify', () => {
 
     expect(await notify(id)).toMatchObject({
       code: 1,
-      stdout: `${id}: The job has already ended.\n`,
+      stdout: expect.stringMatching(/^order order-1: The job has already/),
     });
     expect(await show()).toContain('still open when the job ended');
-  });
-});
-
-describe('lanekeeper schedules list', () => {
-  it('shows the tick at which a schedule has stopped', async () => {
-    const { backend, settings } = await createCliDeployment();
-    const targets = { 'commands-report': 'https://sqs.us-east-1.amazonaws.com/1/report.fifo' };
-    const list = () =>
-      runCli(['schedules', 'list'], { env: deploymentEnv({ ...settings, targets }) });
-    expect((await list()).stdout).toMatch(/^no schedules found/);
-    const lastTick = Date.UTC(2020, 0, 1, 2, 30);
-    const fields = {
-      cron: '30 2 * * *',
-      timeZone: 'UTC',
-      lastTick,
-      handledUntil: lastTick,
-      skippedTicks: 3,
-    };
-    const key = scheduleRowKey('report', 'nightly');
-    await backend.store.commit([{ kind: 'put', table: 'messages', key, when: [], fields }]);
-
-    const [, row, warning] = splitLines((await list()).stdout);
-
-    expect(row).toMatch(/^report\/nightly .* 2020-01-01T02:30.* 2020-01-02T02:30.* 3$/);
-    expect(warning).toMatch(/^report\/nightly is overdue/);
   });
 });

@@ -1,14 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { findJob } from '../../lib/cli/job-arguments.ts';
 import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
-import { formatSchedules } from '../../lib/cli/schedules.ts';
 import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { listSchedules } from '../../lib/operations/schedules.ts';
-import { createCatalog } from '../../lib/plan/catalog.ts';
-import { describeConfig } from '../../lib/plan/describe-config.ts';
-import { createTopology } from '../../lib/plan/topology.ts';
 import { startProject } from '../operations/project.ts';
 import {
   connectionRefused,
@@ -296,7 +292,9 @@ describe('"Wait for a person"', () => {
     await local.clock.advance(hours(5));
 
     const shell = { source, progress: { setDetail() {}, end() {} } };
-    const lines = formatReport(await readReport(shell, createJobId('refund', 'order-1'), false));
+    const lines = formatReport(
+      await readReport(shell, await findJob(source, ['refund', 'order-1']), false),
+    );
 
     const output = lines.slice(0, lines.lastIndexOf('')).join('\n');
     expect(readGuide('wait-for-a-person')).toContain(`shop\n${output}\n…`);
@@ -452,7 +450,7 @@ describe('"Start a job later"', () => {
 });
 
 describe('"Run a job every night"', () => {
-  it('settles each night despite outages, and has the real output of schedules list', async () => {
+  it('settles each night despite outages', async () => {
     const { settlement } = loadExample<{ settlement: Job }>('settlement.ts');
     const requests = fakeServer(200, 503);
     await using local = await startLocal({ jobs: [settlement] });
@@ -464,15 +462,5 @@ describe('"Run a job every night"', () => {
     expect(requests.map(({ id }) => id)).toEqual(
       [1, 2, 2].map((day) => `2026-01-0${day}T01:30:00.000Z`),
     );
-    const catalog = createCatalog(createTopology(describeConfig({ jobs: [settlement] })));
-    const schedules = await listSchedules({
-      kind: 'dev',
-      name: '',
-      commandOptions: [],
-      backend: local.backend,
-      catalog,
-    });
-    const output = formatSchedules(schedules, local.clock.now()).join('\n');
-    expect(readGuide('run-on-a-schedule')).toContain(output);
   });
 });

@@ -136,10 +136,8 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     const looks = await record(
       'jobs list label',
       'jobs show label of-api',
-      'schedules list',
-      'queues list',
       'dead-letters list chores',
-      'outbox backlog',
+      'outbox list',
     );
     const checks = await record('doctor');
     const acts = await record(
@@ -147,11 +145,11 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       'jobs cancel label of-cli --force',
       'queues send returns "b" --group b',
       'dead-letters purge chores --all',
-      'pause returns',
+      'queues pause returns',
     );
     const rare = await record(
       'reindex',
-      'replay chore of-api',
+      'outbox replay chore of-api',
       'jobs erase label of-api --reason asked',
     );
 

@@ -119,7 +119,7 @@ describe('an action on a job', () => {
       'Its child is cancelled too, unless that has succeeded.',
       'Next in the group ada is payout b.',
     ]);
-    expect(command).toBe(`lanekeeper jobs cancel ${id} --reason 'it'\\''s a copy' --stack shop`);
+    expect(command).toBe(`lanekeeper jobs cancel payout a --reason 'it'\\''s a copy' --stack shop`);
     expect([await getStatus('of-a', transfer), await getStatus('b')]).toEqual([
       'cancelled',
       'succeeded',
@@ -223,7 +223,7 @@ describe('an action on many jobs', () => {
     for (const key of ['a', 'b', 'c', 'd']) await submit(key, 'fail', { job: transfer });
     const { jobs, ...preview } = await previewBulkAction(source, {
       kind: 'retry',
-      of: { kind: 'tab', tab: 'failed' },
+      of: { kind: 'filters', name: 'transfer', error: 'bank-refused' },
     });
     await submit('later', 'fail', { job: transfer });
     await local.jobs.retry(transfer, 'b');
@@ -237,14 +237,11 @@ describe('an action on many jobs', () => {
       confirmation: '4',
       examples: { length: 4 },
     });
-    expect(preview.command).toMatch(
-      /^for id in (transfer-\w+ ?){4}; do lanekeeper jobs retry "\$id" --stack shop; done$/,
+    expect(preview.command).toBe(
+      'lanekeeper jobs retry transfer --error bank-refused --stack shop',
     );
-    expect([first.kind, first.counts]).toEqual([
-      'done',
-      { done: 3, unchanged: 0, stale: 1, refused: 0 },
-    ]);
-    expect([second.kind, second.counts.stale]).toEqual(['stale', 4]);
+    expect(toWords(first.message)).toBe('Retried 3 of 4 jobs. 1 had changed meanwhile.');
+    expect([first.kind, second.kind, second.done]).toEqual(['done', 'stale', 0]);
     expect((await see('later', transfer)).status).toBe('failed');
     await local.jobs.cancel(transfer, 'holder');
     await local.runUntilIdle();
@@ -267,10 +264,10 @@ describe('an action on many jobs', () => {
       commit: async ([write]) => written.push(write?.key['pk']),
     });
 
-    const { counts } = await applyBulkAction(recording, { kind: 'cancel', jobs });
+    const { done } = await applyBulkAction(recording, { kind: 'cancel', jobs });
     await settle();
 
-    expect([counts.done, written]).toEqual([3, [ids[1], ids[2], ids[0]]]);
+    expect([done, written]).toEqual([3, [ids[1], ids[2], ids[0]]]);
     expect(await see('a')).toMatchObject({ status: 'cancelled', generation: 0 });
   });
 
@@ -314,7 +311,7 @@ describe('an action on many jobs', () => {
     expect(written).toEqual(jobs.map(({ id }) => `job#${id}`));
   });
 
-  it('leaves out the jobs that it can’t change, and refuses more than 1,000', async () => {
+  it('leaves out the jobs that it can’t change', async () => {
     const { local, source, submit, see } = startProject();
     await submit('done');
     await submit('failed', 'fail');
@@ -328,8 +325,5 @@ describe('an action on many jobs', () => {
 
     expect(preview.examples.map(({ key }) => key)).toEqual(['failed']);
     expect(preview.effects.map(toWords)).toContain("This leaves out 2 jobs that it can't retry.");
-    await expect(
-      applyBulkAction(source, { kind: 'cancel', jobs: Array(1_001).fill(jobs[0]) }),
-    ).rejects.toMatchObject({ code: 'too-many-jobs' });
   });
 });

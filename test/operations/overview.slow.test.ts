@@ -372,7 +372,7 @@ describe('data that may be personal', () => {
       readJobs(source),
       readGroups(source),
       readLimits(source),
-      previewBulkAction(source, { kind: 'cancel', of: { kind: 'tab', tab: 'waiting' } }),
+      previewBulkAction(source, { kind: 'cancel', of: { kind: 'filters', status: 'waiting' } }),
       ...ids.map((id) => readJob(source, id)),
       ...plans.flatMap((key) => [
         search(source, key),

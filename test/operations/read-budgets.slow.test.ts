@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
 import { countJobs } from '../../lib/operations/jobs/counts.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
 import { readJobs } from '../../lib/operations/jobs/list.ts';
@@ -84,15 +83,6 @@ describe('with thousands of jobs, children and jobs in one line', () => {
       succeeded: 19_998,
       failed: 1,
       open: 1,
-    });
-    const bulk = await previewBulkAction(source, {
-      kind: 'cancel',
-      of: { kind: 'tab', tab: 'waiting' },
-    });
-    expect(bulk).toMatchObject({
-      title: 'Cancel 1,000 jobs?',
-      jobs: { length: 1_000 },
-      examples: { length: 10 },
     });
   }, 60_000);
 });

@@ -53,7 +53,7 @@ describe('a job that would only replay its error', () => {
       'Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.',
       'Its step "check" is saved, and won\'t run again.',
     ]);
-    expect(preview.command).toBe(`lanekeeper jobs retry ${job.id} --from charge --stack shop`);
+    expect(preview.command).toBe('lanekeeper jobs retry order refunded --from charge --stack shop');
   });
 
   it.each([{ from: 'refund' }, { force: true }])(
@@ -72,12 +72,12 @@ describe('a job that would only replay its error', () => {
   it('is left out of a retry of all failed jobs, which counts it', async () => {
     const { source } = await failOrders();
 
-    const of = { kind: 'tab', tab: 'failed' } as const;
+    const of = { kind: 'filters', error: 'bug' } as const;
     const { examples, effects } = await previewBulkAction(source, { kind: 'retry', of });
 
     expect(examples.map(({ key }) => key)).toEqual(['plain']);
     expect(toWords(effects.at(-1))).toBe(
-      'This leaves out 1 job that would only replay a saved error or timeout. Retry it from a step.',
+      'This leaves out 1 job that would only get a saved error or timeout again. Retry order refunded from a step.',
     );
   });
 

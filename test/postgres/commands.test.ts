@@ -40,7 +40,7 @@ function openOutbox(pool: Pool) {
   };
 }
 
-describe('lanekeeper postgres', () => {
+describe('the commands for PostgreSQL', () => {
   it('sql prints a script that a database takes twice', async () => {
     const { code, stdout } = await runCli(['postgres', 'sql']);
 
@@ -50,28 +50,28 @@ describe('lanekeeper postgres', () => {
     expect(listDatabaseFindings(await openOutbox(pool).inspect())).toEqual([]);
   });
 
-  it('backlog shows a refused row with the 600 behind it, and after drop they arrive in order', async () => {
+  it('outbox list shows a refused row with the 600 behind it, and after drop they arrive in order', async () => {
     const shop = await createShop();
-    const run = (...args: string[]) => shop.start(['postgres', ...args]).result;
+    const run = (...args: string[]) => shop.start(['outbox', ...args, '--postgres']).result;
     const outbox = openOutbox(shop.pool);
     const later = Array.from({ length: 600 }, (_, n) => `later-${n}`);
     await outbox.send('ada', ['poison', ...later]);
     await outbox.send('bob', ['other']);
     await outbox.relay();
 
-    const backlog = await run('backlog');
-    const [id = ''] = splitLines(backlog.stdout)[1]?.split(' ') ?? [];
+    const backlog = await run('list');
+    const [id = ''] = /\S{36}/.exec(backlog.stdout) ?? [];
     const rehearsal = await run('drop', id, '--dry-run', '--json');
     const drop = await run('drop', id);
     await outbox.relay();
 
     expect(splitLines(backlog.stdout)).toEqual([
-      expect.stringMatching(/^ID +TARGET +GROUP +ROWS +SINCE +NEXT TRY +LAST ERROR$/),
-      expect.stringMatching(/^\S{36} {2}orders +ada +601 .* ago\) .*\(in 59 min\) +not wanted$/),
+      expect.stringMatching(/^NAME +GROUP +ROWS +FIRST ROW +SINCE +NEXT TRY +ERROR$/),
+      expect.stringMatching(/^orders +ada +601 .* ago +in 59 min +not wanted$/),
     ]);
     expect(backlog).toMatchObject({ code: 0, stderr: `read the database "${shop.name}"\n` });
     expect(parseJsonLines(rehearsal.stdout)).toEqual([
-      { id, target: 'orders', group: 'ada', body: '"poison"', dryRun: true },
+      { id, name: 'orders', group: 'ada', body: '"poison"', dryRun: true },
     ]);
     expect(drop.stdout).toMatch(/^dropped .* the group ada from .*:\n"poison"\n$/);
     expect(outbox.arrived).toEqual(['other', ...later]);
@@ -79,22 +79,6 @@ describe('lanekeeper postgres', () => {
       code: 1,
       stderr: expect.stringContaining('row-unknown'),
     });
-  });
-
-  it('retry unblocks the groups, and keeps their rows', async () => {
-    const shop = await createShop();
-    const outbox = openOutbox(shop.pool);
-    await outbox.send('ada', ['poison']);
-    await outbox.relay();
-
-    await shop.start(['postgres', 'retry', '--dry-run']).result;
-    const { stdout } = await shop.start(['postgres', 'retry']).result;
-
-    expect(stdout).toBe(
-      `unblocked 1 group or target in the database "${shop.name}". The relay runs at least every 60 s\n`,
-    );
-    const backlog = await shop.start(['postgres', 'backlog', '--json']).result;
-    expect(parseJsonLines(backlog.stdout)).toMatchObject([{ group: 'ada', rows: 1, block: null }]);
   });
 
   it('says that the database was not read if it lacks the schema, refuses the connection, or never answers', async () => {
@@ -109,7 +93,9 @@ describe('lanekeeper postgres', () => {
     const urls = [shop.url, toUrl(1), toUrl((silent.address() as AddressInfo).port)];
 
     const results = await Promise.all(
-      urls.map((DATABASE_URL) => shop.start(['postgres', 'backlog'], { DATABASE_URL }).result),
+      urls.map(
+        (DATABASE_URL) => shop.start(['outbox', 'list', '--postgres'], { DATABASE_URL }).result,
+      ),
     );
 
     expect(results).toEqual(

@@ -2,7 +2,9 @@ import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { vi } from 'vitest';
 import type { AwsSettings } from '../../lib/aws/settings.ts';
+import type { Shell } from '../../lib/cli/command.ts';
 import { runCommand } from '../../lib/cli/commands.ts';
+import type { Source } from '../../lib/operations/source.ts';
 
 interface CliResult {
   readonly code: number | null;
@@ -28,7 +30,7 @@ export const compileCacheEnv = { NODE_COMPILE_CACHE: resolve('node_modules/.cach
 /** Runs a command in this process. Calls must not overlap, because each replaces `process.env` while it runs. */
 export async function runCli(
   args: readonly string[],
-  settings: CliSettings = {},
+  settings: CliSettings & Pick<Shell, 'source' | 'ask'> = {},
 ): Promise<CliResult> {
   const originalEnv = process.env;
   const output = { stdout: '', stderr: '' };
@@ -44,6 +46,8 @@ export async function runCli(
       print: write('stdout'),
       log: write('stderr'),
       progress: { setDetail() {}, end() {} },
+      source: settings.source,
+      ask: settings.ask,
       waitForInterrupt: () => new Promise(() => {}),
     });
     return { code, ...output };
@@ -51,6 +55,10 @@ export async function runCli(
     process.env = originalEnv;
   }
 }
+
+/** Returns a function that runs a command line against services in memory. */
+export const createCli = (source: Source, ask?: Shell['ask']) => (line: string) =>
+  runCli(line.split(' '), { source, ask });
 
 /** Starts a command in a process of its own, for tests of signals, pipes and child processes. */
 export function spawnCli(args: readonly string[], settings: CliSettings = {}) {

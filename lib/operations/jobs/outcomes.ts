@@ -5,7 +5,9 @@ import { canRunAgain, type JobRow } from '../../jobs/job-row.ts';
 import type { NotifyResult } from '../../jobs/steps/api.ts';
 import type { Outcome } from '../action.ts';
 import type { JobSource } from '../source.ts';
+import { say } from '../text.ts';
 import { canSkip } from './skip-wait.ts';
+import { describeState } from './state.ts';
 
 const createOutcome = (kind: Outcome['kind'], message: string): Outcome => ({
   kind,
@@ -43,15 +45,13 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
         ? 'The job is cancelled. If its parent needs it, retry it by force.'
         : 'Only a failed job that still has its input can be retried. Submit it with a new key.',
     );
-  const advice = {
-    running: 'The job is running. Only a retry by force takes it from its worker.',
-    waiting:
-      'The job goes on waiting. A retry ends only the delay before a next attempt or a start.',
-  };
-  return createOutcome(
-    'unchanged',
-    status === 'running' || status === 'waiting' ? advice[status] : 'The job is already queued.',
-  );
+  if (status === 'waiting') {
+    const { predicate } = describeState(job, job.changedAt);
+    const message = say`The job ${predicate}. A retry ends only the delay before a next attempt or a start.`;
+    return { kind: 'refused', message };
+  }
+  const running = 'The job is running. Only a retry by force takes it from its worker.';
+  return createOutcome('unchanged', status === 'running' ? running : 'The job is already queued.');
 }
 
 function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): Outcome {

@@ -16,7 +16,7 @@ export function formatKey({ key }: Pick<JobState, 'key'>): string {
 }
 
 /** For example "payout po-20931", with a link. */
-export function nameJob(job: JobState): Text {
+export function nameJob(job: Pick<JobState, 'id' | 'name' | 'key'>): Text {
   return say`${job.name} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
 }
 

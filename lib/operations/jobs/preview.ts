@@ -57,7 +57,7 @@ export async function previewJobAction(source: JobSource, action: JobAction): Pr
     isPossible,
     effects: isPossible ? effects : [outcome.message],
     confirmation: isForced && source.kind === 'deployment' ? source.name : undefined,
-    command: formatJobCommand(source, action, id),
+    command: formatJobCommand(source, action, job ? [job.name, job.key] : [id]),
   };
 }
 
@@ -163,7 +163,11 @@ function nameRetry(name: string, job: JobRow | undefined, byForce: string) {
   return { title: `${verb} ${name}${how}?`, button: verb + how };
 }
 
-function formatJobCommand(source: JobSource, action: JobAction, id: JobId): string | undefined {
+function formatJobCommand(
+  source: JobSource,
+  action: JobAction,
+  job: readonly string[],
+): string | undefined {
   const json = (value: unknown) => JSON.stringify(value ?? null);
   switch (action.kind) {
     case 'submit': {
@@ -172,16 +176,16 @@ function formatJobCommand(source: JobSource, action: JobAction, id: JobId): stri
     }
     case 'notify': {
       const options = { name: action.name, id: action.id, data: json(action.data) };
-      return formatCommand(source, 'jobs notify', [id], options);
+      return formatCommand(source, 'jobs notify', job, options);
     }
     case 'retry':
     case 'cancel': {
       const { kind, force, from, reason } = action;
-      return formatCommand(source, `jobs ${kind}`, [id], { from, force, reason });
+      return formatCommand(source, `jobs ${kind}`, job, { from, force, reason });
     }
     case 'correct': {
       const { input, force, from, reason } = action;
-      return formatCommand(source, 'jobs retry', [id], { input: json(input), from, force, reason });
+      return formatCommand(source, 'jobs retry', job, { input: json(input), from, force, reason });
     }
     case 'skip':
       return undefined;

@@ -3,6 +3,8 @@
 import type { JobId } from '../../core/ids.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import type { Outcome, Preview } from '../action.ts';
+import type { Text } from '../text.ts';
+import type { JobFilters } from './select.ts';
 import type { JobSummary } from './views.ts';
 
 /** A job as the page showed it. An action is refused if its generation or its status has changed since. */
@@ -70,24 +72,23 @@ export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'copy'; readonly name: string }
 );
 
-/** Selects the jobs to retry or cancel: those that the operator has ticked, or those of a tab. */
+/** Selects the jobs to retry or cancel: those that the operator has ticked, or all that match the filters. */
 export interface BulkSelection {
   readonly kind: 'retry' | 'cancel';
   readonly of:
     | { readonly kind: 'jobs'; readonly jobs: readonly SeenJob[] }
-    | {
-        readonly kind: 'tab';
-        readonly tab: 'active' | 'waiting' | 'failed';
-        readonly name?: string | undefined;
-        readonly group?: string | undefined;
-      };
+    | ({ readonly kind: 'filters' } & JobFilters);
 }
 
 export interface BulkPreview extends Preview {
-  /** At most 1,000. Pass them to `applyBulkAction`, so that it changes no job that the operator has not counted. */
+  /** Pass them to `applyBulkAction`, so that it changes no job that the operator has not counted. */
   readonly jobs: readonly SeenJob[];
   /** The first ten. */
   readonly examples: readonly JobSummary[];
+  /** How many of the jobs have each error, the most frequent first. */
+  readonly errors: readonly { readonly error: string; readonly count: number }[];
+  /** How many jobs match, but need the operator first. `effects` says why. */
+  readonly left: number;
 }
 
 export interface BulkAction {
@@ -97,5 +98,7 @@ export interface BulkAction {
 }
 
 export interface BulkOutcome extends Outcome {
-  readonly counts: Readonly<Record<Outcome['kind'], number>>;
+  readonly done: number;
+  /** The jobs that the action has not changed. */
+  readonly left: readonly { readonly job: JobSummary; readonly why: Text }[];
 }

@@ -17,6 +17,6 @@ export function describeAwaitedEvent(source: JobSource, job: JobRow): Text | und
   const event = findAwaitedEvent(job);
   if (event === undefined) return undefined;
   const retry = code(formatCommand(source, 'outbox retry'));
-  const drop = code(formatCommand(source, 'outbox drop', [event.id]));
+  const drop = code(formatCommand(source, 'outbox drop', [job.name, job.key]));
   return say`The group waits until the event ${code(event.type)} is published. The last error was ${code(String(job.publishError))}. If you do nothing, the timer keeps trying. Fix the topic and run ${retry}, or give the event up with ${drop}.`;
 }

@@ -30,7 +30,7 @@ export async function previewPauseAction(source: Source, action: PauseAction): P
     button,
     effects: obstacle ? [obstacle.message] : effects,
     isPossible: obstacle === undefined,
-    command: formatCommand(source, kind, [action.queue]),
+    command: formatCommand(source, `queues ${kind}`, [action.queue]),
   };
 }
 

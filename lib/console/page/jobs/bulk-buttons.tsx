@@ -19,12 +19,12 @@ interface BulkButtonsProps {
 export function BulkButtons({ query, selected, onDone }: BulkButtonsProps) {
   const of = selectJobs(query, selected);
   if (of === undefined) return null;
-  const suffix = of.kind === 'tab' ? ' all' : '';
+  const suffix = of.kind === 'filters' ? ' all' : '';
   const create = (kind: BulkSelection['kind']) => () => createBulkAction({ kind, of }, onDone);
   return (
     <>
       {of.kind === 'jobs' && <b>{selected.length} selected</b>}
-      {(of.kind === 'jobs' || of.tab !== 'active') && (
+      {(of.kind === 'jobs' || of.status !== 'active') && (
         <ActionButton
           label={`Retry${suffix}`}
           Icon={RotateCw}
@@ -46,7 +46,7 @@ function selectJobs(
       kind: 'jobs',
       jobs: selected.map(({ id, generation, status }) => ({ id, generation, status })),
     };
-  return tab === 'all' ? undefined : { kind: 'tab', tab, name, group };
+  return tab === 'all' ? undefined : { kind: 'filters', status: tab, name, group };
 }
 
 /** The preview is read once, so the action changes exactly the jobs that the user has counted. */
