@@ -21,10 +21,10 @@ import {
   type DeliverySettings,
   requireTable,
   resolveDeliveryPolicy,
-  retryNames,
 } from '../queue/options.ts';
 import { createMessageProcessor } from '../queue/process-message.ts';
 import type { QueueContext, UsesSetting } from '../queue/queue-context.ts';
+import { retryNames } from '../queue/retry-policy.ts';
 import type { Usable } from '../tables/uses.ts';
 import { createEventSource, type EventFrom, type EventSelection } from './event-source.ts';
 import {

@@ -6,17 +6,24 @@ import {
   queueName,
   readDeadLetterReason,
 } from '../batch/sqs-messages.ts';
-import { type Failure, transient } from '../core/failure.ts';
+import { type Failure, permanent, transient } from '../core/failure.ts';
 import { countBytes, mapValues } from '../core/json.ts';
 import { sizeLimits, targets } from '../core/resources.ts';
 import { formatIsoTime, type Instant } from '../core/time.ts';
+import type { MessageContext } from '../invocation/handler-context.ts';
+import type { Backend } from '../ports/backend.ts';
 import {
   countMessageBytes,
   type MessageAttributes,
   maxAttributes,
   type OutgoingMessage,
 } from '../ports/sender.ts';
-import type { Delivery } from './process-message.ts';
+
+interface Delivered {
+  readonly backend: Backend;
+  readonly message: Message<string>;
+  readonly context: MessageContext;
+}
 
 /**
  * Sends a message to the dead-letter queue. Only then does SQS delete it from its own queue.
@@ -24,7 +31,7 @@ import type { Delivery } from './process-message.ts';
  * @throws Failure `dead-letter-unsent` if sending fails. The message is then redelivered, so nothing is lost
  */
 export async function sendToDeadLetterQueue(
-  { backend, message, context }: Pick<Delivery, 'backend' | 'message' | 'context'>,
+  { backend, message, context }: Delivered,
   failure: Failure,
 ): Promise<Outcome> {
   const deadLetter = buildDeadLetter(message, failure, backend.clock.now());
@@ -38,6 +45,16 @@ export async function sendToDeadLetterQueue(
     'dead-letter-unsent',
     `the dead-letter queue did not accept message ${message.id}, so it stays in its queue: ${result?.reason}`,
     { facts: { code: failure.code }, cause: failure },
+  );
+}
+
+/** Checks that there is a dead-letter queue. @throws Failure `target-missing` */
+export function requireDeadLetterTarget({ sender }: Backend): void {
+  if (sender.knows(targets.deadLetters)) return;
+  throw permanent(
+    'target-missing',
+    `the backend has no target "${targets.deadLetters}" for messages that can't be processed. Pass the URL of the dead-letter queue to onAws, or let lanekeeper/infra set it`,
+    { facts: { target: targets.deadLetters } },
   );
 }
 

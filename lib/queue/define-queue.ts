@@ -20,14 +20,10 @@ import {
 } from '../definitions/definition.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Permissions, Usable } from '../tables/uses.ts';
-import {
-  checkDeliverySettings,
-  type DeliverySettings,
-  resolveDeliveryPolicy,
-  retryNames,
-} from './options.ts';
+import { checkDeliverySettings, type DeliverySettings, resolveDeliveryPolicy } from './options.ts';
 import { createMessageProcessor } from './process-message.ts';
 import { bindCode, type QueueContext, type UsesSetting } from './queue-context.ts';
+import { retryNames } from './retry-policy.ts';
 
 /** Options of {@link defineQueue}, without those of its queue and its function. */
 export type QueueSettings<Body, Used = never> = BatchSettings &

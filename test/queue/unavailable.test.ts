@@ -13,7 +13,8 @@ import {
   unavailable,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { type DeliverySettings, resolveRetryPolicy } from '../../lib/queue/options.ts';
+import type { DeliverySettings } from '../../lib/queue/options.ts';
+import { resolveRetryPolicy } from '../../lib/queue/retry-policy.ts';
 import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import {

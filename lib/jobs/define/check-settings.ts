@@ -7,7 +7,7 @@ import { durations } from '../../core/resources.ts';
 import { isSchema, type Schema } from '../../core/schema.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import type { Duration } from '../../core/time.ts';
-import { retryNames } from '../../queue/options.ts';
+import { retryNames } from '../../queue/retry-policy.ts';
 import type { NotificationSchemas } from '../steps/api.ts';
 import type { JobContract } from './declare-job.ts';
 import type { CodeSettings, JobDefinition } from './define-job.ts';

@@ -4,7 +4,7 @@ import { resolveFunctionSettings } from '../../core/function-settings.ts';
 import type { Json } from '../../core/json.ts';
 import { formatIssues, type Schema } from '../../core/schema.ts';
 import type { Jsonable } from '../../core/values.ts';
-import { resolveRetryPolicy } from '../../queue/options.ts';
+import { resolveRetryPolicy } from '../../queue/retry-policy.ts';
 import { createClient } from '../client/client.ts';
 import { submitter } from '../client/submission-writes.ts';
 import {

@@ -13,7 +13,11 @@ import type { Duration } from '../../core/time.ts';
 import type { Jsonable } from '../../core/values.ts';
 import type { HandlerContext } from '../../invocation/handler-context.ts';
 import type { Backend } from '../../ports/backend.ts';
-import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from '../../queue/options.ts';
+import {
+  type RetryPolicy,
+  type RetrySettings,
+  resolveRetryPolicy,
+} from '../../queue/retry-policy.ts';
 import type { Tables } from '../../tables/reader.ts';
 import { checkUses, type Permissions, type Usable } from '../../tables/uses.ts';
 import type { Writes } from '../../tables/writes.ts';

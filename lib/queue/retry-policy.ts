@@ -1,0 +1,91 @@
+import type { ClassifyError } from '../core/classify/classify-error.ts';
+import { settingFailure } from '../core/failure.ts';
+import {
+  assertRules,
+  type FunctionLimits,
+  retryRules,
+  unavailableRule,
+} from '../core/queue-limits.ts';
+import { durations } from '../core/resources.ts';
+import type { SettingNames } from '../core/setting-names.ts';
+import { type Duration, formatDuration, hours, minutes, seconds } from '../core/time.ts';
+
+/** How often a failed message is retried, and after which delays. */
+export interface RetrySettings {
+  /** How many attempts may fail. For a message, it must be lower than the queue's `maxReceiveCount`. @default 4 */
+  readonly maxAttempts?: number;
+  /** The delay after attempt n is random: at least 2 seconds, and up to `baseDelay` · 2^n. @default seconds(5) */
+  readonly baseDelay?: Duration;
+  /**
+   * The limit of the backoff, although a backoff always lasts at least 2 seconds. It doesn't limit `retryLater`, an
+   * error's `retryAfter`, or the delay in an outage, which is up to 5 minutes.
+   *
+   * SQS allows at most 12 hours, and `maxReceiveCount` of these delays must fit into the queue's retention period.
+   *
+   * @default minutes(15)
+   */
+  readonly maxDelay?: Duration;
+  /**
+   * How long a message waits for a system that is down: while the handler throws `unavailable(…)` or can't reach a
+   * server, a database or AWS. After that, each try is a failed attempt. Only lanekeeper's own requests, such as those of
+   * `job.writeFile` and `jobs.submit`, wait without this limit.
+   *
+   * It counts from the first such error, and starts anew after `retryLater`.
+   *
+   * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
+   *
+   * @default hours(24)
+   */
+  readonly maxUnavailable?: Duration;
+  /**
+   * Classifies an error before lanekeeper does. Return `'outage'` to wait for up to `maxUnavailable`.
+   * It isn't called for an outage of lanekeeper's own requests.
+   * @default only lanekeeper's own rules apply
+   */
+  readonly classify?: ClassifyError;
+}
+
+export const retryNames: SettingNames<RetrySettings> = {
+  maxAttempts: true,
+  baseDelay: true,
+  maxDelay: true,
+  maxUnavailable: true,
+  classify: true,
+};
+
+/** The resolved {@link RetrySettings}. */
+export interface RetryPolicy extends Required<Omit<RetrySettings, 'classify'>> {
+  readonly classify: ClassifyError | undefined;
+}
+
+/**
+ * Fills in the defaults and checks the values, also against the limits of the function and its queue if they are known.
+ *
+ * @throws Failure `setting-invalid` or `settings-conflict`
+ */
+export function resolveRetryPolicy(
+  settings: RetrySettings = {},
+  limits?: FunctionLimits,
+): RetryPolicy {
+  const { maxAttempts = 4, baseDelay = seconds(5), maxDelay = minutes(15), classify } = settings;
+  const { maxUnavailable = hours(24) } = settings;
+  if (!Number.isSafeInteger(maxAttempts) || maxAttempts < 1)
+    throw settingFailure(`retry.maxAttempts must be an integer of at least 1, got ${maxAttempts}`);
+  if (!(baseDelay > 0 && baseDelay <= maxDelay))
+    throw settingFailure(
+      `retry.baseDelay must be above 0 and at most retry.maxDelay (${formatDuration(maxDelay)}), got ${formatDuration(baseDelay)}`,
+    );
+  if (maxDelay > durations.maxVisibilityTimeout)
+    throw settingFailure(
+      `retry.maxDelay must be at most 12 hours, the limit of SQS, got ${formatDuration(maxDelay)}`,
+    );
+  if (!Number.isFinite(maxUnavailable) || maxUnavailable < 0)
+    throw settingFailure(
+      `retry.maxUnavailable must be a duration such as hours(24), got ${maxUnavailable}`,
+    );
+  if (limits !== undefined) assertRules(retryRules({ maxAttempts, maxDelay }, limits));
+  // Synthesis and `startWorker` have already checked that the queue's receives last for a day.
+  if (limits !== undefined && maxUnavailable > hours(24))
+    assertRules([unavailableRule(maxUnavailable, limits)]);
+  return { maxAttempts, baseDelay, maxDelay, maxUnavailable, classify };
+}
