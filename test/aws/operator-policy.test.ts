@@ -21,9 +21,10 @@ const payout = defineJob({
 });
 const mails = defineQueue({ name: 'mails', schema: z.number(), handle: fail });
 
-/** No call of this test needs these, but a stack's outputs, a missing object and a race do. */
+/** No call of this test needs these, but a stack's outputs and alarms, a missing object and a race do. */
 const unusedActions = [
   'cloudformation:DescribeStacks',
+  'cloudwatch:DescribeAlarms',
   'dynamodb:ConditionCheckItem',
   's3:ListBucket',
 ];
@@ -82,7 +83,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await createMapping((await source.queues.describe(source.catalog.queues[0]?.address ?? '')).arn);
   await act('queue', { kind: 'pause', queue: source.catalog.queues[0]?.name });
 
-  const { toLook, toAct } = readOperatorPolicies(stack.prefix);
+  const { toLook, toAct } = readOperatorPolicies({ prefix: stack.prefix });
   const looker = { principal: toRoleArn('Looker'), statements: toLook, requests: looks };
   const [beyondLooking = []] = await findRefused([{ ...looker, requests: acts }]);
   const trials = [

@@ -131,7 +131,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       return removeDuplicates(requests);
     }
     const config = '--config test/judges/shop/lanekeeper.config.ts';
-    const { toLook, toAct, toCheck } = readOperatorPolicies('Shop', 'Dead');
+    const { toLook, toAct, toCheck } = readOperatorPolicies({ stack: 'Shop' });
     const principal = toRoleArn('Operator');
     const looks = await record(
       'jobs list label',

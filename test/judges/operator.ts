@@ -6,12 +6,17 @@ import { arn } from '../infra/company-stacks.ts';
 import { toAccessRequests } from '../stacks/sdk-calls.ts';
 import type { AccessRequest, Statement } from './iam.ts';
 
-/** Reads the policies of the docs for another stack. Outside CloudFormation, a queue's name has `dead` in lower case. */
-export function readOperatorPolicies(stackName: string, dead = 'dead') {
+/**
+ * Reads the policies of the docs for another stack. Resources that no stack has created begin with `prefix`, and have
+ * `dead` in lower case.
+ */
+export function readOperatorPolicies(names: { stack: string } | { prefix: string }) {
   const page = readFileSync('docs/reference/operator-policy.md', 'utf8')
-    .replaceAll(':::shop-', `:::${stackName.toLowerCase()}-`)
-    .replaceAll(/\bshop(?=[-/])(?<!:::shop)/g, stackName)
-    .replaceAll('*Dead*', `*${dead}*`)
+    .replaceAll(/\bshop(-Lanekeeper|-lanekeeperresults|\/)/g, (_, rest: string) => {
+      if ('prefix' in names) return `${names.prefix}${rest[0]}`;
+      return (rest.includes('results') ? names.stack.toLowerCase() : names.stack) + rest;
+    })
+    .replaceAll('*Dead*', 'prefix' in names ? '*dead*' : '*Dead*')
     .replaceAll(/:sns:[\w-]+:\d+/g, ':sns:*:*');
   const [toLook = [], toAct = [], toCheck = []] = [...page.matchAll(/```json\n(.*?)```/gs)].map(
     ([, json = '']): Statement[] => JSON.parse(json).Statement,
@@ -23,7 +28,7 @@ export function readOperatorPolicies(stackName: string, dead = 'dead') {
 export function recordCalls(stackName: string): AsyncLocalStorage<AccessRequest[]> {
   const storage = new AsyncLocalStorage<AccessRequest[]>();
   // A call to a mapping doesn't name its function, which Lambda adds for IAM.
-  const context = { 'lambda:FunctionArn': arn('lambda', `function:${stackName}-any`) };
+  const context = { 'lambda:FunctionArn': arn('lambda', `function:${stackName}-Lanekeeper`) };
   const baseClient = Object.getPrototypeOf(DynamoDBClient.prototype);
   const { send } = baseClient;
   const spy = vi.spyOn(baseClient, 'send').mockImplementation(function (

@@ -44,7 +44,7 @@ describe("AWS's service authorization reference", () => {
 
     expect(ofStacks).not.toEqual([]);
     expect(
-      await lookUp([...ofStacks, ...Object.values(readOperatorPolicies('shop')).flat()]),
+      await lookUp([...ofStacks, ...Object.values(readOperatorPolicies({ stack: 'shop' })).flat()]),
     ).toEqual([]);
   });
 

@@ -5,7 +5,10 @@ import type { HandlerQueue } from './handler-queue.ts';
 
 /** SNS encrypts nothing unless it has a key. Its own key lets every publisher in the account use it without a grant. */
 export function createFifoTopic(scope: Construct, id: string, props: SharedProps): sns.Topic {
+  // CDK's own name would drop the hyphens of the stack's name, with which an operator's policy matches its resources.
+  const format = { separator: '-', allowedSpecialCharacters: '-', maxLength: 200 };
   return new sns.Topic(scope, id, {
+    topicName: `${Names.uniqueResourceName(scope, format)}-${id}`,
     fifo: true,
     // Lifts the limit of 3,000 messages a second. SNS then deduplicates per group, and an event never changes its group.
     fifoThroughputScope: sns.FifoThroughputScope.MESSAGE_GROUP,
