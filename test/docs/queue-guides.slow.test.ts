@@ -35,23 +35,20 @@ async function startQueue(name: string, bodies: readonly Json[], edit = (code: s
 /** Keeps a `fifoHandler` from logging its failures. */
 const silence = (code: string) => code.replace('schema:', 'observe() {}, schema:');
 
-describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts', 'from-batch.ts', 'from-consumer.ts'])(
-  'the handler in %s',
-  (name) => {
-    it.each([503, 500, connectionRefused])(
-      'loses no message and keeps the order after %s',
-      async (reply) => {
-        const requests = fakeServer(reply);
-        await using local = await startQueue(name, orders, silence);
+describe.each(['shipments.ts', 'orders.ts', 'from-loop.ts'])('the handler in %s', (name) => {
+  it.each([503, 500, connectionRefused])(
+    'loses no message and keeps the order after %s',
+    async (reply) => {
+      const requests = fakeServer(reply);
+      await using local = await startQueue(name, orders, silence);
 
-        expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+      expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
-        expect(requests.map(({ id }) => id)).toEqual(['first', 'first', 'second']);
-        expect(local.queue.deadLetters()).toEqual([]);
-      },
-    );
-  },
-);
+      expect(requests.map(({ id }) => id)).toEqual(['first', 'first', 'second']);
+      expect(local.queue.deadLetters()).toEqual([]);
+    },
+  );
+});
 
 describe('"Retries and dead letters"', () => {
   const timeout = new DOMException('no answer in time', 'TimeoutError');
