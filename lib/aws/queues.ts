@@ -3,6 +3,7 @@ import {
   type QueueAttributeName,
   type SQSClient,
 } from '@aws-sdk/client-sqs';
+import type { QueueShape } from '../core/queue-rules.ts';
 import { resolveQueueUrl } from './sqs-client.ts';
 
 export interface QueueAddress {
@@ -37,4 +38,16 @@ export function findDeadLetterArn({ RedrivePolicy }: QueueAttributes): string | 
 /** SQS's default is 10 (API reference, CreateQueue). The limit applies only if the queue has a dead-letter queue. */
 export function readMaxReceiveCount({ RedrivePolicy }: QueueAttributes): number {
   return Number(JSON.parse(RedrivePolicy || '{}').maxReceiveCount ?? 10);
+}
+
+export function toQueueShape(attributes: QueueAttributes): QueueShape {
+  const read = (name: QueueAttributeName) =>
+    attributes[name] === undefined ? undefined : Number(attributes[name]);
+  return {
+    visibilitySeconds: read('VisibilityTimeout'),
+    retentionSeconds: read('MessageRetentionPeriod'),
+    delaySeconds: read('DelaySeconds'),
+    maxMessageBytes: read('MaximumMessageSize'),
+    maxReceiveCount: findDeadLetterArn(attributes) ? readMaxReceiveCount(attributes) : undefined,
+  };
 }

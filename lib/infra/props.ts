@@ -163,7 +163,7 @@ export interface QueueOptions extends ExistingQueueProps {
   /** How long before the timeout the handler stops. Must exceed middy's `timeoutEarlyInMillis`. @default 2 seconds */
   readonly margin?: Duration;
   /**
-   * SQS dead-letters a message after this many receives. The queue of a job doesn't take it.
+   * SQS dead-letters a message after this many receives. Neither a job nor a `QueueFunction` with your own `queue` takes it.
    * @default 1,000, since the handler counts failures itself. 10 for a `QueueFunction`
    */
   readonly maxReceiveCount?: number;

@@ -43,6 +43,7 @@ export class QueueFunction extends Construct {
     const settings = { ...props, label: `queue "${id}"` };
     const worker = new LambdaQueue(this, 'Worker', {
       ...settings,
+      kind: 'fifo-handler',
       limits: resolveFifoHandlerLimits(settings),
       storage: { tables: {}, bucket: undefined },
     });

@@ -1,10 +1,11 @@
+import { checkQueueSettings } from '../aws/check-queue.ts';
 import { createHandler } from '../aws/create-handler.ts';
 import { onAws } from '../aws/on-aws.ts';
 import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
 import { findEcsAgent, setTaskProtection } from '../aws/task-protection.ts';
 import { settingFailure } from '../core/failure.ts';
 import { onAbort } from '../core/on-abort.ts';
-import { assertRules, outageRule } from '../core/queue-limits.ts';
+import type { QueueReader } from '../core/queue-rules.ts';
 import { durations } from '../core/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import type { Duration } from '../core/time.ts';
@@ -48,7 +49,7 @@ export interface WorkerSettings {
  * that signal, the process exits a second later, because another worker is about to repeat its work.
  *
  * @throws Failure `setting-invalid`, `queue-unknown`, `queue-unreachable` or `access-denied` at the start,
- * `settings-conflict` if the `maxReceiveCount` of a definition's queue doesn't last for a day of outage, and
+ * `settings-conflict` if a queue's settings would lose or delay messages, and
  * `handlers-stuck` if code that ignored its signal has held all slots of a queue for a minute
  * @example
  * import { startWorker } from 'lanekeeper/worker';
@@ -77,7 +78,7 @@ export async function runWorkerProcess(
   const backend = onAws(observe && { observe: ignoreObserverErrors(observe) });
   const handlers = Object.entries(queues).map(([url, code]) => ({
     url,
-    isDefinition: typeof code !== 'function',
+    kind: describeKind(code),
     ...toHandler(code, backend),
   }));
   const worker = new Worker(backend, { ...settings, leaseDuration });
@@ -87,9 +88,9 @@ export async function runWorkerProcess(
   const end = new AbortController();
   const protection = protectOnEcs(backend, worker, end.signal);
   try {
-    const opening = handlers.map(async ({ url, isDefinition, ...queue }) => {
+    const opening = handlers.map(async ({ url, kind, ...queue }) => {
       const receiver = await openReceiver(sqs, url);
-      if (isDefinition) assertRules([outageRule(receiver.maxReceiveCount)], `the queue at ${url}`);
+      await checkQueueSettings(sqs, url, kind);
       return { ...queue, receiver };
     });
     await worker.run(await Promise.all(opening));
@@ -118,6 +119,11 @@ function checkQueues(queues: WorkerSettings['queues']): void {
         `the handler for ${url} must be a function or a definition, got ${typeof handler}`,
       );
   }
+}
+
+function describeKind(code: Definition | QueueHandler): QueueReader['kind'] {
+  if (typeof code === 'function') return 'fifo-handler';
+  return 'kind' in code && code.kind !== 'job' ? 'definition' : 'job';
 }
 
 /** A job limits each of its attempts itself. A queue or a consumer takes its deadline from the invocation. */

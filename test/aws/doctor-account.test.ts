@@ -153,7 +153,7 @@ describe('the doctor’s check of the size of messages', () => {
     const QueueUrl = await resolveQueueUrl(sqs, deadLetterArn);
     await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes }));
 
-    expect(await listFindings(await addReader('orders', url))).toMatchObject(
+    expect(await listFindings(await addReader('commands-count', url))).toMatchObject(
       [url, QueueUrl].map((queue) => ({
         code: 'queue-messages-small',
         message: expect.stringContaining(
@@ -166,7 +166,11 @@ describe('the doctor’s check of the size of messages', () => {
 
 describe('the doctor’s check of a standard queue', () => {
   async function createStandardQueue(attributes: Record<string, string> = {}) {
-    const Attributes = { VisibilityTimeout: '361', ...attributes };
+    const Attributes = {
+      VisibilityTimeout: '361',
+      MessageRetentionPeriod: '1209600',
+      ...attributes,
+    };
     const { QueueUrl = '' } = await sqs.send(
       new CreateQueueCommand({ QueueName: uniqueName(), Attributes }),
     );
@@ -175,7 +179,7 @@ describe('the doctor’s check of a standard queue', () => {
   const createPair = async () => {
     const deadLetterTargetArn = await readQueueArn(await createStandardQueue());
     return createStandardQueue({
-      RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 10 }),
+      RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1_000 }),
     });
   };
 

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { checkSourceQueue, checkSubscribedQueue } from '../../lib/aws/doctor/queue-rules.ts';
+import {
+  checkDeadLetterQueue,
+  checkSourceQueue,
+  checkSubscribedQueue,
+} from '../../lib/aws/doctor/queue-rules.ts';
+import { minutes } from '../../lib/index.ts';
+import { queueCases, toAttributes } from '../support/queue-settings.ts';
 
 const queue = {
   kind: 'queue',
@@ -15,13 +21,35 @@ describe('the source queue of a function', () => {
   const correct = { VisibilityTimeout: '360', RedrivePolicy: redrivePolicy('arn:dead.fifo') };
   const newPolicy = { RedrivePolicy: redrivePolicy('DEAD_LETTER_QUEUE_ARN') };
 
-  it('passes with a visibility timeout of six function timeouts and a FIFO dead-letter queue', () => {
-    expect(checkSourceQueue(correct, queue, 60)).toEqual([]);
+  const reader = { kind: 'definition', visibility: minutes(6) } as const;
+
+  it.each(queueCases)('for a $kind with $name', ({ kind, problem, ...given }) => {
+    const attributes = toAttributes(given.queue, 'arn:dead.fifo');
+
+    const findings = [
+      ...checkSourceQueue(attributes, queue, { ...reader, kind }),
+      ...checkDeadLetterQueue(toAttributes(given.deadLetters), queue, attributes, { kind }),
+    ];
+
+    expect(findings).toMatchObject(
+      problem ? [{ message: expect.stringMatching(problem.pattern) }] : [],
+    );
+  });
+
+  it('of a fifoHandler gets fewer receives if no retention is long enough for them', () => {
+    const attributes = { ...correct, VisibilityTimeout: '3600', MessageRetentionPeriod: '345600' };
+
+    expect(checkSourceQueue(attributes, queue, { kind: 'fifo-handler' })).toMatchObject([
+      { message: expect.stringMatching(/take 3600000 s.*maxReceiveCount\\":95\}/) },
+    ]);
   });
 
   it('must have the same dead-letter queue as its handler', () => {
     const check = (name: string) =>
-      checkSourceQueue(correct, queue, 60, { deadLetters: `https://sqs/123456789012/${name}` });
+      checkSourceQueue(correct, queue, {
+        ...reader,
+        deadLetters: `https://sqs/123456789012/${name}`,
+      });
     const fix = JSON.stringify({ RedrivePolicy: redrivePolicy('arn:other.fifo') });
 
     expect(check('dead.fifo')).toEqual([]);
@@ -55,9 +83,9 @@ describe('the source queue of a function', () => {
   ])('is reported with a fix if it $problem', ({ change, code, problem, fix }) => {
     const message = `the queue "${queue.id}" (configured as "work") ${problem}: ${command} '${JSON.stringify(fix)}'`;
 
-    expect(
-      checkSourceQueue({ ...correct, ...change }, queue, 60, { maxReceiveCount: 1_000 }),
-    ).toEqual([{ level: 'error', code, message }]);
+    expect(checkSourceQueue({ ...correct, ...change }, queue, reader)).toEqual([
+      { level: 'error', code, message },
+    ]);
   });
 });
 

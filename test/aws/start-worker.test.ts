@@ -3,18 +3,22 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SendMessageCommand, SetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import * as z from 'zod';
 import { createReceiverClient, openReceiver } from '../../lib/aws/receiver.ts';
 import { setTaskProtection } from '../../lib/aws/task-protection.ts';
 import { zero } from '../../lib/core/time.ts';
-import { defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../lib/index.ts';
 import { findWorkerLink } from '../../lib/invocation/worker-link.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import type { QueueHandler } from '../../lib/worker/worker.ts';
 import { receiverContract } from '../contract/receiver.contract.ts';
+import { deploymentEnv, runCli, unreachableEndpoint } from '../support/cli.ts';
 import { testTime } from '../support/job-rows.ts';
+import { queueCases, toAttributes } from '../support/queue-settings.ts';
 import { startProxy } from './support/proxy.ts';
-import { countMessages, createFifoQueue, receiveMessages } from './support/queues.ts';
+import { countMessages, createFifoQueue, readQueueArn, receiveMessages } from './support/queues.ts';
 import { shortestPollSeconds } from './support/real-aws.ts';
+import { createTestResources } from './support/resources.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';
 
 const sqs = createReceiverClient();
@@ -78,22 +82,62 @@ describe('startWorker', () => {
     expect(tries).toEqual(bodies.flatMap((body) => [`${body} 1`, `${body} 2`]));
   });
 
-  it('refuses a definition on a queue whose receives do not last for a day of outage', async () => {
-    vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages"}');
-    const QueueUrl = await createQueueWith();
-    const { arn: deadLetterTargetArn } = await openReceiver(sqs, await createFifoQueue());
-    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 10 });
-    await sqs.send(new SetQueueAttributesCommand({ QueueUrl, Attributes: { RedrivePolicy } }));
-    const orders = defineQueue({
-      name: 'orders',
-      parse: String,
-      poison: 'block',
-      async handle() {},
+  it.each(queueCases)(
+    'checks the queue of a $kind with $name',
+    async ({ kind, problem, ...given }) => {
+      vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages","jobs":"jobs"}');
+      vi.stubEnv('LANEKEEPER_BUCKET', 'bucket');
+      vi.stubEnv('LANEKEEPER_TARGETS', '{"dead-letters":"https://sqs/1/dead.fifo"}');
+      const deadLetterArn = await readQueueArn(
+        await createFifoQueue(toAttributes(given.deadLetters)),
+      );
+      const url = await createFifoQueue(toAttributes(given.queue, deadLetterArn));
+      const handler = {
+        'fifo-handler': doNothing,
+        definition: defineQueue({ name: 'orders', parse: String, handle: doNothing }),
+        job: defineJob({ name: 'copy', input: z.null(), run: doNothing }),
+      }[kind];
+
+      const outcome = await startWorker({
+        queues: { [url]: handler },
+        signal: AbortSignal.abort(),
+      }).catch(String);
+
+      expect(outcome).toEqual(problem && expect.stringMatching(problem.pattern));
+    },
+  );
+
+  it('accepts the queue that wakes the relay of PostgreSQL, whose messages expire', async () => {
+    const deadLetterTargetArn = await readQueueArn(await createFifoQueue());
+    const RedrivePolicy = JSON.stringify({ deadLetterTargetArn, maxReceiveCount: 1_000 });
+    const url = await createFifoQueue({ MessageRetentionPeriod: '360', RedrivePolicy });
+
+    await expect(
+      startWorker({ queues: { [url]: doNothing }, signal: AbortSignal.abort() }),
+    ).resolves.toBeUndefined();
+  });
+
+  it("obeys AWS_ENDPOINT_URL, as do its handler and the command line, if a queue's URL has another host", async () => {
+    const deadLetters = await createFifoQueue();
+    const hide = (url: string) => unreachableEndpoint + new URL(url).pathname;
+    const targets = {
+      'queue-orders': hide(await createFifoQueue()),
+      'dead-letters': hide(deadLetters),
+    };
+    const env = deploymentEnv({ ...(await createTestResources()).settings, targets });
+    const sent = await runCli(['queues', 'send', 'orders', 'A1', '--group', 'A'], { env });
+    for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+    const stop = new AbortController();
+    const handle = () => Promise.reject(permanent('bad', 'the order is bad'));
+
+    await startWorker({
+      queues: { [targets['queue-orders']]: defineQueue({ name: 'orders', parse: String, handle }) },
+      signal: stop.signal,
+      observe: ({ kind }) => void (kind === 'message-dead-lettered' && stop.abort()),
     });
 
-    await expect(startWorker({ queues: { [QueueUrl]: orders } })).rejects.toThrow(
-      `the queue at ${QueueUrl}: maxReceiveCount (10) is too low`,
-    );
+    expect(sent).toMatchObject({ code: 0 });
+    expect(await receiveMessages(deadLetters)).toMatchObject([{ Body: 'A1' }]);
   });
 
   it('runs a defined queue, with its timeout', async () => {

@@ -8,7 +8,7 @@ import {
   queueMappingSettings,
   type TestDeployment,
 } from '../aws/support/deployment.ts';
-import { readQueueArn } from '../aws/support/queues.ts';
+import { createFifoQueue, readQueueArn } from '../aws/support/queues.ts';
 import {
   deploymentEnv,
   emulatorEndpoint,
@@ -112,7 +112,7 @@ describe('lanekeeper doctor for a stack', () => {
 
   it('expects full retention and dead letters, but no mapping, for a queue that containers read', async () => {
     const { targets, mappings } = deployment.settings;
-    const bareQueue = targets?.['dead-letters'] ?? '';
+    const bareQueue = await createFifoQueue({ MessageRetentionPeriod: '345600' });
     const env = {
       ...deploymentEnv({
         ...deployment.settings,

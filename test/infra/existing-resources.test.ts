@@ -12,6 +12,7 @@ import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../lib/core/resources.ts';
 import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
+import { type QueueSettings, queueCases } from '../support/queue-settings.ts';
 import { arn, env, existingStack, importQueues } from './company-stacks.ts';
 import { listPermissions } from './permissions.ts';
 import {
@@ -49,7 +50,7 @@ function createQueue(stack: Stack, id: string, props: sqs.QueueProps = {}) {
     visibilityTimeout: Duration.minutes(6),
     retentionPeriod: Duration.days(14),
     deadLetterQueue: {
-      queue: new sqs.Queue(stack, `${id}Dead`, { fifo: true }),
+      queue: new sqs.Queue(stack, `${id}Dead`, { fifo: true, retentionPeriod: Duration.days(14) }),
       maxReceiveCount: 1_000,
     },
     ...props,
@@ -256,6 +257,46 @@ describe('existing resources of a Lanekeeper', () => {
   });
 });
 
+describe('the settings of an existing queue', () => {
+  const toProps = (settings: QueueSettings): sqs.QueueProps => ({
+    fifo: true,
+    visibilityTimeout: Duration.seconds(settings.VisibilityTimeout),
+    retentionPeriod: Duration.seconds(settings.MessageRetentionPeriod),
+    deliveryDelay: Duration.seconds(settings.DelaySeconds),
+    maxMessageSizeBytes: settings.MaximumMessageSize,
+  });
+
+  it.each(queueCases)('for a $kind with $name', ({ kind, problem, ...given }) => {
+    const stack = new Stack(createApp(), 'Test', { env });
+    const deadLetters = new sqs.Queue(stack, 'Dead', toProps(given.deadLetters));
+    const queue = new sqs.Queue(stack, 'Queue', {
+      ...toProps(given.queue),
+      deadLetterQueue: { queue: deadLetters, maxReceiveCount: given.queue.maxReceiveCount },
+    });
+    const topic = new sns.Topic(stack, 'Topic', { fifo: true });
+    const functions = { [kind === 'job' ? 'copy' : 'audit']: { queue } };
+    if (kind === 'fifo-handler') new QueueFunction(stack, 'Orders', { entry, queue });
+    else createLanekeeper({ monitoring: false, topic, functions }, stack);
+
+    const errors = stack.node.findAll().flatMap(({ node }) => node.validate());
+
+    expect(errors).toEqual(problem ? [expect.stringContaining(problem.text)] : []);
+  });
+
+  it('are left to the doctor if the queue is imported, and synthesis says so once', () => {
+    const stack = new Stack(createApp(), 'Test', { env });
+    const orders = new QueueFunction(stack, 'Orders', { entry, ...importQueues(stack, 'orders') });
+
+    const notes = orders.node
+      .findAll()
+      .flatMap(({ node }) => node.metadata.map(({ data }) => data));
+
+    expect(notes.filter((note) => /lanekeeper doctor/.test(note))).toEqual([
+      expect.stringContaining("can't see the settings of Test/orders and Test/orders-dead"),
+    ]);
+  });
+});
+
 describe('the queue of a handler', () => {
   type GetProps = (stack: Stack) => Partial<QueueFunctionProps>;
   function synthesize(getProps: GetProps) {
@@ -263,7 +304,6 @@ describe('the queue of a handler', () => {
     new QueueFunction(stack, 'Orders', {
       entry,
       monitoring: false,
-      maxReceiveCount: 1_000,
       ...getProps(stack),
     });
     return toTemplate(stack);
@@ -304,16 +344,6 @@ describe('the queue of a handler', () => {
       (stack) => ({ queue: createQueue(stack, 'Queue'), timeout: Duration.minutes(2) }),
     ],
     [
-      'queue accepts messages of up to 262144 bytes',
-      (stack) => ({ queue: createQueue(stack, 'Queue', { maxMessageSizeBytes: 262_144 }) }),
-    ],
-    [
-      'deadLetterQueue accepts messages of up to 262144 bytes',
-      (stack) => ({
-        deadLetterQueue: new sqs.Queue(stack, 'Dead', { fifo: true, maxMessageSizeBytes: 262_144 }),
-      }),
-    ],
-    [
       'deadLetterQueue (Test/Dead) is a standard queue',
       (stack) => {
         const deadLetterQueue = { queue: new sqs.Queue(stack, 'Dead'), maxReceiveCount: 1_000 };
@@ -321,12 +351,12 @@ describe('the queue of a handler', () => {
       },
     ],
     [
-      'deletes messages after 86400 s, but',
-      (stack) => ({ queue: createQueue(stack, 'Queue', { retentionPeriod: Duration.days(1) }) }),
+      'maxReceiveCount (5) applies only to a new queue',
+      (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
     ],
     [
-      'after 1000 receives, but its handler expects 5',
-      (stack) => ({ queue: createQueue(stack, 'Queue'), maxReceiveCount: 5 }),
+      'deadLetterQueue deletes dead letters after 345600 s, but must keep them as long as their queue keeps messages, which is 1209600 s. Raise its retentionPeriod to Duration.days(14)',
+      (stack) => ({ deadLetterQueue: new sqs.Queue(stack, 'Dead', { fifo: true }) }),
     ],
     [
       'to Test/QueueDead, but deadLetterQueue is Test/orders-dead',

@@ -9,6 +9,7 @@ import {
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { seconds } from '../../lib/index.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
+import { warnOfNativePackages } from '../../lib/infra/lambda/bundling.ts';
 import { arn, createRole, importVpc } from './company-stacks.ts';
 import { listPermissions } from './permissions.ts';
 import {
@@ -104,14 +105,13 @@ describe('functionDefaults', () => {
 
 describe('native packages', () => {
   const { ARM_64, X86_64 } = lambda.Architecture;
-  const nodeModules = ['sharp'];
+  const nodeModules = ['zod'];
 
   it.each([
     ['linux', 'x64', { bundling: { nodeModules } }, false],
     ['linux', 'x64', { bundling: { nodeModules }, architecture: ARM_64 }, true],
     ['linux', 'arm64', { bundling: { nodeModules }, architecture: X86_64 }, true],
     ['darwin', 'arm64', { bundling: { nodeModules }, architecture: ARM_64 }, true],
-    ['darwin', 'arm64', { bundling: { nodeModules, forceDockerBundling: true } }, false],
     ['darwin', 'arm64', {}, false],
   ])('on %s-%s with %j get a warning: %s', (platform, arch, options, warns) => {
     vi.spyOn(process, 'platform', 'get').mockReturnValue(platform as never);
@@ -121,10 +121,18 @@ describe('native packages', () => {
     const { node } = new QueueFunction(createStack(), 'Thumbs', { entry, ...options }).function;
 
     const warnings = node.metadata.filter(({ type }) => type === 'aws:cdk:warning');
-    const text = new RegExp(
-      `\\(sharp\\) are installed on ${platform}-${arch}.*forceDockerBundling`,
-    );
+    const text = new RegExp(`\\(zod\\) are installed on ${platform}-${arch}.*forceDockerBundling`);
     expect(warnings).toMatchObject(warns ? [{ data: expect.stringMatching(text) }] : []);
+  });
+
+  it('get no warning if Docker installs them', () => {
+    const architecture = process.arch === 'x64' ? ARM_64 : X86_64;
+    const handler = new QueueFunction(createStack(), 'Thumbs', { entry, architecture }).function;
+
+    // Through the construct, this setting would start Docker.
+    warnOfNativePackages(handler, { nodeModules, forceDockerBundling: true });
+
+    expect(handler.node.metadata.map(({ type }) => type)).not.toContain('aws:cdk:warning');
   });
 });
 
@@ -178,7 +186,7 @@ describe('one role for all functions', () => {
     expect(Object.values(listPermissions(synthesize(getRole)))).toEqual([
       expect.arrayContaining([
         'sqs:ReceiveMessage on JobcopyMessagesQueue',
-        'lambda:GetFunctionConfiguration on JobcopyFunction',
+        'sns:Publish on Events',
       ]),
     ]);
   });

@@ -145,7 +145,6 @@ describe('an AWS service that sends to a QueueFunction', () => {
     const queue = new sqs.Queue(stack, 'Queue', {
       encryption: sqs.QueueEncryption.KMS_MANAGED,
       visibilityTimeout: Duration.minutes(6),
-      retentionPeriod: Duration.days(14),
       deadLetterQueue: { queue: new sqs.Queue(stack, 'Dead'), maxReceiveCount: 10 },
     });
     rule(new QueueFunction(stack, 'Orders', { entry, queue, fifo: false }).queue, stack);

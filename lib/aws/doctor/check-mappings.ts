@@ -8,8 +8,10 @@ import {
   LambdaClient,
 } from '@aws-sdk/client-lambda';
 import { type Failure, permanent } from '../../core/failure.ts';
-import { sqsMaximum } from '../../core/queue-limits.ts';
+import { sqsMaximum, visibilityTimeoutFactor } from '../../core/queue-limits.ts';
+import type { QueueReader } from '../../core/queue-rules.ts';
 import { containerMapping, environmentVariables, tables, targets } from '../../core/resources.ts';
+import { seconds, zero } from '../../core/time.ts';
 import { importOptional } from '../clients.ts';
 import { findDeadLetterArn, type QueueAttributes } from '../queues.ts';
 import {
@@ -34,7 +36,7 @@ import {
   toFinding,
 } from './finding.ts';
 import { checkMappingSettings, isQueueMapping } from './mapping-rules.ts';
-import { checkMessageSize, checkSourceQueue } from './queue-rules.ts';
+import { checkDeadLetterQueue, checkSourceQueue, type HandlerSettings } from './queue-rules.ts';
 
 /** Checks each event source mapping and its queue, and that every source that needs a mapping has one. */
 export async function checkMappings(context: DoctorContext): Promise<DoctorReport> {
@@ -118,10 +120,12 @@ async function readAndCheckSourceQueue(
   const deadLetters = ownTargets[targets.deadLetters];
   // The relay of `postgres` has a short visibility timeout on purpose, so that a crash doesn't hold up its one group.
   const timeout = name === targets.postgres ? 0 : Timeout;
-  return [
-    ...checkSourceQueue(attributes, queue, timeout, { ...readFunctionLimits(env), deadLetters }),
-    ...(await readAndCheckMessageSizes(context, attributes, queue)),
-  ];
+  // The function's timeout may have been changed by hand, so the visibility timeout in its limits can be outdated.
+  const visibility = seconds(visibilityTimeoutFactor * timeout);
+  // Only the function of a definition is told its limits.
+  const limits = readFunctionLimits(env);
+  const kind = chooseKind(name, limits ? 'definition' : 'fifo-handler');
+  return checkQueues(context, queue, attributes, { ...limits, kind, visibility, deadLetters });
 }
 
 /** A worker sets the visibility timeout with each receive, so that of its queue is never too short. */
@@ -131,25 +135,32 @@ async function readAndCheckContainerQueue(
 ): Promise<readonly Finding[]> {
   const read = () => context.readQueue(queue.id);
   const attributes = await context.access(queue, queuePermissions, read);
-  const limits = { maxReceiveCount: sqsMaximum.receiveCount, retention: sqsMaximum.retention };
-  return [
-    ...checkSourceQueue(attributes, queue, 0, limits),
-    ...(await readAndCheckMessageSizes(context, attributes, queue)),
-  ];
+  const [name = ''] = queue.names;
+  return checkQueues(context, queue, attributes, {
+    kind: chooseKind(name, 'definition'),
+    maxReceiveCount: sqsMaximum.receiveCount,
+    // The messages that wake the relay of `postgres` are meant to expire.
+    retention: name === targets.postgres ? zero : sqsMaximum.retention,
+  });
 }
 
-async function readAndCheckMessageSizes(
+const chooseKind = (target: string, otherwise: QueueReader['kind']) =>
+  target.startsWith(targets.commands('')) ? 'job' : otherwise;
+
+/** Checks a queue and its dead-letter queue. */
+async function checkQueues(
   context: DoctorContext,
-  attributes: QueueAttributes,
   queue: Resource,
+  attributes: QueueAttributes,
+  reader: HandlerSettings,
 ): Promise<readonly Finding[]> {
-  const findings = checkMessageSize(attributes, queue);
+  const findings = checkSourceQueue(attributes, queue, reader);
   const id = findDeadLetterArn(attributes);
   if (id === undefined) return findings;
   const deadLetters: Resource = { kind: 'queue', id, names: [] };
   const deadLetterFindings = await context
     .access(deadLetters, queuePermissions, () => context.readQueue(id))
-    .then((found) => checkMessageSize(found, deadLetters), catchAsFindings);
+    .then((found) => checkDeadLetterQueue(found, deadLetters, attributes, reader), catchAsFindings);
   return [...findings, ...deadLetterFindings];
 }
 

@@ -1,7 +1,17 @@
-import { type FunctionLimits, visibilityTimeoutFactor } from '../../core/queue-limits.ts';
-import { findQueueProblems, type QueueProblem } from '../../core/queue-rules.ts';
-import { seconds } from '../../core/time.ts';
-import { findDeadLetterArn, type QueueAttributes, readMaxReceiveCount } from '../queues.ts';
+import { sqsMaximum } from '../../core/queue-limits.ts';
+import {
+  findDeadLetterProblems,
+  findQueueProblems,
+  type QueueProblem,
+  type QueueReader,
+  queueAttributes,
+} from '../../core/queue-rules.ts';
+import {
+  findDeadLetterArn,
+  type QueueAttributes,
+  readMaxReceiveCount,
+  toQueueShape,
+} from '../queues.ts';
 import {
   type Finding,
   formatAwsCommand,
@@ -19,41 +29,43 @@ interface Problem {
   readonly fix: QueueAttributes;
 }
 
-interface HandlerSettings extends Partial<FunctionLimits> {
+export interface HandlerSettings extends QueueReader {
   /** The URL or ARN of the queue to which the handler sends its own dead letters. */
   readonly deadLetters?: string | undefined;
 }
 
-/** Checks a queue that is read by a function with the given timeout. `limits` are those that its handler relies on. */
 export function checkSourceQueue(
   attributes: QueueAttributes,
   queue: Resource,
-  timeoutSeconds: number,
-  limits: HandlerSettings = {},
+  reader: HandlerSettings,
 ): readonly Finding[] {
-  const shape = {
-    visibilitySeconds: Number(attributes.VisibilityTimeout ?? 0),
-    retentionSeconds: Number(attributes.MessageRetentionPeriod ?? 0),
-    maxReceiveCount: findDeadLetterArn(attributes) ? readMaxReceiveCount(attributes) : undefined,
-  };
-  // The function's timeout may have been changed by hand, so `limits.visibility` can be outdated.
-  const visibility = seconds(visibilityTimeoutFactor * timeoutSeconds);
+  const problems = findQueueProblems(toQueueShape(attributes), reader);
   return report(queue, [
-    ...findQueueProblems(shape, { ...limits, visibility }).map((found) =>
-      addFix(found, attributes),
-    ),
-    ...findDeadLetterProblems(attributes, limits, queue.id.endsWith('.fifo')),
+    ...problems.map((found) => addFix(found, attributes)),
+    ...findRedriveProblems(attributes, reader, queue.id.endsWith('.fifo')),
   ]);
 }
 
+/** `source` has the attributes of the queue whose dead letters it takes. */
+export function checkDeadLetterQueue(
+  attributes: QueueAttributes,
+  queue: Resource,
+  source: QueueAttributes,
+  reader: QueueReader,
+): readonly Finding[] {
+  const problems = findDeadLetterProblems(toQueueShape(attributes), toQueueShape(source), reader);
+  return report(
+    queue,
+    problems.map((found) => addFix(found, attributes)),
+  );
+}
+
 function addFix({ code, text, needed }: QueueProblem, attributes: QueueAttributes): Problem {
-  const fixes: Record<QueueProblem['code'], QueueAttributes> = {
-    'queue-visibility-short': { VisibilityTimeout: String(needed) },
-    'queue-retention-short': { MessageRetentionPeriod: String(needed) },
-    'queue-receive-count': redriveTo(findDeadLetterArn(attributes), needed),
-    'queue-messages-small': { MaximumMessageSize: String(needed) },
-  };
-  return { code, text: `${text}. Change that`, fix: fixes[code] };
+  const fix =
+    code === 'queue-receive-count'
+      ? redriveTo(findDeadLetterArn(attributes), needed)
+      : { [queueAttributes[code]]: String(needed) };
+  return { code, text: `${text}. Change that`, fix };
 }
 
 function redriveTo(
@@ -63,13 +75,15 @@ function redriveTo(
   return { RedrivePolicy: JSON.stringify({ deadLetterTargetArn, maxReceiveCount }) };
 }
 
-function findDeadLetterProblems(
+function findRedriveProblems(
   attributes: QueueAttributes,
   limits: HandlerSettings,
   isFifo: boolean,
 ): readonly Problem[] {
   const deadLetterArn = findDeadLetterArn(attributes);
-  const { maxReceiveCount = readMaxReceiveCount(attributes) } = limits;
+  const usual =
+    limits.kind === 'fifo-handler' ? readMaxReceiveCount(attributes) : sqsMaximum.receiveCount;
+  const { maxReceiveCount = usual } = limits;
   // SQS requires both queues to be in the same account and region, so only the name can differ.
   const ownName = limits.deadLetters?.split(/[/:]/).at(-1);
   const ownArn = ownName && deadLetterArn?.replace(/[^:]+$/, ownName);
@@ -87,13 +101,6 @@ function findDeadLetterProblems(
   const text = `${problem}. Set a redrive policy with a ${type} queue`;
   const fix = redriveTo('DEAD_LETTER_QUEUE_ARN', maxReceiveCount);
   return [{ code: 'queue-without-dead-letters', text, fix }];
-}
-
-/** Checks a source queue or a dead-letter queue. */
-export function checkMessageSize(attributes: QueueAttributes, queue: Resource): readonly Finding[] {
-  const maxMessageBytes = Number(attributes.MaximumMessageSize ?? Infinity);
-  const problems = findQueueProblems({ maxMessageBytes }).map((found) => addFix(found, attributes));
-  return report(queue, problems);
 }
 
 /** Checks that SNS may deliver a topic's messages to a queue, given by its ARN. It doesn't evaluate denials. */

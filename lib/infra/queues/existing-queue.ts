@@ -1,8 +1,14 @@
-import { aws_sqs as sqs, Token } from 'aws-cdk-lib';
+import { Annotations, aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { permanent } from '../../core/failure.ts';
 import type { FunctionLimits, Rule } from '../../core/queue-limits.ts';
-import { findQueueProblems, type QueueProblem, type QueueShape } from '../../core/queue-rules.ts';
+import {
+  findDeadLetterProblems,
+  findQueueProblems,
+  type QueueProblem,
+  type QueueReader,
+  type QueueShape,
+} from '../../core/queue-rules.ts';
 import {
   addRules,
   findDeadLetterQueue,
@@ -18,6 +24,7 @@ interface QueueOwner extends Construct {
   readonly queue: sqs.IQueue;
   readonly deadLetters: sqs.IQueue;
   readonly limits: FunctionLimits;
+  readonly kind: QueueReader['kind'];
 }
 
 /** Returns the user's queue and its dead-letter queue. */
@@ -40,6 +47,11 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
   const pair = { queue: owner.queue, deadLetterQueue: owner.deadLetters };
   for (const setting of ['queue', 'deadLetterQueue'] as const)
     registerUse(owner, { setting, resource: pair[setting], name: pair[setting].queueName });
+  const imported = Object.values(pair).filter((each) => !(each instanceof sqs.Queue));
+  if (imported.length > 0)
+    Annotations.of(owner).addInfo(
+      `CDK can't see the settings of ${imported.map(({ node }) => node.path).join(' and ')}. To check them, run "npx lanekeeper doctor --stack STACK" after you deploy`,
+    );
   addRules(owner, () => [
     {
       holds: owner.queue.queueArn !== owner.deadLetters.queueArn,
@@ -63,7 +75,11 @@ function listQueueRules(
   fifo: boolean,
 ): Rule[] {
   if (queue === undefined) return [];
-  const problems = findQueueProblems(describeQueue(queue), setting === 'queue' ? owner.limits : {});
+  const reader = { ...owner.limits, kind: owner.kind };
+  const problems =
+    setting === 'queue'
+      ? findQueueProblems(describeQueue(queue), reader)
+      : findDeadLetterProblems(describeQueue(queue), describeQueue(owner.queue), reader);
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
@@ -89,6 +105,7 @@ function describeQueue(queue: sqs.IQueue): QueueShape {
   return {
     visibilitySeconds: ifKnown(resource.visibilityTimeout ?? 30),
     retentionSeconds: ifKnown(resource.messageRetentionPeriod ?? 345_600),
+    delaySeconds: ifKnown(resource.delaySeconds),
     maxReceiveCount: ifKnown(queue.deadLetterQueue?.maxReceiveCount),
     maxMessageBytes: ifKnown(resource.maximumMessageSize),
   };
@@ -97,8 +114,9 @@ function describeQueue(queue: sqs.IQueue): QueueShape {
 function describeFix(code: QueueProblem['code'], needed: number): string {
   return {
     'queue-visibility-short': "Raise its visibilityTimeout, or shorten the function's timeout",
-    'queue-retention-short': 'Raise its retentionPeriod to Duration.days(14)',
-    'queue-receive-count': 'Use the same maxReceiveCount for both',
+    'queue-retention-short': `Raise its retentionPeriod to ${needed % 86_400 === 0 ? `Duration.days(${needed / 86_400})` : `Duration.seconds(${needed})`}`,
+    'queue-receive-count': `Set the maxReceiveCount of its deadLetterQueue to ${needed}`,
+    'queue-delayed': 'Remove its deliveryDelay',
     'queue-messages-small': `Remove maxMessageSizeBytes, or set it to ${needed}`,
   }[code];
 }

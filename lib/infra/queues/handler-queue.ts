@@ -1,12 +1,14 @@
 import { Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { FunctionLimits } from '../../core/queue-limits.ts';
+import type { QueueReader } from '../../core/queue-rules.ts';
 import { targets } from '../../core/resources.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
 import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
 import { QueuePair, type QueuePairProps } from './queue-pair.ts';
 
 export interface HandlerQueueProps extends QueuePairProps {
+  readonly kind: QueueReader['kind'];
   /** The names of the tables and the bucket, as far as the handler uses them. */
   readonly storage: {
     readonly tables: Readonly<Record<string, string>>;
@@ -18,9 +20,10 @@ export interface HandlerQueueProps extends QueuePairProps {
 
 /** A queue with its dead-letter queue, and the variables that its handler needs wherever it runs. */
 export class HandlerQueue extends Construct {
+  readonly kind: QueueReader['kind'];
   readonly queue: sqs.IQueue;
   readonly deadLetters: sqs.IQueue;
-  /** The handler checks its own settings against these when it starts. */
+  /** A definition checks its own settings against these when it starts. */
   readonly limits: FunctionLimits;
   /** Maps the logical names of the handler's tables to those in DynamoDB. */
   readonly tableNames: Readonly<Record<string, string>>;
@@ -29,6 +32,7 @@ export class HandlerQueue extends Construct {
 
   constructor(scope: Construct, id: string, limits: FunctionLimits, props: HandlerQueueProps) {
     super(scope, id);
+    this.kind = props.kind;
     this.limits = limits;
     this.#props = props;
     const { queue, deadLetters } = props.queue
@@ -48,7 +52,7 @@ export class HandlerQueue extends Construct {
       tables: Stack.of(this).toJsonString(this.tableNames),
       bucket: this.#props.storage.bucket,
       targets: this.formatTargets(),
-      function: this.limits,
+      function: this.kind === 'fifo-handler' ? undefined : this.limits,
       worker: this.#props.worker,
     });
   }

@@ -50,7 +50,11 @@ export function resolveFifoHandlerLimits(settings: QueueLimitSettings): Function
     holds: limits.timeout > limits.margin,
     message: `timeout (${formatDuration(limits.timeout)}) leaves no time to work, because a handler stops ${formatDuration(limits.margin)} before it: lengthen it`,
   };
-  assertRules([timeoutRule, retentionRule(delay, limits)], settings.label);
+  const ownQueueRule = {
+    holds: settings.queue === undefined || settings.maxReceiveCount === undefined,
+    message: `maxReceiveCount (${settings.maxReceiveCount}) applies only to a new queue. Remove it, because your queue's redrive policy decides`,
+  };
+  assertRules([timeoutRule, ownQueueRule, retentionRule(delay, limits)], settings.label);
   return limits;
 }
 

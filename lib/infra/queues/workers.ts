@@ -39,6 +39,7 @@ export function createWorker(
     ...props,
     ...props.functions?.[name],
     fifo,
+    kind: kind === 'job' ? kind : ('definition' as const),
     ...(planned.hasHandWrittenEntry && { worker: name }),
     ...(wakeUpInterval && { limits, contentBasedDeduplication: true }),
   };

@@ -26,9 +26,7 @@ export function uniqueName(): string {
 }
 
 /** Returns the URL of the new queue. */
-export async function createFifoQueue(
-  attributes: { RedrivePolicy?: string } = {},
-): Promise<string> {
+export async function createFifoQueue(attributes: Record<string, string> = {}): Promise<string> {
   const { QueueUrl = '' } = await sqs.send(
     new CreateQueueCommand({
       QueueName: `${uniqueName()}.fifo`,
@@ -37,6 +35,7 @@ export async function createFifoQueue(
         DeduplicationScope: 'messageGroup',
         FifoThroughputLimit: 'perMessageGroupId',
         VisibilityTimeout: '360',
+        MessageRetentionPeriod: '1209600',
         ...attributes,
       },
     }),
