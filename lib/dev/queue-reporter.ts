@@ -98,6 +98,9 @@ export class QueueReporter {
       const subject = `row ${event.row} for ${event.target}`;
       const outcome = 'blocks its group';
       this.#emit({ kind: 'outcome', name, subject, outcome, reason: event.failure.message });
+    } else if (event.kind === 'outbox-dropped') {
+      const [subject, reason] = [`row ${event.row} for jobs`, formatFailure(event.failure)];
+      this.#emit({ kind: 'outcome', name, subject, outcome: 'dropped', reason });
     } else consoleObserver(event);
   }
 

@@ -200,7 +200,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
       message: Item,
       context: Omit<Context, 'done'> & { readonly tx: Tx },
     ) => HandlerPromise<AnswerIn<Context>>) &
-      (Context extends QueueContext<infer Used> ? UsesPostgres<Used> : unknown),
+      ContextUsesPostgres<Context>,
     settings?: {
       /** Messages with the same id are duplicates. @default the id of the outbox's row, of the event, or of the SQS message */
       readonly id?: (message: Item) => string;
@@ -231,6 +231,14 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
 /** Without `postgres` in `uses` this is a sentence, which the compiler shows in its error. */
 type UsesPostgres<Used> =
   InUses<UsedPostgres, Used> extends string ? 'add postgres to uses' : unknown;
+
+/** The compiler infers nothing from an empty `uses`. A `fifoHandler` has none, and may use anything. */
+type ContextUsesPostgres<Context> =
+  Context extends QueueContext<infer Used>
+    ? UsesPostgres<Used>
+    : Context extends QueueContext<never>
+      ? UsesPostgres<never>
+      : unknown;
 
 /** The JSON that a target's schema accepts. */
 type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;

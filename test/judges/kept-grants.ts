@@ -39,8 +39,6 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
   'Every reader of a queue gets the same grants for it, although this one never fails a message': [
     'postgres: sqs:SendMessage on dead letters',
   ],
-  'A refused write returns the row to whoever may update it, so withholding this would protect nothing':
-    ['postgres: dynamodb:GetItem on table jobs'],
   'Whoever uploads an object looks for it if the response is lost, or if it exists already': [
     'caller of all jobs: s3:GetObject on inputs/',
     'caller of some jobs: s3:GetObject on inputs/',

@@ -54,11 +54,12 @@ export async function recordSimulatedCalls(
   return [...calls.values()];
 }
 
-/** A submission without an early send takes the same path as one from the outbox of PostgreSQL. */
+/** The relay of PostgreSQL notifies and cancels as a caller does, and submits as one without an early send does. */
 function listCallers(action: Action | undefined, { resource }: AccessRequest): readonly string[] {
   // A late request of the operator's bug fix can arrive while a caller's action advances the clock.
   if (resource === appTable.name) return [];
   if (action?.kind === 'submit' && !action.sendsEarly) return ['caller', 'postgres'];
+  if (action?.kind === 'notify' || action?.kind === 'cancel') return ['caller', 'postgres'];
   return actionsOfCallers.includes(action?.kind ?? '') ? ['caller'] : [];
 }
 

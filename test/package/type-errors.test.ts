@@ -7,7 +7,8 @@ import { expect, it, onTestFinished } from 'vitest';
 const preamble = `
 import { days, declareJob, defineConfig, defineJob, defineQueue, type JobClient, type Schema } from 'lanekeeper';
 import type { Postgres } from 'lanekeeper/postgres';
-declare const postgres: Postgres<{ update(): Promise<{ command: string; rowCount: number | null; oid: number }> }>;
+interface QueryResult { command: string; rowCount: number | null; oid: number }
+declare const postgres: Postgres<{ update(): Promise<QueryResult> }>;
 declare const jobs: JobClient;
 declare const input: Schema<{ id: string }, { id: string }>;
 declare const output: Schema<{ pages: number }, { pages: number }>;

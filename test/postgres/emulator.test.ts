@@ -162,25 +162,29 @@ describe('lanekeeper dev', () => {
   it('relays from the database of the app, keeps the messages of an outside target, and shows a blocked group in the console', async () => {
     const { shop, dev, read } = await runShop([]);
 
-    // The key exists with another input, so the relay refuses this row.
+    // The key exists with another input, so the relay drops this row.
     await shop.placeOrder('order-2', 'order-1');
-    await waitUntil(async () => (await count(shop.pool, 'lanekeeper.blocks')) > 0);
-
-    await dev.waitForOutput(
-      /postgres.fifo {2}row \S+ for jobs blocks its group.*: job-key-conflict/,
+    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs dropped.*job-key-conflict/);
+    await shop.pool.query(
+      `select lanekeeper.send('{"target":"jobs","group":"a","body":"damaged"}')`,
     );
+    await shop.placeOrder('order-3', 'order-1');
+    await waitUntil(async () => (await count(shop.pool, 'lanekeeper.blocks')) > 0);
+    await waitUntil(async () => (await count(shop.pool, 'lanekeeper.outbox')) === 1);
+
+    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs blocks its group.*: row-malformed/);
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({
       database: shop.name,
       groups: [
-        { target: 'jobs', rows: 1, block: { reason: expect.stringContaining('job-key-conflict') } },
+        { target: 'jobs', rows: 1, block: { reason: expect.stringContaining('row-malformed') } },
       ],
     });
     expect(JSON.stringify((await read('overview')).alerts)).toContain(
       'Messages wait in the outbox',
     );
     const { stdout } = await shop.start(['queues', 'list']).result;
-    expect(stdout).toMatch(/outbox-warehouse .*\b2\b/);
+    expect(stdout).toMatch(/outbox-warehouse .*\b3\b/);
     expect(await dev.interrupt()).toMatchObject({ code: 0 });
   });
 

@@ -1,8 +1,11 @@
 // postgres.submit, notify and cancel, from the transaction to the job.
-import { days, defineJob, hours, minutes } from 'lanekeeper';
+import { type Config, days, defineJob, hours, minutes } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
+import { assembleParts } from '../../lib/local/assemble.ts';
+import { startEnvironment } from '../../lib/local/start-local.ts';
+import { enforceRoles, planRoles } from '../judges/planned-roles.ts';
 import { createShop, textsOf, usePglite } from './support/shop.ts';
 
 const { db, adapter } = usePglite();
@@ -48,10 +51,18 @@ function createOrders() {
   };
 }
 
+/** Like `startLocal`, but the test fails if a function makes a request that its role on AWS would not allow. */
+function startWithRoles(config: Config) {
+  const denied: string[] = [];
+  onTestFinished(() => expect(denied).toEqual([]));
+  const wrapBackend = enforceRoles(planRoles(config), (text) => denied.push(text));
+  return startEnvironment(assembleParts(config, { wrapBackend }));
+}
+
 describe('submit', () => {
   it('runs the jobs of a group in commit order, across names, waits and a large input', async () => {
     const { config, submit, order, receipt, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
 
     await submit(order, 'a');
     await submit(receipt, 'b', 'x'.repeat(300_000));
@@ -63,7 +74,7 @@ describe('submit', () => {
 
   it('creates a job once if the relay crashes after submitting it', async () => {
     const { config, submit, receipt, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
     local.faults.crash({ at: 'submit', when: 'after', functionName: 'postgres' });
 
     await submit(receipt, 'a', 'once');
@@ -75,7 +86,7 @@ describe('submit', () => {
 
   it('reports a key that exists with another input, and goes on with its group', async () => {
     const { config, submit, receipt, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
 
     await submit(receipt, 'ada', '2 seats');
     const row = await submit(receipt, 'ada', '3 seats');
@@ -111,7 +122,7 @@ describe('submit', () => {
 describe('notify and cancel', () => {
   it('wait for 35 submissions that an outage of DynamoDB has delayed', async () => {
     const { config, submit, pay, cancel, order, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
     local.faults.outage('dynamodb', minutes(3));
     const numbers = Array.from({ length: 35 }, (_, index) => index);
 
@@ -127,7 +138,7 @@ describe('notify and cancel', () => {
 
   it('keep their order behind a submission of the same transaction, and are rolled back with theirs', async () => {
     const { config, postgres, order, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
 
     const failing = postgres.transaction(async (tx) => {
       await postgres.cancel(tx, order, 'a');
@@ -153,10 +164,10 @@ describe('notify and cancel', () => {
       run: (job) =>
         job.call('order', order, { key: job.key, input: { customer: job.key, text: '' } }),
     });
-    await using local = await startLocal({ postgres, jobs: [...config.jobs, basket] });
+    await using local = startWithRoles({ postgres, jobs: [...config.jobs, basket] });
     for (const key of ['paid', 'left']) await local.jobs.submit(basket, { key, input: null });
     await local.runUntilIdle();
-    local.faults.crash({ at: 'wake', when: 'after', functionName: 'postgres' });
+    local.faults.crash({ at: 'commit', when: 'after', functionName: 'postgres' });
 
     await pay('paid', 'p');
     await postgres.transaction((tx) => postgres.cancel(tx, basket, 'left', { reason: 'gone' }));
@@ -174,7 +185,7 @@ describe('notify and cancel', () => {
 
   it('are reported and deleted if their job is full, has finished or has expired', async () => {
     const { config, submit, pay, cancel, order } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
     const listCodes = () => local.telemetry('outbox-dropped').map(({ failure }) => failure.code);
     await submit(order, 'ahead');
     await submit(order, 'a');
@@ -221,7 +232,7 @@ describe('a row that a caller of the SQL function has written', () => {
 
   it("brings no field of its own into the job's row", async () => {
     const { config, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
     const paid = { name: 'paid', json: '"forged"', time: local.clock.now(), position: 0 };
     const body = JSON.stringify({ ...request, id: 'other', 'notification#x': paid });
 
@@ -233,7 +244,7 @@ describe('a row that a caller of the SQL function has written', () => {
 
   it('blocks only its own group if it is damaged, and loses only a damaged trace', async () => {
     const { config, submit, receipt, ran } = createOrders();
-    await using local = await startLocal(config);
+    await using local = startWithRoles(config);
     const bodies = [
       'a secret',
       JSON.stringify({ ...request, json: 'a secret' }),

@@ -2,10 +2,16 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { inspect } from 'node:util';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { defineJob, defineQueue, minutes } from 'lanekeeper';
+import { onAws } from 'lanekeeper/aws';
+import { startLocal } from 'lanekeeper/local';
+import { createPostgres, fromPg } from 'lanekeeper/postgres';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { classifyError } from '../../lib/core/classify/classify-error.ts';
 import { serverClients } from './support/clients.ts';
-import { createDatabase } from './support/database.ts';
+import { createDatabase, openPool } from './support/database.ts';
+import { drainTexts } from './support/relay.ts';
+import { createShop, Note, shopSchema, writeEffect } from './support/shop.ts';
 
 const raise = (code: string) => `do $$ begin raise exception using errcode = '${code}'; end $$`;
 
@@ -73,6 +79,21 @@ describe.each(Object.entries(serverClients))('with %s, a message', (_, open) => 
     );
   });
 
+  it('waits while its password is refused, which makes connect run again', async () => {
+    const { getUrl, rotate } = await createLogin();
+    const connect = vi.fn(async () => (await open(getUrl())).adapter);
+    const postgres = createPostgres({ connect }, onAws());
+    const begin = () => postgres.transaction(async () => 'begun');
+    await begin();
+
+    await rotate();
+
+    await expect(begin()).rejects.toMatchObject({ code: 'postgres-unreachable', action: 'wait' });
+    // The first error may be that of the lost connection.
+    await expect.poll(begin, { timeout: 60_000 }).toBe('begun');
+    expect(connect).toHaveBeenCalledTimes(2);
+  });
+
   it('waits after a failover or a conflict, in a statement or in the commit, but fails for its own mistakes', async () => {
     const { url } = await createDatabase(`
       create table errors (code text);
@@ -99,6 +120,109 @@ describe.each(Object.entries(serverClients))('with %s, a message', (_, open) => 
   });
 });
 
+it('loses no message and no job to a rotated password, and a warm relay sends again', async () => {
+  const { getUrl, rotate, pool } = await createLogin();
+  let secret = getUrl();
+  const connect = () => fromPg(openPool(secret));
+  const postgres = createPostgres({ connect, targets: { notes: Note } }, onAws());
+  const settings = { uses: [postgres], retry: { maxAttempts: 1 } };
+  const notes = defineQueue({
+    ...settings,
+    name: 'notes',
+    schema: Note,
+    handle: postgres.handleOnce('notes', async ({ body }, { tx }) => {
+      await writeEffect(tx, body.text);
+    }),
+  });
+  const book = defineJob({
+    ...settings,
+    name: 'book',
+    input: Note,
+    run: (job) => postgres.step(job, 'book', (tx) => writeEffect(tx, job.input.text)),
+  });
+  await using local = await startLocal({ postgres, queues: [notes], jobs: [book] });
+  await local.runUntilIdle();
+  const admin = createShop(fromPg(pool));
+
+  await rotate();
+  await local.queue(notes).send({ text: 'queued' }, { group: 'ada' });
+  await local.jobs.submit(book, { key: 'a', input: { text: 'booked' } });
+  await admin.send('notes', 'ada', 'relayed');
+  // For about a minute, Secrets Manager may still return the old password.
+  await local.clock.advance(minutes(1));
+  secret = getUrl();
+
+  expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
+  expect((await admin.readEffects()).toSorted()).toEqual(['booked', 'queued', 'relayed']);
+});
+
+it('keeps the former client if connect can run only once', async () => {
+  const { getUrl, rotate } = await createLogin();
+  const { port, username: user, pathname } = new URL(getUrl());
+  let secret = new URL(getUrl()).password;
+  const settings = { host: '127.0.0.1', port: Number(port), user, database: pathname.slice(1) };
+  const pool = openPool('', { ...settings, password: () => secret });
+  const connect = vi
+    .fn()
+    .mockReturnValueOnce(fromPg(pool))
+    .mockRejectedValue(new Error('the client is initialized already'));
+  const postgres = createPostgres({ connect }, onAws());
+
+  await rotate();
+  await expect(postgres.transaction(async () => {})).rejects.toThrow('password');
+  secret = new URL(getUrl()).password;
+
+  expect(await postgres.transaction(async () => 'begun')).toBe('begun');
+});
+
+it('takes an error of TLS for an outage, and opens no second pool for it', async () => {
+  const { url } = await createDatabase(shopSchema);
+  const connect = vi.fn(() => fromPg(openPool(url, { ssl: true })));
+  const postgres = createPostgres({ connect }, onAws());
+
+  for (const _ of [1, 2])
+    await expect(postgres.transaction(async () => {})).rejects.toMatchObject({
+      action: 'wait',
+      message: expect.stringContaining('SSL'),
+    });
+  expect(connect).toHaveBeenCalledOnce();
+});
+
+it('recovers from a silent failover with a pool of 1, if that has a query_timeout', async () => {
+  const proxy = await startProxy((await createDatabase(shopSchema)).url);
+  const { postgres, send } = createShop(
+    fromPg(openPool(proxy.url, { max: 1, query_timeout: 2_000 })),
+  );
+  await send('notes', 'ada', 'a');
+
+  proxy.silence();
+  await expect(send('notes', 'ada', 'lost')).rejects.toMatchObject({ action: 'wait' });
+  await send('notes', 'ada', 'b');
+  proxy.silence();
+  await expect(drainTexts(postgres)).rejects.toThrow('timeout');
+
+  expect(await drainTexts(postgres)).toEqual(['a', 'b']);
+});
+
+/** Creates a database, and a role that needs a password for it. `rotate` changes that, and ends the role's sessions. */
+async function createLogin() {
+  const { url, name, pool } = await createDatabase(shopSchema);
+  let password = 'first';
+  await pool.query(`do $$ begin create role with_password; exception when duplicate_object then null; end $$;
+    create role ${name} login superuser password '${password}' in role with_password`);
+  return {
+    pool,
+    getUrl: () => url.replace('postgres@', `${name}:${password}@`),
+    async rotate(): Promise<void> {
+      password = 'second';
+      await pool.query(`alter role ${name} password '${password}'`);
+      await pool.query(
+        `select pg_terminate_backend(pid, 60000) from pg_stat_activity where usename = '${name}'`,
+      );
+    },
+  };
+}
+
 async function expectAction(action: string, work: Promise<unknown>): Promise<void> {
   const error = await work.then(
     () => expect.unreachable(),
@@ -109,7 +233,7 @@ async function expectAction(action: string, work: Promise<unknown>): Promise<voi
     .toMatchObject({ failure: { action } });
 }
 
-/** Forwards connections to the server until `close` drops them all and stops listening. */
+/** Forwards connections to the server until `close` drops them all and stops listening. After `silence`, only new ones get answers. */
 async function startProxy(serverUrl: string) {
   const url = new URL(serverUrl);
   const serverPort = Number(url.port);
@@ -127,5 +251,8 @@ async function startProxy(serverUrl: string) {
       for (const socket of sockets) socket.destroy();
     });
   onTestFinished(close);
-  return { url: url.href, close };
+  const silence = () => {
+    for (const socket of sockets) socket.unpipe();
+  };
+  return { url: url.href, close, silence };
 }

@@ -275,6 +275,7 @@ describe('the config', () => {
     const notes = defineQueue({
       name: 'notes',
       schema: Note,
+      // @ts-expect-error postgres is not in uses.
       handle: postgres.handleOnce('n', async () => {}),
     });
     const book = defineJob({

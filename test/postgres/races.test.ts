@@ -1,13 +1,14 @@
 // Each test forces one race, with several connections to a real server.
-import { defineQueue, minutes } from 'lanekeeper';
+import { defineJob, defineQueue, minutes, seconds } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
-import { fromPg } from 'lanekeeper/postgres';
+import { fromPg, postgresSchema } from 'lanekeeper/postgres';
 import type { Pool, PoolClient } from 'pg';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createDatabase, openPool } from './support/database.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import * as z from 'zod';
+import { createDatabase, openPool, waitForBlockedSessions } from './support/database.ts';
 import { drainOutbox, drainTexts, readTexts } from './support/relay.ts';
 import { startPgBouncer } from './support/server.ts';
-import { createShop, Note, shopSchema, writeEffect } from './support/shop.ts';
+import { createShop, Note, shopSchema, textsOf, writeEffect } from './support/shop.ts';
 
 async function openShop() {
   const database = await createDatabase(shopSchema);
@@ -42,14 +43,9 @@ function createConsumer(
     handle({ id }, { signal: new AbortController().signal, remaining: () => remaining } as never);
 }
 
-async function waitForBlockedSessions(pool: Pool, count: number): Promise<void> {
-  const text = `select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
-  await vi.waitUntil(async () => (await pool.query(text)).rowCount === count, { timeout: 60_000 });
-}
-
 /** Returns how many blocks of 8 KB a read of the outbox touches. Unlike a time, that doesn't depend on the machine. */
 async function countBlocksOfRead(pool: Pool): Promise<number> {
-  const read = `select lanekeeper.read('{"skip":[],"limits":{"rows":500,"rowsPerGroup":10,"bytes":1000}}')`;
+  const read = `select lanekeeper.read('{"now":"2026-01-01","skip":[],"limits":{"rows":500,"rowsPerGroup":10,"bytes":1000}}')`;
   const { rows } = await pool.query(`explain (analyze, buffers, format json) ${read}`);
   const { Plan } = rows[0]['QUERY PLAN'][0];
   return Plan['Shared Hit Blocks'] + Plan['Shared Read Blocks'];
@@ -152,7 +148,76 @@ describe('messages', () => {
   });
 });
 
+it('delivers a notification that is written before its submission, under REPEATABLE READ, and committed after it', async () => {
+  const { postgres, begin } = await openShop();
+  const checkout = defineJob({
+    name: 'checkout',
+    input: z.null(),
+    group: () => 'ada',
+    notifications: { paid: z.null() },
+    run: async (job) => (await job.waitFor('paid', { timeout: minutes(1) }))?.id,
+  });
+  const webhook = await begin('isolation level repeatable read');
+  await postgres.notify(webhook, checkout, 'a', { name: 'paid', id: 'p', data: null });
+  await postgres.transaction((tx) => postgres.submit(tx, checkout, { key: 'a', input: null }));
+  await webhook.query('commit');
+
+  await using local = await startLocal({ postgres, jobs: [checkout] });
+  await local.runUntilIdle();
+
+  expect(await local.jobs.get(checkout, 'a')).toMatchObject({ output: 'p' });
+});
+
+it('applies the schema again without waiting for a handler that sends', async () => {
+  const shop = await openShop();
+
+  await createConsumer(shop, async (tx) => {
+    await shop.sendIn(tx, 'a');
+    await shop.postgres.advanceVersion(tx, 'order', 1);
+    await shop.pool.query(`set local lock_timeout = 1; ${postgresSchema}`);
+  })('a');
+
+  expect(await drainTexts(shop.postgres)).toEqual(['a']);
+});
+
 describe('a relay', () => {
+  it("finds a row within its interval if the user's own transaction has outlasted its wake-up", async () => {
+    const { postgres, begin, sendIn } = await openShop();
+    const slow = defineJob({
+      name: 'slow',
+      input: z.null(),
+      async run(): Promise<number> {
+        const tx = await begin();
+        await sendIn(tx, 'a');
+        await local.clock.sleep(seconds(10));
+        await tx.query('commit').finally(() => tx.release());
+        await local.clock.sleep(seconds(30));
+        return local.sentTo('notes').length;
+      },
+    });
+    await using local = await startLocal({ postgres, jobs: [slow] });
+
+    await local.jobs.submit(slow, { key: 'a', input: null });
+    await local.clock.advance(seconds(61));
+
+    expect(await local.jobs.get(slow, 'a')).toMatchObject({ output: 0 });
+    expect(textsOf(local.sentTo('notes'))).toEqual(['a']);
+  });
+
+  it('reads a few pages for each row that it steps over, whatever the statistics say', async () => {
+    const { pool } = await openShop();
+    await pool.query(`analyze lanekeeper.outbox, lanekeeper.blocks;
+      insert into lanekeeper.outbox (id, position, target, group_id, body, job)
+        select gen_random_uuid(), n, 'jobs', 'group-' || n, '', 'job-' || n from generate_series(1, 10000) as n union all
+        select gen_random_uuid(), 10000 + n, 'jobs', 'job-' || n, '', null from generate_series(1, 10000) as n;
+      insert into lanekeeper.blocks select target, group_id, '2026-01-02', 1, '' from lanekeeper.outbox where job is not null`);
+
+    const unanalyzed = await countBlocksOfRead(pool);
+    await pool.query('analyze lanekeeper.outbox, lanekeeper.blocks');
+
+    expect(Math.max(unanalyzed, await countBlocksOfRead(pool))).toBeLessThan(20_000 * 8);
+  });
+
   it('neither waits for another that hangs, nor overtakes it', async () => {
     const { postgres, send } = await openShop();
     await send('notes', 'ada', ...range(10));
@@ -249,7 +314,7 @@ describe('behind PgBouncer in transaction mode', () => {
     const shop = connectShop(openPool(new URL(name, bouncer.url).href));
     const deliver = createConsumer(shop, writeEffect);
     const groups = range(8);
-    const textsOf = (group: string) => range(25).map((number) => `${group}/${number}`);
+    const listTexts = (group: string) => range(25).map((number) => `${group}/${number}`);
     const drain = () =>
       drainOutbox(shop.postgres, (messages) =>
         Promise.all(readTexts(messages).map((text) => deliver(text))),
@@ -262,7 +327,7 @@ describe('behind PgBouncer in transaction mode', () => {
     });
     await Promise.all(
       groups.map(async (group) => {
-        for (const text of textsOf(group)) await shop.send('notes', group, text);
+        for (const text of listTexts(group)) await shop.send('notes', group, text);
       }),
     );
     isProducing = false;
@@ -270,7 +335,7 @@ describe('behind PgBouncer in transaction mode', () => {
 
     const effects = await readEffects();
     for (const group of groups)
-      expect(effects.filter((text) => text.startsWith(group))).toEqual(textsOf(group));
+      expect(effects.filter((text) => text.startsWith(group))).toEqual(listTexts(group));
     const locks = await pool.query(`select from pg_locks join pg_database on oid = database
       where datname = current_database() and locktype = 'advisory'`);
     expect(locks.rowCount).toBe(0);

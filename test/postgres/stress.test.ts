@@ -3,7 +3,7 @@ import { runStress } from './stress/run-stress.ts';
 
 const timeout = 900_000;
 
-it('delivers 20,000 messages in commit order while processes are killed and the server crashes', {
+it('delivers 20,000 messages and calls to jobs in commit order while processes are killed and the server crashes', {
   timeout,
 }, async ({ annotate }) => {
   const result = await runStress('lanekeeper', 20_000);
@@ -17,6 +17,7 @@ it('delivers 20,000 messages in commit order while processes are killed and the 
     result.freezes,
     result.restarts,
     result.duplicates,
+    result.cancellations,
   ])
     expect(count).toBeGreaterThan(0);
 });

@@ -4,9 +4,12 @@ import type { Context } from 'aws-lambda';
 import { createPostgres, fromPg, postgresRelayHandler, postgresSchema } from 'lanekeeper/postgres';
 import type { Pool, PoolClient } from 'pg';
 import * as v from 'valibot';
+import { createSystemRandom } from '../../../lib/aws/on-aws.ts';
 import type { Backend } from '../../../lib/ports/backend.ts';
+import type { Store } from '../../../lib/ports/store.ts';
 import { sqsRecord } from '../../support/sqs-events.ts';
 import { createBackend, readTexts } from '../support/relay.ts';
+import { planCalls } from './jobs.ts';
 
 export type OutboxName = 'lanekeeper' | 'skip-locked' | 'last-seen';
 
@@ -18,10 +21,12 @@ interface Outbox {
   open(
     pool: Pool,
     deliver: (ids: readonly string[]) => Promise<void>,
+    store?: Store,
   ): {
     transaction(work: (tx: PoolClient) => Promise<void>): Promise<void>;
     send(tx: PoolClient, group: string, id: string): Promise<unknown>;
     relay(): Promise<unknown>;
+    planCalls?(): ReturnType<typeof planCalls>;
   };
 }
 
@@ -29,18 +34,26 @@ const lanekeeper: Outbox = {
   schema: postgresSchema,
   relays: 3,
   selectUnsent: 'select from lanekeeper.outbox',
-  open(pool, deliver) {
-    const backend = createBackend(async (messages) => {
+  open(pool, deliver, store) {
+    const sending = createBackend(async (messages) => {
       if (randomInt(200) === 0) throw new Error('the request was lost');
-      await deliver(readTexts(messages));
+      // The others would start a job.
+      await deliver(readTexts(messages.filter(({ isEarly }) => !isEarly)));
       if (randomInt(200) === 0) throw new Error('the response was lost');
     }, exitUnlessOutage);
+    const forJobs = {
+      store,
+      random: createSystemRandom(),
+      readDeployedJobs: async () => ({ order: {} }),
+    };
+    const backend = { ...sending, ...forJobs } as Backend;
     const targets = { orders: v.object({ text: v.string() }) };
     const postgres = createPostgres({ connect: () => fromPg(pool), targets }, backend);
     const relay = postgresRelayHandler(postgres);
     return {
       transaction: postgres.transaction,
       send: (tx, group, text) => postgres.send(tx, 'orders', { group, body: { text } }),
+      planCalls: () => planCalls(postgres),
       relay: () =>
         relay({ Records: [sqsRecord('a1')] }, {
           getRemainingTimeInMillis: () => 30_000,
@@ -86,9 +99,10 @@ function createUsualOutbox(relays: number, nextRows: string, unsentRows: string)
   };
 }
 
-/** The relay reports its errors and goes on, so a fault in its SQL would otherwise only slow the test down. */
+/** The relay reports its errors and goes on, so a fault in its SQL would otherwise only slow the test down. No row may be dropped. */
 function exitUnlessOutage(event: Parameters<Backend['observe']>[0]): void {
-  if (event.kind !== 'outbox-relay-failed' || event.failure.action === 'wait') return;
+  if (event.kind !== 'outbox-relay-failed' && event.kind !== 'outbox-dropped') return;
+  if (event.failure.action === 'wait') return;
   process.stderr.write(`${event.failure.message}\n`);
   process.exit(1);
 }

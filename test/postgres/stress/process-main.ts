@@ -4,19 +4,26 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
 import { classifyError } from '../../../lib/core/classify/classify-error.ts';
+import { createRemoteStore } from './jobs.ts';
 import { type OutboxName, outboxes } from './outboxes.ts';
-import type { Report, Role } from './run-stress.ts';
+import type { Question, Report, Role } from './run-stress.ts';
 
 const [role, name, connectionString] = process.argv.slice(2) as [Role, OutboxName, string];
 const pool = new Pool({ connectionString, application_name: role });
-const outbox = outboxes[name].open(pool, deliver);
+const outbox = outboxes[name].open(
+  pool,
+  deliver,
+  createRemoteStore((call) => ask({ kind: 'store', call })),
+);
 const rollback = new Error('the application has changed its mind');
-const confirmations = new EventEmitter();
+const answers = new EventEmitter();
 let requests = 0;
 
-process.on('message', (request) => confirmations.emit(String(request)));
+process.on('message', ([request, answer]: [number, unknown]) =>
+  answers.emit(String(request), answer),
+);
 process.on('disconnect', () => process.exit());
-if (role === 'producer') await Promise.all([1, 2, 3].map(() => repeat(produce)));
+if (role === 'producer') await Promise.all([produce, produce, produce, changeJob].map(repeat));
 else await repeat(() => outbox.relay().then(() => sleep(20)));
 
 /** Any error other than an outage ends the process, and with it the test. */
@@ -43,11 +50,30 @@ function produce(): Promise<void> {
   });
 }
 
+/** Submits a job, notifies it twice and cancels it, each as soon as the call before it has committed. */
+async function changeJob(): Promise<void> {
+  const { key, calls = [] } = outbox.planCalls?.() ?? {};
+  for (const call of calls)
+    await outbox.transaction(async (tx) => {
+      await tx.query('insert into orders values ($1, $2)', [key, await call(tx)]);
+      if (randomInt(20) === 0) throw rollback;
+    });
+  await sleep(200);
+}
+
 /** Resolves when the queue has the messages. */
 async function deliver(ids: readonly string[]): Promise<void> {
   await sleep(randomInt(4));
+  await ask({ kind: 'sent', ids });
+}
+
+async function ask(question: Question): Promise<never> {
   const request = requests++;
-  await Promise.all([once(confirmations, String(request)), report({ kind: 'sent', request, ids })]);
+  const [[answer]] = await Promise.all([
+    once(answers, String(request)),
+    report({ ...question, request }),
+  ]);
+  return answer as never;
 }
 
 function report(message: Report): void {

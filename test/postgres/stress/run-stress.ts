@@ -1,4 +1,4 @@
-// Runs producers and relays as processes, and kills and freezes them. This process plays their queue. In the end it
+// Runs producers and relays as processes, and kills and freezes them. This process plays their queue and the table of jobs. In the end it
 // compares the order in which messages first arrived with the order of the commits in PostgreSQL's write-ahead log.
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -6,15 +6,20 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pool, PoolClient } from 'pg';
 import { onTestFinished } from 'vitest';
+import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { createTestBackend } from '../../support/backend.ts';
 import { openPool } from '../support/database.ts';
 import { startServer } from '../support/server.ts';
+import { answerStoreCall, listAppliedCalls, type StoreCall } from './jobs.ts';
 import { type OutboxName, outboxes } from './outboxes.ts';
 
 export type Role = 'producer' | 'relay';
 
-export type Report =
-  | { readonly kind: 'rolled-back' }
-  | { readonly kind: 'sent'; readonly request: number; readonly ids: readonly string[] };
+export type Question =
+  | { readonly kind: 'sent'; readonly ids: readonly string[] }
+  | { readonly kind: 'store'; readonly call: StoreCall };
+
+export type Report = { readonly kind: 'rolled-back' } | (Question & { readonly request: number });
 
 const messagesPerFault = 500;
 
@@ -59,7 +64,11 @@ export async function runStress(name: OutboxName, messages: number) {
     waitForRelays,
   );
   await waitForRelays();
-  return { ...compare(await readCommits(pool), fleet.arrivals), ...fleet.counts, restarts };
+  const calls = listAppliedCalls(fleet.store);
+  for (const id of calls) fleet.arrivals.set(id, fleet.arrivals.size);
+  const cancellations = calls.filter((id) => id.startsWith('cancel')).length;
+  const result = compare(await readCommits(pool), fleet.arrivals);
+  return { ...result, ...fleet.counts, restarts, cancellations };
 }
 
 /** Keeps a transaction open until the relays have sent a later one. By chance, that happens only while they keep up. */
@@ -81,6 +90,7 @@ function commitLate(
 class Fleet {
   /** The place at which each message first arrived. */
   readonly arrivals = new Map<string, number>();
+  readonly store = createMemoryStore(createTestBackend().stream, []);
   readonly counts = { rollbacks: 0, duplicates: 0, kills: 0, freezes: 0 };
   readonly #children = new Map<ChildProcess, Role>();
   readonly #args: readonly string[];
@@ -115,17 +125,19 @@ class Fleet {
 
   #start(role: Role): void {
     const child = fork(new URL('process-main.ts', import.meta.url), [role, ...this.#args], {
+      serialization: 'advanced',
       execArgv: ['--conditions=lanekeeper-source'],
       env: { ...process.env, NODE_COMPILE_CACHE: 'node_modules/.cache/stress' },
     });
     this.#children.set(child, role);
-    child.on('message', (report: Report) => {
+    child.on('message', async (report: Report) => {
       if (report.kind === 'rolled-back') return void this.counts.rollbacks++;
-      for (const id of report.ids)
+      const answer = report.kind === 'store' && (await answerStoreCall(this.store, report.call));
+      for (const id of report.kind === 'sent' ? report.ids : [])
         if (this.arrivals.has(id)) this.counts.duplicates++;
         else this.arrivals.set(id, this.arrivals.size);
       // The relay may have been killed meanwhile.
-      child.send(report.request, () => {});
+      child.send([report.request, answer], () => {});
     });
   }
 

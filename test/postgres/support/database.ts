@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Pool, type PoolConfig } from 'pg';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 import { runSql } from './server.ts';
 
 export interface TestDatabase {
@@ -29,4 +29,9 @@ export function openPool(connectionString: string, settings: PoolConfig = {}): P
   const pool = new Pool({ connectionString, max: 20, ...settings });
   onTestFinished(() => void pool.end().catch(ignore));
   return pool.on('error', ignore).on('connect', (client) => client.on('error', ignore));
+}
+
+export async function waitForBlockedSessions(pool: Pool, count: number): Promise<void> {
+  const text = `select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
+  await vi.waitUntil(async () => (await pool.query(text)).rowCount === count, { timeout: 60_000 });
 }

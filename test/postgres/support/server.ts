@@ -26,7 +26,10 @@ export interface Server {
   stop(): Promise<void>;
 }
 
-/** Starts PostgreSQL with an empty cluster. `settings` are those of postgresql.conf. */
+/**
+ * Starts PostgreSQL with an empty cluster. `settings` are those of postgresql.conf. Only the members of a role named
+ * `with_password` need a password.
+ */
 export async function startServer(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<Server> {
@@ -40,6 +43,8 @@ export async function startServer(
     '--no-sync',
   ];
   execFileSync(findProgram('initdb'), [...cluster, data], { cwd: folder, ...findUser() });
+  const rules = ['+with_password 127.0.0.1/32 scram-sha-256', 'all 127.0.0.1/32 trust'];
+  writeFileSync(join(data, 'pg_hba.conf'), rules.map((rule) => `host all ${rule}\n`).join(''));
   const options = Object.entries({
     port,
     listen_addresses: '127.0.0.1',

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv, promisify } from 'node:util';
 import { postgresSchema } from '../../../lib/postgres/index.ts';
@@ -20,11 +20,12 @@ export async function createShop(sql = postgresSchema + prismaTables) {
   const database = await createDatabase(sql);
   const cwd = copyShop();
   const env = { DATABASE_URL: database.url };
+  // Commands get the URL only from this file. A test that passes another one shows that the shell wins.
+  writeFileSync(join(cwd, '.env'), `DATABASE_URL=${database.url}`);
   return {
     ...database,
     cwd,
-    start: (args: readonly string[], variables = {}) =>
-      spawnCli(args, { cwd, env: { ...env, ...variables } }),
+    start: (args: readonly string[], variables = {}) => spawnCli(args, { cwd, env: variables }),
     readDevVariables: () => parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8')),
     /** Runs the shop's API against the `lanekeeper dev` of its folder. */
     placeOrder: (...args: readonly string[]) =>
