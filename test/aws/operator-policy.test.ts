@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import * as z from 'zod';
 import { createApi } from '../../lib/console/routes.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
-import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
+import { defineJob, defineQueue, minutes, permanent, transient } from '../../lib/index.ts';
+import { applyMessageAction } from '../../lib/operations/queues/failing-messages.ts';
 import { findUnneededGrants } from '../judges/grants.ts';
 import { type AccessRequest, findRefused, toRoleArn } from '../judges/iam.ts';
 import { readOperatorPolicies, recordCalls } from '../judges/operator.ts';
@@ -19,7 +20,12 @@ const payout = defineJob({
   schedules: { nightly: { cron: '0 0 * * *', input: '' } },
   run: fail,
 });
-const mails = defineQueue({ name: 'mails', schema: z.number(), handle: fail });
+const postpone = () => Promise.reject(transient('busy', 'try later', { retryAfter: minutes(5) }));
+const mails = defineQueue({
+  name: 'mails',
+  schema: z.number(),
+  handle: ({ body }) => (body === 1 ? fail() : postpone()),
+});
 
 /** No call of this test needs these, but a stack's outputs and alarms, a missing object and a race do. */
 const unusedActions = [
@@ -63,6 +69,12 @@ it("allows the calls of the console's pages and actions in the operator's polici
   const next = await act('job', { kind: 'submit', name: 'payout', key: 'b', input: '' });
   const countAlerts = async () => (await call('/overview')).data.alerts.length;
   await expect.poll(countAlerts, { timeout: 100_000 }).toBe(3);
+  await source.backend.sender.send('queue-mails', [
+    { id: '2', groupId: parseGroupId('B'), body: '2' },
+  ]);
+  const retry = { kind: 'retry-message', queue: 'mails', group: 'B' } as const;
+  const retryNow = () => calls.run(acts, () => applyMessageAction(source, retry));
+  await expect.poll(retryNow, { timeout: 30_000 }).toMatchObject({ kind: 'done' });
   await stack.stopWorkers();
 
   const pages = ['jobs', 'counts', 'groups', 'limits', 'queues', 'schedules', 'events'];
