@@ -154,14 +154,14 @@ describe('the Lanekeeper construct', () => {
     });
   });
 
-  it('runs functions on Node 24 and ARM64, and keeps their logs for 30 days', () => {
+  it('runs functions on Node 24 and x64, Lambda’s default, and keeps their logs for 30 days', () => {
     const { template } = defaultStack();
 
     template.allResourcesProperties('AWS::Logs::LogGroup', { RetentionInDays: 30 });
     template.resourcePropertiesCountIs(
       'AWS::Lambda::Function',
       { Runtime: 'nodejs24.x', Architectures: absent(), Handler: 'index.handler' },
-      6,
+      5,
     );
   });
 
