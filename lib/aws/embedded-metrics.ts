@@ -1,103 +1,127 @@
-// The metrics behind the alarms of `lanekeeper/infra`.
+// Decides which telemetry events count towards an alarm, and writes their metrics. plan/alarms.ts has the alarms.
 
+import { parseJobName } from '../core/ids.ts';
 import { tryParseJson } from '../core/json.ts';
 import {
-  findSymptom,
   type MetricDimensions,
+  type MetricName,
   metricsNamespace,
   thresholds,
 } from '../core/metrics.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
-import { metricNames, type TelemetryEvent } from '../core/telemetry-event.ts';
-import { formatIsoTime, type Instant } from '../core/time.ts';
+import { environmentVariables } from '../core/resources.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { type Duration, formatIsoTime, type Instant } from '../core/time.ts';
 import type { Observer } from '../ports/backend.ts';
-
-interface Measurement {
-  readonly name: string;
-  readonly value: number;
-  /** Only counts are also written by source. @default 'Count' */
-  readonly unit?: 'Milliseconds' | 'None';
-  /** @default the function's own */
-  readonly source?: string | undefined;
-}
-
-const metricNameSet: ReadonlySet<string> = new Set(metricNames);
 
 /** Marks an event, because it can pass several wrapped observers, such as those of a handler and its backend. */
 const measured: unique symbol = Symbol.for('lanekeeper.measured');
 
 /** Makes an observer write metrics too, if the function has `LANEKEEPER_METRICS`. So no observer can silence an alarm. */
 export function withMetrics(observe: Observer): Observer {
-  if (readDimensions() === undefined) return observe;
+  const json = process.env[environmentVariables.metrics];
+  const own = json ? (tryParseJson(json) as MetricDimensions | undefined) : undefined;
+  if (own === undefined) return observe;
   const measureAndObserve: Observer = (event) => {
-    for (const measurement of measured in event ? [] : measure(event)) {
+    for (const each of measured in event ? [] : countEvent(event, own.name)) {
       Object.defineProperty(event, measured, { value: true });
-      writeMetric(measurement, event.at);
+      writeLine(own.construct, each, event.at);
     }
     return observe(event);
   };
   return Object.assign(measureAndObserve, { instrument: observe.instrument });
 }
 
-function readDimensions(): MetricDimensions | undefined {
-  const json = process.env[environmentVariables.metrics];
-  return json ? (tryParseJson(json) as MetricDimensions | undefined) : undefined;
+/** Adds 1 to each of these metrics. Without a `name`, they belong to the whole deployment. */
+interface Count {
+  readonly metrics: readonly MetricName[];
+  readonly name: string | undefined;
 }
 
-function measure(event: TelemetryEvent): readonly Measurement[] {
-  const { kind: name } = event;
-  if (event.kind === 'timer-ran') return [{ name, value: 1, unit: 'None' }];
-  if (event.kind === 'outbox-measured')
-    return [
-      { name, value: event.oldest, unit: 'Milliseconds' },
-      { name: 'outbox-blocks', value: event.blocks, unit: 'None' },
-    ];
-  return countEvent(event);
+function countEvent(event: TelemetryEvent, ownName: string): readonly Count[] {
+  return countForJob(event) ?? countForFunction(event, ownName) ?? [];
 }
 
-function countEvent(event: TelemetryEvent): readonly Measurement[] {
-  const { kind: name } = event;
-  // The schedule has asked for this with `overlap: 'skip'`, so it must not raise an alarm.
-  if (event.kind === 'ticks-skipped' && event.reason === 'overlap') return [];
-  if (!metricNameSet.has(name)) return [];
-  const count = { name, value: 'count' in event ? event.count : 1, source: findSource(event) };
-  const isMany = name === 'orphans-collected' && count.value >= thresholds.orphans;
-  return isMany ? [count, { ...count, name: 'many-orphans' }] : [count];
+/** One function can work for many jobs, so these events count under the name of their job. */
+function countForJob(event: TelemetryEvent): readonly Count[] | undefined {
+  switch (event.kind) {
+    case 'job-succeeded':
+      return countJob(event.job, 'succeeded');
+    case 'job-failed':
+      return countJob(event.job, 'failed', { isFault: !event.failure.expected });
+    case 'attempt-failed':
+    case 'job-crashed':
+      if (event.failingFor === undefined) return [];
+      return countJob(event.job, 'retried', { isFault: hasFailedLong(event.failingFor) });
+    case 'job-stuck':
+      return countJob(event.job, 'faults');
+    case 'row-malformed':
+      return event.key.startsWith('job#') ? countJob(event.key.slice(4), 'faults') : [];
+    case 'group-blocked':
+      return countJob(event.job, 'blocked');
+    case 'ticks-skipped':
+      // With `overlap: 'skip'` the user has asked for skipped runs, but not behind a job that never ends.
+      if (event.reason === 'overlap' && (event.jobAge ?? 0) < thresholds.overlap) return [];
+      return count('faults', event.schedule.replace(/\/.*/, ''));
+    default:
+      return undefined;
+  }
 }
 
-/** One function can work for many jobs or targets. A gap names a job too, but belongs to its consumer. */
-function findSource(event: TelemetryEvent): string | undefined {
-  if ('job' in event && !('projection' in event))
-    return targets.commands(event.job.replace(/-.{32}$/, ''));
-  return 'target' in event ? event.target : undefined;
+function countForFunction(event: TelemetryEvent, ownName: string): readonly Count[] | undefined {
+  switch (event.kind) {
+    case 'message-failed':
+      if (event.blocksGroup) return count('blocked', ownName);
+      return hasFailedLong(event.failingFor) ? count('faults', ownName) : [];
+    case 'command-invalid':
+      return count('faults', ownName);
+    case 'timer-ran':
+    case 'sweeper-ran':
+    case 'schedules-ran':
+      return count('ran', ownName);
+    case 'outbox-measured':
+      return [
+        ...count('ran', ownName),
+        ...(event.oldest >= thresholds.outboxAge ? count('events-late') : []),
+      ];
+    case 'event-rejected':
+    case 'event-late':
+      return count('events-late');
+    case 'relay-missed':
+    case 'jobs-overdue':
+    case 'timer-failed':
+      return count('engine-late');
+    default:
+      return undefined;
+  }
 }
+
+const count = (metric: MetricName, name?: string): Count[] => [{ metrics: [metric], name }];
+
+function countJob(id: string, metric: MetricName, { isFault = false } = {}): Count[] {
+  return [{ metrics: isFault ? [metric, 'faults'] : [metric], name: parseJobName(id) }];
+}
+
+const hasFailedLong = (failingFor: Duration | undefined) => (failingFor ?? 0) >= thresholds.failing;
 
 /**
  * Prints a line from which CloudWatch Logs extracts metrics ("Specification: Embedded metric format").
  *
- * A metric is billed for the hours in which it gets data, so a count of 0 is left out. An age of 0 is written, because
- * its alarm fires on silence.
+ * A metric is billed for the hours in which it gets data, so we never write a 0.
  */
-function writeMetric(measurement: Measurement, time: Instant): void {
-  const { name, value, unit = 'Count', source } = measurement;
-  const dimensions = readDimensions();
-  if (dimensions === undefined || (value === 0 && unit !== 'Milliseconds')) return;
-  const symptom = findSymptom(name);
-  const define = (Name: string, hasSource: boolean) => ({
+function writeLine(construct: string, { metrics, name }: Count, time: Instant): void {
+  const dimensions = { construct, ...(name !== undefined && { name }) };
+  const definition = {
     Namespace: metricsNamespace,
-    Dimensions: [['construct'], ...(hasSource ? [['construct', 'source']] : [])],
-    Metrics: [{ Name, Unit: unit }],
-  });
-  const metrics = [define(name, unit === 'Count'), ...(symptom ? [define(symptom, false)] : [])];
+    Dimensions: [Object.keys(dimensions)],
+    Metrics: metrics.map((Name) => ({ Name, Unit: 'Count' })),
+  };
   const line = {
-    _aws: { Timestamp: Math.floor(time), CloudWatchMetrics: metrics },
+    _aws: { Timestamp: Math.floor(time), CloudWatchMetrics: [definition] },
     // Without both fields, Lambda's JSON log format takes the line for INFO (developer guide, "Log-level filtering").
     level: 'WARN',
     timestamp: formatIsoTime(time),
     ...dimensions,
-    ...(source && { source }),
-    [name]: value,
-    ...(symptom && { [symptom]: value }),
+    ...Object.fromEntries(metrics.map((metric) => [metric, 1])),
   };
   // That format would also wrap the output of `console.log`, which hides it from CloudWatch.
   process.stdout.write(`${JSON.stringify(line)}\n`);

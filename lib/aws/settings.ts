@@ -37,7 +37,7 @@ export interface AwsSettings {
   readonly maxSockets?: number;
   /**
    * Receives the telemetry events.
-   * @default prints a JSON line for each failure, and for each event that a metric counts, such as `write-refused`
+   * @default prints a JSON line for each failure, and for rare events such as `write-refused`
    */
   readonly observe?: Observer;
 }

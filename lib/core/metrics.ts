@@ -1,66 +1,51 @@
-// The metrics that functions write, and that alarms and the dashboard read.
+// The metrics that functions write for the alarms and the dashboard.
 
-import { type Duration, milliseconds, minutes } from './time.ts';
+import { minutes } from './time.ts';
 
 export const metricsNamespace = 'lanekeeper';
 
-/** The dimensions of a metric. Its total has only `construct`. */
+/**
+ * A count that the functions of a monitored deployment write to CloudWatch.
+ *
+ * - `succeeded`, `failed`: jobs that have ended so
+ * - `retried`: attempts of jobs that have failed or crashed, and are repeated
+ * - `faults`: jobs that fail unexpectedly, work that keeps failing for 10 minutes, and scheduled runs that are lost
+ * - `blocked`: reports of a blocked group
+ * - `ran`: finished runs of `timer`, `sweeper`, `schedules` or `postgres`
+ * - `events-late`: events and rows of PostgreSQL's outbox that are late or rejected
+ * - `engine-late`: signs that the relay or the timer is behind
+ */
+export type MetricName = (typeof metricsByName)[number] | (typeof metricsOfDeployment)[number];
+
+/** These have both {@link MetricDimensions}. */
+export const metricsByName = [
+  'succeeded',
+  'failed',
+  'retried',
+  'faults',
+  'blocked',
+  'ran',
+] as const;
+
+/** These have only the dimension `construct`. */
+export const metricsOfDeployment = ['events-late', 'engine-late'] as const;
+
+/** The value of `LANEKEEPER_METRICS`. */
 export interface MetricDimensions {
   /** The stack and the construct, as in `shop/Lanekeeper`. */
   readonly construct: string;
-  /** The job, consumer, target or built-in function, as in `commands-export` or `relay`. */
-  readonly source: string;
+  /** The job, queue, consumer or built-in function, as in `invoice` or `timer`. */
+  readonly name: string;
 }
 
-/**
- * The metrics that cause each symptom. A symptom has an alarm and a metric of the same name, which adds up its causes,
- * because CloudWatch charges for each metric in an alarm.
- */
-export const symptoms = {
-  MessagesWait: ['queue-waiting', 'queue-backlog', 'queue-without-workers'],
-  DeadLetters: ['queue-dead-letters', 'message-dead-lettered'],
-  FunctionsFail: ['function-errors', 'function-throttled', 'function-near-timeout'],
-  WritesAreRefused: ['write-refused'],
-  JobsNeedAttention: [
-    'group-blocked',
-    'jobs-overdue',
-    'job-stuck',
-    'line-repaired',
-    'command-ignored',
-    'row-malformed',
-    'sweep-failed',
-    'many-orphans',
-  ],
-  EventsAreLate: ['event-late', 'event-rejected'],
-  RelayMissesWork: ['relay-missed'],
-  TimerLeavesWork: ['timer-failed', 'ticks-skipped'],
-} as const;
-
-export type Symptom = keyof typeof symptoms;
-
-export type Cause = (typeof symptoms)[Symptom][number];
-
-export function findSymptom(metric: string): string | undefined {
-  return Object.entries<readonly string[]>(symptoms).find(([, causes]) =>
-    causes.includes(metric),
-  )?.[0];
-}
-
-/** An alarm fires when a value reaches these. */
+/** From these times on, something needs attention. */
 export const thresholds = {
+  /** Since the first of the failed attempts of a job or a message. */
+  failing: minutes(10),
+  /** The age of a job behind which its schedule skips a run. */
+  overlap: minutes(90),
   /** Of a message in its queue. */
   waitTime: minutes(15),
-  /** Half of SQS's limit (developer guide, "Avoid large message backlogs with the same message group ID"). */
-  backlog: 60_000,
   /** Of a row in the outbox of PostgreSQL. */
   outboxAge: minutes(5),
-  shareOfTimeout: 0.9,
-  /** In one run of the sweeper. */
-  orphans: 100,
 } as const;
-
-/** The age of a message includes the time that it has been running, so work that may run long gets that time on top. */
-export function getMaxMessageAge(runTime: Duration): Duration {
-  const { waitTime } = thresholds;
-  return runTime >= waitTime ? milliseconds(waitTime + runTime) : waitTime;
-}

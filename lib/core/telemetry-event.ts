@@ -2,7 +2,7 @@ import type { Failure } from './failure.ts';
 import type { JobId } from './ids.ts';
 import type { Duration, Instant } from './time.ts';
 
-/** An event that a handler reports to its observer. `kind` is also the name of its metric. */
+/** An event that a handler reports to its observer. */
 export type TelemetryEvent = {
   [Kind in keyof TelemetryEvents]: { readonly kind: Kind; readonly at: Instant } & Readonly<
     TelemetryEvents[Kind]
@@ -50,6 +50,8 @@ export interface TelemetryEvents {
 
   /** A command was ignored because its job no longer exists. */
   'command-ignored': MessageFields & { reason: string };
+  /** The queue of a job got a message that names no job. It becomes a dead letter. */
+  'command-invalid': MessageFields;
   /** A worker is too old for a command's job, row, `codeVersion` or input. Look for an unfinished deployment. */
   'command-deferred': MessageFields & {
     reason: 'unknown-job' | 'newer-schema' | 'newer-code' | 'input-invalid';
@@ -60,8 +62,8 @@ export interface TelemetryEvents {
   'early-send-failed': { target: string; reason: string };
   /** A worker claimed a job. */
   'job-claimed': JobFields;
-  /** An attempt threw an error or ran too long. Its job waits for a retry. */
-  'attempt-failed': JobFields & { failure: Failure };
+  /** An attempt threw an error or ran too long, and its job waits for a retry. `failingFor` is the time since its attempts began to fail. */
+  'attempt-failed': JobFields & { failure: Failure; failingFor: Duration | undefined };
   /** The value of a step was saved, or its error that the job caught. */
   'step-saved': JobFields & { step: string };
   /** A step has no retry left, so the job's code gets its error, and may catch it. */
@@ -77,7 +79,7 @@ export interface TelemetryEvents {
   /** A job failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
   /** A worker did not end its attempt in time, so the job is retried. Look for workers that crash, freeze, time out or lack memory. */
-  'job-crashed': JobFields & { leaseExpiredFor: Duration };
+  'job-crashed': JobFields & { leaseExpiredFor: Duration; failingFor: Duration | undefined };
   /** A progress note was too large or not JSON, so the job went on without it. Reported once per attempt. */
   'progress-skipped': JobFields & { failure: Failure };
   /** A job in a container could not renew its lease or save its work, and keeps trying. Reported once per outage. */
@@ -93,8 +95,10 @@ export interface TelemetryEvents {
 
   /** Work that a write left, such as passing on a group's turn, could not be done. The timer tries again. */
   'follow-up-failed': { job: JobId; failure: Failure };
-  /** The timer has run. `count` is the number of jobs that it looked at. An alarm fires if this is missing. */
+  /** The timer has run. `count` is the number of jobs that it looked at. */
   'timer-ran': { count: number };
+  /** The function for schedules has run. */
+  'schedules-ran': object;
   /** An index, line or schedule could not be read or handled. `subject` names it. The next run tries again. */
   'timer-failed': { subject: string; failure: Failure };
   /** Ticks of a schedule get no job: they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
@@ -102,14 +106,16 @@ export interface TelemetryEvents {
     schedule: string;
     count: number;
     reason: 'late' | 'overlap' | 'input-invalid';
+    /** How long ago the job was submitted that is still running or waiting. */
+    jobAge: Duration | undefined;
   };
   /** The timer is 5 minutes behind, or the sweeper a day. `oldest` says by how much. Look for timeouts and throttling. */
   'jobs-overdue': { oldest: Duration };
-  /** The timer can't finish the follow-up of a job that has not changed for 10 minutes. Run `lanekeeper jobs show`. */
+  /** For 10 minutes the timer could not move a job on, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
   'job-stuck': JobFields;
   /** A group, a limit or a parent waited for a job that was deleted or edited, and now goes on. Look for manual edits. */
   'line-repaired': { line: string; reason: string };
-  /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. */
+  /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported every minute for each name. */
   'group-blocked': { job: JobId };
   /** The timer found ended jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
   'relay-missed': { count: number };
@@ -123,7 +129,7 @@ export interface TelemetryEvents {
   /** An event is still unpublished after 10 minutes. `age` is the time since its commit. */
   'event-late': { target: string; event: string; age: Duration };
 
-  /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. An alarm fires if this is missing. */
+  /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. */
   'outbox-measured': { oldest: Duration; blocks: number };
   /** A row of the PostgreSQL outbox was not sent. Its group waits behind it, or its whole target if `groupId` is empty. */
   'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
@@ -151,6 +157,8 @@ export interface TelemetryEvents {
   'commands-resent': { count: number };
   /** An operator replayed events. Look for the reason why consumers needed them again. */
   'events-replayed': { count: number };
+  /** The function `sweeper` has cleaned up. */
+  'sweeper-ran': object;
   /** The sweeper deleted objects that can't become a job's result any more. */
   'orphans-collected': { count: number };
   /** The sweeper deleted jobs whose `retention` was over, with their objects. */
@@ -202,37 +210,3 @@ export interface Gap {
   readonly firstSequence: number;
   readonly lastSequence: number;
 }
-
-/** The kinds that alarms and the dashboard count. A monitored function writes a metric for each event. */
-export const metricNames = [
-  'write-refused',
-  'job-crashed',
-  'orphans-collected',
-  'sweep-failed',
-  'event-rejected',
-  'publish-delayed',
-  'event-late',
-  'command-ignored',
-  'command-deferred',
-  'message-dead-lettered',
-  'message-redriven',
-  'not-found-retried',
-  'response-lost',
-  'row-malformed',
-  'gap-seen',
-  'gap-filled',
-  'gap-resynced',
-  'commands-resent',
-  'timer-failed',
-  'ticks-skipped',
-  'jobs-overdue',
-  'job-stuck',
-  'line-repaired',
-  'group-blocked',
-  'relay-missed',
-  'outbox-blocked',
-  'outbox-relay-failed',
-] as const;
-
-/** One of the {@link metricNames}. */
-export type MetricName = (typeof metricNames)[number];

@@ -36,6 +36,8 @@ export interface Consumer extends MessageDefinition {
 export interface MessageDefinition extends Required<FunctionSettings> {
   readonly name: string;
   readonly uses: readonly Usable[];
+  /** Whether it has `poison: 'block'`. */
+  readonly canBlock: boolean;
   /**
    * Call `createHandler` instead. Each definition carries its own, so that the bundle of a queue has no code for
    * jobs or consumers.
@@ -57,7 +59,7 @@ export const definitionSettingNames: SettingNames<DefinitionSettings> = {
 /** Checks and resolves what queues and consumers have in common. @throws Failure `setting-invalid` */
 export function resolveDefinition(
   kind: 'queue' | 'consumer',
-  settings: DefinitionSettings & { readonly uses?: readonly Usable[] },
+  settings: DefinitionSettings & { readonly uses?: readonly Usable[]; readonly poison?: string },
 ): Omit<MessageDefinition, '~createHandler'> {
   const { name } = settings;
   if (!isName(name))
@@ -68,6 +70,7 @@ export function resolveDefinition(
   return {
     name,
     uses: checkUses(owner, settings.uses),
+    canBlock: settings.poison === 'block',
     ...resolveFunctionSettings(owner, settings),
   };
 }

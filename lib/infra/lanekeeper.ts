@@ -12,8 +12,8 @@ import {
 import { Construct } from 'constructs';
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { permanent } from '../core/failure.ts';
+import type { MetricName } from '../core/metrics.ts';
 import { environmentVariables, targets } from '../core/resources.ts';
-import type { MetricName } from '../core/telemetry-event.ts';
 import { formatEnvironment, listOperatedResources } from '../plan/environment.ts';
 import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
 import type { Project } from '../plan/project.ts';
@@ -36,7 +36,7 @@ import {
   ImportedLanekeeper,
   lookUpLanekeeper,
 } from './imported-lanekeeper.ts';
-import { formatDimensions, getConstructName, getTotal } from './monitoring/metrics.ts';
+import { findOwnMetric, formatDimensions } from './monitoring/metrics.ts';
 import { addMonitoring } from './monitoring/monitoring.ts';
 import { addResourcesOutput } from './output.ts';
 import { readConstructProject } from './project.ts';
@@ -183,7 +183,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   workerEnvironment(name: string): Record<string, string> {
     const { planned, construct } = this.#getWorker('workerEnvironment()', name);
     const { deployedJobs } = this.deployment.plan;
-    const dimensions = formatDimensions(this, planned.id);
+    const dimensions = formatDimensions(this, planned.name);
     return {
       ...construct.environment,
       [environmentVariables.queue]: construct.queue.queueUrl,
@@ -241,12 +241,14 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   /**
-   * Counts the telemetry events of one kind in all functions. For one job or consumer, pass `dimensionsMap` with a `source`
-   * such as `commands-export` or `consumer-audit`. It has no data while nothing happens, or without monitoring.
-   * @default the sum over 5 minutes
+   * Returns one of the metrics that the functions write, as a sum over 5 minutes. It has no data while nothing happens,
+   * or without monitoring.
+   *
+   * @param name - of the job, queue, consumer or built-in function. `events-late` and `engine-late` take none
+   * @throws Failure `setting-invalid` for an unknown metric or name
    */
-  metric(kind: MetricName, options?: cloudwatch.MetricOptions): cloudwatch.Metric {
-    return getTotal(this, kind, options);
+  metric(metric: MetricName, name?: string): cloudwatch.Metric {
+    return findOwnMetric(this.deployment, metric, name);
   }
 
   get #callerResources(): CallerResources {
@@ -303,7 +305,6 @@ export class Lanekeeper extends Construct implements ILanekeeper {
         jobs: formatDeployedJobs(plan.deployedJobs),
         catalog: plan.catalog,
       }),
-      monitoring: { construct: getConstructName(this) },
     });
   }
 }

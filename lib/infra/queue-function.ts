@@ -5,14 +5,14 @@ import type {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { planFifoHandlerAlarms } from '../plan/alarms.ts';
 import { allowReceiving } from '../plan/queue-access.ts';
 import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules } from './checks/existing-resources.ts';
 import { checkQueueSenders } from './checks/queue-senders.ts';
 import { adaptToEmulator } from './emulator.ts';
-import { createAlarms, defineQueueAlarms } from './monitoring/alarms.ts';
-import { getConstructName } from './monitoring/metrics.ts';
+import { createAlarms, listWorkerNames } from './monitoring/alarms.ts';
 import { explainMissingAlarms, isMonitored } from './monitoring/settings.ts';
 import { addResourcesOutput } from './output.ts';
 import type { QueueFunctionProps } from './props.ts';
@@ -54,15 +54,14 @@ export class QueueFunction extends Construct {
     checkQueueSenders(this, worker);
     addRules(this, () => listKeyRules(this, props));
 
-    if (isMonitored(props))
-      this.alarms = createAlarms(this, defineQueueAlarms(worker, props.fifo ?? true), props);
+    const alarms = planFifoHandlerAlarms(listWorkerNames(worker), worker.limits.timeout);
+    if (isMonitored(props)) this.alarms = createAlarms(this, alarms, props);
     else explainMissingAlarms(this, props);
     addResourcesOutput(this, {
       tables: {},
       bucket: '',
       targets: { [id]: worker.queue.queueUrl },
       mappings: { [id]: worker.mapping.eventSourceMappingId },
-      monitoring: { construct: getConstructName(this) },
     });
   }
 

@@ -56,6 +56,8 @@ export interface SimulationHooks {
   /** Lambda divides each shard by item into this many parts, which the relay can't tell from shards. @default 1 */
   readonly parallelizationFactor?: number | undefined;
   readonly sweepInterval?: Duration;
+  /** Invokes the built-in functions at each interval, as AWS does. @default only when they have work */
+  readonly runsIdleRules?: boolean;
   /** Whether faults also affect calls through `local.jobs` and `local.backend`. */
   readonly hasClientFaults?: boolean;
 }

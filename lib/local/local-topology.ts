@@ -57,6 +57,7 @@ function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
     name: toFunctionName(name),
     fifo: name.endsWith('.fifo'),
     uses: [],
+    canBlock: false,
     '~createHandler': () => handler,
   };
 }

@@ -178,6 +178,7 @@ function describeWorker(
     usedJobs: [...new Set(used.flatMap((each) => (each.kind === 'job' ? each.name : [])))],
     usesPostgres: used.some((each) => each.kind === 'postgres'),
     fillsGaps: listed.some((each) => each.kind === 'consumer' && each.fillsGaps),
+    canBlock: listed.some((each) => each.kind !== 'job' && each.canBlock),
   };
 }
 

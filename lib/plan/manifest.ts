@@ -5,6 +5,7 @@ import { jobIndexes, relayStreamFilter, tables, targets } from '../core/resource
 import { minutes } from '../core/time.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
+import { describeAlarm, formatAlarmId, planAlarms } from './alarms.ts';
 import { relayMapping, timerMapping } from './built-ins.ts';
 import { formatCatalogJobs } from './deployed-catalog.ts';
 import {
@@ -37,6 +38,7 @@ export function createManifest(plan: Plan) {
       ...byId(Object.values(plan.builtIns), (builtIn) => describeBuiltIn(builtIn, plan)),
     },
     containers: byId(containers, (worker) => describeContainer(worker, plan)),
+    alarms: describeAlarms(plan),
     callers: describeCallers(plan),
     commandLine: describeCommandLine(plan),
   };
@@ -149,17 +151,43 @@ function buildWorkerEnvironment(worker: PlannedWorker, plan: Plan): Record<strin
   });
 }
 
-function listVariables(planned: PlannedFunction, plan: Plan) {
+function listVariables(planned: PlannedFunction | PlannedWorker, plan: Plan) {
   return {
     ...referToStorage(planned.tables),
     targets: formatAddresses(planned.targets),
     jobs: planned.needsDeployedJobs ? formatDeployedJobs(plan.deployedJobs) : undefined,
-    metrics: { construct: refer('deployment'), source: planned.id },
+    metrics: {
+      construct: refer('deployment'),
+      name: 'name' in planned ? planned.name : planned.id,
+    },
   };
 }
 
 function referToStorage(tableNames: readonly string[]) {
   return { bucket: refer('bucket', 'name'), tables: formatTableNames(tableNames) };
+}
+
+function describeAlarms(plan: Plan) {
+  const hasTopic = plan.topics.includes(targets.events);
+  const alarms = planAlarms(plan, {
+    construct: refer('deployment'),
+    topic: hasTopic ? refer('topics', targets.events, 'name') : undefined,
+    getWorker: ({ id, runOn }) => ({
+      queue: refer('queues', id, 'name'),
+      deadLetters: refer('deadLetters', id, 'name'),
+      function: runOn === 'lambda' ? refer('functions', id, 'name') : undefined,
+    }),
+  });
+  return Object.fromEntries(
+    alarms.map((alarm) => {
+      const { kind, name, worker, period, ...condition } = alarm;
+      const description = describeAlarm(alarm);
+      return [
+        formatAlarmId(alarm),
+        { description, ...condition, periodSeconds: toSeconds(period) },
+      ];
+    }),
+  );
 }
 
 /** What the user's own code needs for `createJobs(onAws())`, and to wake the relay of `postgres`. */

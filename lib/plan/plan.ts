@@ -41,7 +41,7 @@ export interface Plan extends Topology {
 }
 
 export interface PlannedFunction {
-  /** The source of its metrics and the target name of its queue, such as `commands-payout`, `queue-orders` or `relay`. */
+  /** The target name of its queue, such as `commands-payout` or `queue-orders`, or the name of a built-in function. */
   readonly id: string;
   /** The absolute path of the file to bundle. */
   readonly entry: string;
@@ -67,6 +67,8 @@ export interface PlannedFunction {
 export interface PlannedWorker extends PlannedFunction, WorkerQueue {
   /** Whether it gets `LANEKEEPER_WORKER`. @default false */
   readonly hasHandWrittenEntry?: boolean;
+  /** Whether one of its messages can block a group. @default false */
+  readonly canBlock?: boolean;
 }
 
 export interface PlanSettings extends TopologySettings {
@@ -109,6 +111,7 @@ function planWorker(
   return {
     ...queue,
     memorySize,
+    canBlock: worker.canBlock,
     entry: String(entries[name]),
     hasHandWrittenEntry: handWritten.includes(name),
     allowsRecursion: kind === 'job',

@@ -52,6 +52,8 @@ export interface WorkerDescription {
   readonly usesPostgres: boolean;
   /** Whether it is a consumer that reads the rows of jobs, to fill a gap in their events. */
   readonly fillsGaps: boolean;
+  /** Whether it is a queue or a consumer with `poison: 'block'`. */
+  readonly canBlock: boolean;
 }
 
 export interface JobDescription {

@@ -16,7 +16,7 @@ export interface TelemetryFormat {
 /**
  * The source for logs, metrics and the table in docs/reference/telemetry.md.
  *
- * Routine events are `debug`, so they cost nothing by default. Those that alarms count are at least `warn`.
+ * Routine events are `debug`, so they cost nothing by default.
  */
 export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: TelemetryFormat } = {
   'message-done': { level: 'debug', unit: 'Milliseconds', value: 'duration', dimension: 'queue' },
@@ -31,6 +31,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'queue-request-failed': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'task-protection-failed': { level: 'warn', unit: 'Count' },
   'command-ignored': { level: 'warn', unit: 'Count', dimension: 'queue' },
+  'command-invalid': { level: 'error', unit: 'Count', dimension: 'queue' },
   'command-deferred': { level: 'warn', unit: 'Count', dimension: 'queue' },
   'job-submitted': { level: 'debug', unit: 'Count', dimension: 'job' },
   'early-send-failed': { level: 'warn', unit: 'Count', dimension: 'target' },
@@ -57,6 +58,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'row-malformed': { level: 'error', unit: 'Count', dimension: 'table' },
   'follow-up-failed': { level: 'warn', unit: 'Count', dimension: 'job' },
   'timer-ran': { level: 'debug', unit: 'Count' },
+  'schedules-ran': { level: 'debug', unit: 'Count' },
   'timer-failed': { level: 'error', unit: 'Count' },
   'ticks-skipped': { level: 'warn', unit: 'Count', value: 'count' },
   'jobs-overdue': { level: 'error', unit: 'Count' },
@@ -81,6 +83,7 @@ export const telemetryFormats: { readonly [Kind in TelemetryEvent['kind']]: Tele
   'gap-resynced': { level: 'warn', unit: 'Count', dimension: 'projection' },
   'commands-resent': { level: 'warn', unit: 'Count', value: 'count' },
   'events-replayed': { level: 'warn', unit: 'Count', value: 'count' },
+  'sweeper-ran': { level: 'debug', unit: 'Count' },
   'orphans-collected': { level: 'warn', unit: 'Count', value: 'count' },
   'jobs-deleted': { level: 'debug', unit: 'Count', value: 'count' },
   'sweep-failed': { level: 'warn', unit: 'Count', dimension: 'job' },

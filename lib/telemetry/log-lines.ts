@@ -3,7 +3,7 @@
 import { escapeControlCharacters } from '../core/control-characters.ts';
 import { formatStack } from '../core/error-stack.ts';
 import { createFailureText } from '../core/failure-text.ts';
-import { metricNames, type TelemetryEvent } from '../core/telemetry-event.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
 import type { Observer } from '../ports/backend.ts';
 
@@ -26,8 +26,29 @@ export interface LogEntry {
   readonly [field: string]: unknown;
 }
 
+/** The kinds above the level `debug` that have no failure. Asking formats.ts would add all of it to every bundle. */
 const alwaysLogged: ReadonlySet<TelemetryEvent['kind']> = new Set([
-  ...metricNames,
+  'message-redriven',
+  'command-ignored',
+  'command-invalid',
+  'command-deferred',
+  'job-crashed',
+  'write-refused',
+  'response-lost',
+  'row-malformed',
+  'ticks-skipped',
+  'jobs-overdue',
+  'job-stuck',
+  'line-repaired',
+  'group-blocked',
+  'relay-missed',
+  'relay-missing',
+  'event-late',
+  'gap-seen',
+  'gap-filled',
+  'gap-resynced',
+  'commands-resent',
+  'orphans-collected',
   'early-send-failed',
   'events-replayed',
   'lease-expired',

@@ -1,5 +1,5 @@
-import { checkSettingNames } from '../core/setting-names.ts';
-import { metricNames, type TelemetryEvent } from '../core/telemetry-event.ts';
+import { parseJobName } from '../core/ids.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
 import type { Instrument, Observer } from '../ports/backend.ts';
 import { parseResourceName, type TelemetryFormat, telemetryFormats } from './formats.ts';
 
@@ -21,33 +21,22 @@ interface MetricGroup {
   readonly valuesByKind: Map<Kind, number[]>;
 }
 
-const builtInKinds: ReadonlySet<Kind> = new Set([...metricNames, 'timer-ran', 'outbox-measured']);
-
 /**
  * Records a metric for each kind of telemetry event, and publishes the metrics at the end of each invocation.
  * docs/reference/telemetry.md lists their units and dimensions.
  *
  * Give it a `Metrics` instance of its own, because a dimension applies to everything that an instance publishes.
- * It skips the kinds that a monitored function already writes for its alarms. Set `all` if yours doesn't.
  *
  * @example
  * const metrics = new Metrics({ namespace: 'exports', serviceName: 'export' });
  * export const handler = createHandler(exportJob, onAws({ observe: metricsObserver(metrics) }));
  */
-export function metricsObserver(
-  metrics: Metrics,
-  settings: {
-    /** Also records the kinds that a monitored function writes for its alarms. @default false */
-    readonly all?: boolean;
-  } = {},
-): Observer {
-  checkSettingNames('metricsObserver', settings, { all: true });
+export function metricsObserver(metrics: Metrics): Observer {
   const buffer = new Map<string, MetricGroup>();
   /** How many invocations and submissions are running. Outside of them, each event is published at once. */
   let running = 0;
 
   const observe: Observer = (event) => {
-    if (!settings.all && builtInKinds.has(event.kind)) return;
     record(buffer, event);
     if (running === 0) flush(buffer, metrics);
   };
@@ -85,7 +74,7 @@ function getDimension(event: TelemetryEvent): MetricGroup['dimension'] {
   const name = 'target' in event ? 'target' : telemetryFormats[event.kind].dimension;
   if (name === undefined) return undefined;
   const id = String(Reflect.get(event, name));
-  return { name, value: name === 'job' ? id.replace(/-.{32}$/, '') : parseResourceName(id) };
+  return { name, value: name === 'job' ? parseJobName(id) : parseResourceName(id) };
 }
 
 function flush(buffer: Map<string, MetricGroup>, metrics: Metrics): void {

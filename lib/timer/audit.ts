@@ -1,7 +1,7 @@
 // Finds the lines and parents that have stopped, so that none does so in silence.
 
 import { forEachConcurrently } from '../core/concurrency.ts';
-import type { JobId } from '../core/ids.ts';
+import { type JobId, parseJobName } from '../core/ids.ts';
 import { dueIndex, durations, tables } from '../core/resources.ts';
 import type { EntryKey } from '../core/table-keys.ts';
 import { type Instant, subtractDuration } from '../core/time.ts';
@@ -69,17 +69,19 @@ async function auditJob(run: FollowUpRun, id: JobId): Promise<void> {
   await followUp(run, job);
 }
 
-/** Reports one failed job that blocks its group, if there is any. */
+/** Reports, for each name, one failed job that blocks its group. */
 export async function reportBlockedGroups(run: FollowUpRun): Promise<void> {
   const { store, clock, observe } = run;
+  const reported = new Set<string>();
   try {
     for (const pk of listDueKeys('blocked'))
-      for await (const indexRow of store.query(tables.jobs, {
-        index: dueIndex.index,
-        pk,
-        limit: 1,
-      }))
-        return observe({ kind: 'group-blocked', at: clock.now(), job: parseJobId(indexRow) });
+      for await (const indexRow of store.query(tables.jobs, { index: dueIndex.index, pk })) {
+        const job = parseJobId(indexRow);
+        const name = parseJobName(job);
+        if (!reported.has(name)) observe({ kind: 'group-blocked', at: clock.now(), job });
+        reported.add(name);
+        if (!run.hasTimeLeft()) return;
+      }
   } catch (error) {
     reportFailure(run, `index ${dueIndex.index}, blocked`, error);
   }

@@ -50,5 +50,6 @@ export function scheduleHandler(
       until: addDuration(clock.now(), lookAhead),
     };
     await Promise.all(schedules.map((schedule) => submitTicks(run, schedule)));
+    observe({ kind: 'schedules-ran', at: clock.now() });
   });
 }

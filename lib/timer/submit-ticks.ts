@@ -5,11 +5,18 @@
 import { isFailure } from '../core/failure.ts';
 import { tables } from '../core/resources.ts';
 import type { TelemetryEvents } from '../core/telemetry-event.ts';
-import { formatIsoTime, type Instant, subtractDuration, toDate } from '../core/time.ts';
+import {
+  type Duration,
+  elapsed,
+  formatIsoTime,
+  type Instant,
+  subtractDuration,
+  toDate,
+} from '../core/time.ts';
 import { type CheckedRequest, checkRequest } from '../jobs/client/job-request.ts';
 import { createDraft } from '../jobs/client/submit.ts';
 import { sendIfQueued } from '../jobs/follow-up/engine.ts';
-import { createJobId, hasEnded } from '../jobs/job-row.ts';
+import { createJobId, hasEnded, type JobRow } from '../jobs/job-row.ts';
 import { buildSubmissions } from '../jobs/lines/advance-line.ts';
 import { readJobOrThrow } from '../jobs/malformed-rows.ts';
 import { emitSubmission } from '../jobs/telemetry.ts';
@@ -100,8 +107,8 @@ async function performStep(position: Position, step: ScheduleStep): Promise<void
     await commit(run, [buildMove(position, { set: { cron, timeZone, handledUntil: time } })]);
     return;
   }
-  if (schedule.overlap === 'skip' && (await isLastJobOpen(position)))
-    return skipTicks(position, [time], 'overlap');
+  const openJob = schedule.overlap === 'skip' ? await findOpenJob(position) : undefined;
+  if (openJob) return skipTicks(position, [time], 'overlap', elapsed(openJob.submittedAt, time));
   const request = await createRequest(schedule, time).catch((error) =>
     reportFailure(run.engine, schedule.id, error),
   );
@@ -110,7 +117,12 @@ async function performStep(position: Position, step: ScheduleStep): Promise<void
     : skipTicks(position, [time], 'input-invalid');
 }
 
-async function skipTicks(position: Position, ticks: readonly Instant[], reason: SkipReason) {
+async function skipTicks(
+  position: Position,
+  ticks: readonly Instant[],
+  reason: SkipReason,
+  jobAge?: Duration,
+) {
   const { run, schedule } = position;
   const { observe, clock } = run.engine;
   const count = ticks.length;
@@ -118,14 +130,21 @@ async function skipTicks(position: Position, ticks: readonly Instant[], reason: 
   const result = await commit(run, [buildMove(position, change)]);
   // After a lost response, the write may have been refused because its first send succeeded.
   if (result.kind === 'committed' || result.wasResent)
-    observe({ kind: 'ticks-skipped', at: clock.now(), schedule: schedule.id, count, reason });
+    observe({
+      kind: 'ticks-skipped',
+      at: clock.now(),
+      schedule: schedule.id,
+      count,
+      reason,
+      jobAge,
+    });
 }
 
-async function isLastJobOpen({ run, schedule, row }: Position): Promise<boolean> {
-  if (row?.lastTick === undefined) return false;
+async function findOpenJob({ run, schedule, row }: Position): Promise<JobRow | undefined> {
+  if (row?.lastTick === undefined) return undefined;
   const id = createJobId(schedule.job.name, formatJobKey(schedule, row.lastTick));
   const job = await readJobOrThrow(run.engine.store, id);
-  return job !== undefined && !hasEnded(job);
+  return job === undefined || hasEnded(job) ? undefined : job;
 }
 
 export const formatJobKey = ({ name }: Pick<Schedule, 'name'>, tick: Instant) =>

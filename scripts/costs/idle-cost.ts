@@ -18,19 +18,16 @@ const readUnitsPerDueKey = 0.5 * 8;
 /** Calculates what a stack costs in a month without traffic, without any free tier and without its dashboard. */
 export function calculateIdleCost(template: Template): readonly CostItem[] {
   const alarms = listProperties(template, 'CloudWatch::Alarm');
-  // An alarm on a sum lists its expression among the metrics.
-  const watched = sum(alarms.map(({ Metrics }) => (Metrics ? Metrics.length - 1 : 1)));
+  // Each alarm lists its expression among the metrics.
+  const watched = sum(alarms.map(({ Metrics }) => Metrics.length - 1));
   // Only the metrics whose absence raises an alarm have data while nothing happens.
-  const { length: written } = alarms.filter(
-    ({ Namespace, TreatMissingData }) =>
-      Namespace === 'lanekeeper' && TreatMissingData === 'breaching',
-  );
+  const { length: written } = alarms.filter((alarm) => alarm['TreatMissingData'] === 'breaching');
   const { length: polled } = listProperties(template, 'Lambda::EventSourceMapping').filter(
     ({ StartingPosition }) => StartingPosition === undefined,
   );
   return [
     [`${alarms.length} alarms, which watch ${watched} metrics`, watched * perMonth.alarmMetric],
-    ['the metric that shows that the timer runs', written * perMonth.metric],
+    [`${written} metrics that show that the built-in functions run`, written * perMonth.metric],
     [
       `${polled} queues that Lambda polls`,
       price({ queueRequests: polled * receivesPerMinute * minutesPerMonth }),

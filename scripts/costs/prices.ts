@@ -6,7 +6,6 @@ export const perMillion = {
   writeUnits: 0.625,
   readUnits: 0.125,
   queueRequests: 0.5,
-  topicRequests: 0.5,
   eventsPublished: 0.3,
   eventsDelivered: 0.01,
   eventKilobytes: 0.018,
@@ -15,7 +14,6 @@ export const perMillion = {
   objectPutsAndLists: 5,
   objectGets: 0.4,
   logKilobytes: 0.5,
-  keyRequests: 3,
 } as const;
 
 export type Unit = keyof typeof perMillion;
@@ -39,5 +37,5 @@ export const jobUsage: readonly (readonly [item: string, Unit, alone: number, bu
     0.0175,
   ],
   ['result, objects put', 'objectPutsAndLists', 1, 1],
-  ['logs, KB: 0.5 a call', 'logKilobytes', 2, 0.2],
+  ['logs, KB: 0.5 a call, and 0.3 for the metric `succeeded`', 'logKilobytes', 2.3, 0.5],
 ];

@@ -42,7 +42,7 @@ describe('the doctor’s check of an alarm topic', () => {
     const construct = uniqueName();
     const command = new PutMetricAlarmCommand({
       AlarmName: `${construct}/DeadLetters`,
-      AlarmDescription: 'See docs/reference/alarms.md#dead-letters',
+      AlarmDescription: 'See docs/reference/alarms.md#deadletters',
       AlarmActions: [topicArn],
       OKActions: [topicArn],
       Namespace: 'lanekeeper',

@@ -14,7 +14,7 @@ import {
 } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { tracingObserver } from '../../lib/opentelemetry/index.ts';
-import { logObserver, metricsObserver } from '../../lib/telemetry/index.ts';
+import { logObserver } from '../../lib/telemetry/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { createQueueHandler } from '../support/queues.ts';
 
@@ -75,7 +75,6 @@ describe('an unknown setting', () => {
       startLocal: () => startLocal(settings),
       simulate: () => simulate({ jobs: [], seeds: 1, scenario() {}, typo: 1 } as never),
       logObserver: () => logObserver(console, settings),
-      metricsObserver: () => metricsObserver({} as never, settings),
       tracingObserver: () => tracingObserver(settings),
     }),
   )('is refused by %s', async (owner, call) => {

@@ -52,12 +52,12 @@ describe('docs/reference/costs.md', () => {
     expect(page).toBe(fillPage(page));
   });
 
-  it('shows a small stack with at most 98 resources and $5.55, and at most 10 resources for another job', () => {
+  it('shows a small stack with at most 75 resources and $4.40, and at most 10 resources for another job', () => {
     const readRow = (name: string) => parseNumbers(rows.find(([label]) => label === name) ?? []);
     const [resources = Number.NaN, dollars] = readRow('as above');
 
-    expect(resources).toBeLessThanOrEqual(98);
-    expect(dollars).toBeLessThanOrEqual(5.55);
+    expect(resources).toBeLessThanOrEqual(75);
+    expect(dollars).toBeLessThanOrEqual(4.4);
     expect(readRow('one more job')[0]).toBeLessThanOrEqual(resources + 10);
   });
 });

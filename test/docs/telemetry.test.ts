@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
-import { metricNames } from '../../lib/core/telemetry-event.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
 
 const source = 'lib/core/telemetry-event.ts';
@@ -31,19 +30,17 @@ function readDescriptions(): ReadonlyMap<string, string> {
 
 const descriptions = readDescriptions();
 const kinds = Object.keys(telemetryFormats) as readonly TelemetryEvent['kind'][];
-const builtInKinds: readonly string[] = [...metricNames, 'timer-ran', 'outbox-measured'];
 
 function formatRow(kind: TelemetryEvent['kind']): string {
   const { level, unit, value, dimension } = telemetryFormats[kind];
   const measured = value === undefined ? unit : `${unit}, \`${value}\``;
   const dimensionCell = dimension === undefined ? '' : `\`${dimension}\``;
-  const counted = builtInKinds.includes(kind) ? 'a monitored function' : '`metricsObserver`';
-  return `| \`${kind}\` | ${descriptions.get(kind)} | ${level} | ${measured} | ${dimensionCell} | ${counted} |`;
+  return `| \`${kind}\` | ${descriptions.get(kind)} | ${level} | ${measured} | ${dimensionCell} |`;
 }
 
 const table = [
-  '| kind | what it means | level | unit, and what is measured | dimension | counted by |',
-  '| --- | --- | --- | --- | --- | --- |',
+  '| kind | what it means | level | unit, and what is measured | dimension |',
+  '| --- | --- | --- | --- | --- |',
   ...kinds.map(formatRow),
 ].join('\n');
 

@@ -37,7 +37,7 @@ describe('"Run long jobs in a container"', () => {
     expect(packages['node:fs/promises'].rm).toHaveBeenCalledOnce();
   });
 
-  it('gives the Fargate task its queue and permissions, and allows six hours in the alarm', () => {
+  it('gives the Fargate task its queue and permissions', () => {
     const { render } = loadExample<{ render: Job }>('render.ts', { packages: fakeNode() });
     const { stack } = loadExample<{ stack: cdk.Stack }>('render-stack.ts', {
       edit: (code) =>

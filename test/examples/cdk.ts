@@ -52,7 +52,7 @@ function shortenId(path: string): string {
       /^Table(?!s[A-Z])(\w)(\w+)/,
       (_, letter, rest) => `${letter.toUpperCase()}${rest}Table`,
     )
-    .replace(/^(Table|Alarm)s(\w+)/, '$2$1')
+    .replace(/^Tables(\w+)/, '$1Table')
     .replace(/^Relaypostgres/, 'Postgres')
     .replace(/^PostgresSchedule$/, 'PostgresRule')
     .replace(/^Events$/, 'EventsTopic')

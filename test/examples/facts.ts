@@ -140,7 +140,7 @@ function describeResource(id: string, resource: Resource, all: Template['Resourc
     case 'AWS::SNS::Subscription':
       return describeProperties(getId(properties.Endpoint), { Subscription: properties });
     case 'AWS::CloudWatch::Alarm':
-      return describeAlarm(id, properties);
+      return describeAlarm(properties);
     default:
       return describeProperties(id, { Type, ...properties });
   }
@@ -186,16 +186,15 @@ function formatRule(rule: Resource | undefined): string {
   return Object.values(trigger).map(format).join(', ');
 }
 
-/** The wording of the description and the id of the expression are free. */
-function describeAlarm(id: string, { AlarmDescription, Metrics = [], ...alarm }: Untyped): Fact[] {
+/** The command in the description and the id of the expression differ. */
+function describeAlarm({ AlarmDescription, Metrics = [], ...alarm }: Untyped): Fact[] {
   const metrics = Metrics.map(({ Id, ...metric }: Untyped) => [
     metric.Expression ? 'total' : Id,
     format(metric),
   ]);
-  return describeProperties(id, {
-    DatapointsToAlarm: alarm.EvaluationPeriods,
+  return describeProperties(alarm.AlarmName, {
     ...alarm,
-    AlarmDescription: AlarmDescription.replace(/.* See /, '… '),
+    AlarmDescription: AlarmDescription.replace(/ --stack [^"]+/, ''),
     Metrics: Object.fromEntries(metrics),
   });
 }

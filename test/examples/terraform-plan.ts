@@ -3,7 +3,6 @@
  * An argument is compared only if `converters` reads it, so add a line there when the example gets a new one.
  */
 import { globSync, readFileSync } from 'node:fs';
-import { env } from '../infra/company-stacks.ts';
 import type { Resource, Template, Untyped } from './facts.ts';
 
 export interface PlannedResource {
@@ -23,10 +22,6 @@ export function listResources({ resources = [], child_modules = [] }: Untyped): 
 
 export function convertPlan(planned: readonly PlannedResource[]): Template {
   const references = new Map(planned.flatMap(listReferences));
-  references.set(
-    `arn:aws:cloudwatch:${env.region}:${env.account}`,
-    'arn:<AWS::Partition>:cloudwatch:<AWS::Region>:<AWS::AccountId>',
-  );
   const longestFirst = [...references.keys()].sort((a, b) => b.length - a.length);
   const pattern = new RegExp(
     longestFirst.map((text) => text.replace(/[.*]/g, '\\$&')).join('|'),
@@ -76,7 +71,6 @@ export function locateSubject(planned: readonly PlannedResource[], subject: stri
 const namedTypes: Readonly<Record<string, readonly [suffix: string, ref?: string]>> = {
   aws_cloudwatch_event_rule: ['Rule', 'name'],
   aws_cloudwatch_log_group: ['Logs', 'name'],
-  aws_cloudwatch_metric_alarm: ['Alarm'],
   aws_dynamodb_table: ['Table', 'name'],
   aws_iam_role: ['Role', 'name'],
   aws_lambda_event_source_mapping: ['Mapping', 'uuid'],
@@ -207,8 +201,7 @@ function convertAlarm(alarm: Untyped): object {
   });
   return {
     ...pick(alarm, 'alarm_name alarm_description alarm_actions comparison_operator threshold'),
-    ...pick(alarm, 'statistic period evaluation_periods datapoints_to_alarm treat_missing_data'),
-    ...convertMetric(alarm),
+    ...pick(alarm, 'evaluation_periods datapoints_to_alarm treat_missing_data'),
     OKActions: alarm.ok_actions,
     Metrics: alarm.metric_query.map(({ metric: [metric], ...query }: Untyped) => ({
       ...pick(query, 'id expression return_data'),

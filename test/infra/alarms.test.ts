@@ -1,10 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { Duration, RemovalPolicy, Stack, aws_sns as sns } from 'aws-cdk-lib';
+import { RemovalPolicy, Stack, aws_sns as sns, aws_sqs as sqs } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
-import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { symptoms } from '../../lib/core/metrics.ts';
-import { defineJob } from '../../lib/index.ts';
+import { defineQueue, hours, minutes } from '../../lib/index.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
 import { describeAlarms, listAlarms } from './alarms.ts';
 import { formatValue } from './permissions.ts';
@@ -12,7 +10,7 @@ import {
   createLanekeeper,
   createStack,
   customStack,
-  defaultStack,
+  defineEmptyJob,
   entry,
   memoize,
   queueStack,
@@ -22,87 +20,92 @@ import {
   workerStack,
 } from './stacks.ts';
 
-const total = (name: string, statistic = 'Sum') =>
-  `${statistic}(lanekeeper ${name} Test/Lanekeeper)`;
-const successes = (id: string) =>
-  `Sum(AWS/Lambda Invocations ${id}Function) - Sum(AWS/Lambda Errors ${id}Function)`;
-const orMissing = 'no data is breaching';
-
-const scheduleStack = memoize(() => {
+/** Has each setting that changes an alarm. */
+const mixedStack = memoize(() => {
   const schedules = { nightly: { cron: '0 2 * * *', input: null, overlap: 'skip' } } as const;
-  const job = defineJob({ name: 'copy', input: v.null(), schedules, run: async () => {} });
-  const props = { jobs: [job], consumers: [] };
-  return { template: toTemplate(Stack.of(createLanekeeper(props))) };
+  const stack = createStack();
+  const importQueue = (name: string) =>
+    sqs.Queue.fromQueueArn(stack, name, `arn:aws:sqs:eu-west-1:123456789012:${name}.fifo`);
+  const jobs = [
+    defineEmptyJob('slow', { timeout: minutes(20), schedules }),
+    defineEmptyJob('render', { runOn: 'container', timeout: hours(6) }),
+    defineEmptyJob('greet', { sharedQueue: 'small' }),
+    defineEmptyJob('pay', { sharedQueue: 'small', group: () => 'all' }),
+  ];
+  const queues = [
+    defineQueue({ name: 'orders', parse: String, poison: 'block', async handle() {} }),
+  ];
+  const functions = { orders: { queue: importQueue('own'), deadLetterQueue: importQueue('dead') } };
+  const lanekeeper = createLanekeeper({ jobs, queues, consumers: [], functions }, stack);
+  return { lanekeeper, template: toTemplate(stack) };
 });
 
+const age = (id: string) => `ApproximateAgeOfOldestMessage(${id})`;
+const errors = (id: string) => `IF(Errors(${id}Function) >= 3, 1, 0)`;
+
 describe('the alarms of a Lanekeeper', () => {
-  it.each([defaultStack, customStack])(
-    'watch totals, however many queues it has (%#)',
-    (getStack) => {
-      expect(describeAlarms(getStack().template)).toEqual({
-        MessagesWait: `${total('MessagesWait')} >= 1 in 1 of 3 × 300 s`,
-        DeadLetters: `${total('DeadLetters')} + Sum(AWS/SNS NumberOfNotificationsFailed Events) >= 1 in 1 of 3 × 300 s`,
-        FunctionsFail: `${total('FunctionsFail')} >= 1 in 1 of 3 × 300 s`,
-        WritesAreRefused: `${total('WritesAreRefused')} >= 10 in 300 s`,
-        JobsNeedAttention: `${total('JobsNeedAttention')} >= 1 in 1 of 15 × 300 s`,
-        EventsAreLate: `${total('EventsAreLate')} >= 1 in 1 of 15 × 300 s`,
-        RelayMissesWork: `${total('RelayMissesWork')} >= 1 in 3 of 3 × 300 s`,
-        TimerDoesNotRun: `${total('timer-ran')} < 1 in 300 s, ${orMissing}`,
-        TimerLeavesWork: `${total('TimerLeavesWork')} >= 1 in 300 s`,
-        SweeperFails: 'Sum(AWS/Lambda Errors SweeperFunction) >= 1 in 1200 s',
-      });
-    },
-  );
+  it('name each job and queue, also in containers, shared queues and existing queues', () => {
+    const render = 'JobrenderMessagesQueue';
 
-  it('cover every symptom', () => {
-    const alarms = describeAlarms(defaultStack().template);
-
-    for (const symptom of Object.keys(symptoms)) expect(alarms[symptom]).toContain(total(symptom));
+    expect(describeAlarms(mixedStack().template)).toEqual({
+      'slow/Failing': `faults(slow) + ${errors('Jobslow')} >= 1 in 900 s`,
+      'slow/Waiting': `${age('JobslowMessagesQueue')} >= 2100 in 300 s`,
+      'render/Failing': 'faults(render) >= 1 in 900 s',
+      'render/Waiting': `IF(ApproximateNumberOfMessagesNotVisible(${render}) > 0, ${age(render)} - 21600, ${age(render)}) >= 900 in 300 s`,
+      'small/Failing': `faults(small) + ${errors('Jobsmall')} >= 1 in 900 s`,
+      'small/Waiting': `${age('JobsmallMessagesQueue')} >= 900 in 300 s`,
+      'greet/Failing': 'faults(greet) >= 1 in 900 s',
+      'pay/Failing': 'faults(pay) >= 1 in 900 s',
+      'pay/Blocked': 'blocked(pay) >= 1 in 1 of 4 × 300 s',
+      'orders/Failing': `faults(orders) + ${errors('Queueorders')} >= 1 in 900 s`,
+      'orders/Waiting': `${age('own.fifo')} >= 900 in 300 s`,
+      'orders/Blocked': 'blocked(orders) >= 1 in 1 of 4 × 300 s',
+      'orders/DeadLetters': 'ApproximateNumberOfMessagesVisible(dead.fifo) >= 1 in 300 s',
+      EventsLate:
+        'events-late(Test/Lanekeeper) + NumberOfNotificationsFailed(Events) >= 1 in 1 of 3 × 300 s',
+      EngineLate: 'engine-late(Test/Lanekeeper) >= 1 in 3 of 3 × 300 s',
+      'timer/Stopped': 'ran(timer) < 1 in 2 of 2 × 300 s, or no data',
+      'schedules/Stopped': 'ran(schedules) < 1 in 2 of 2 × 300 s, or no data',
+      'sweeper/Stopped': 'ran(sweeper) < 1 in 24 of 24 × 3600 s, or no data',
+    });
   });
 
-  it('cover the function for schedules', () => {
-    expect(describeAlarms(scheduleStack().template)['SchedulesDoNotRun']).toBe(
-      `${successes('Schedules')} < 1 in 2 of 2 × 300 s, ${orMissing}`,
-    );
+  it('watch only the queues if the config has no jobs', () => {
+    expect(Object.keys(describeAlarms(queueStack().template))).toEqual([
+      'orders/Failing',
+      'orders/Waiting',
+      'orders/DeadLetters',
+    ]);
   });
 
   it('notify the alarm topic when they fire and when they clear', () => {
     const actions = ['arn:aws:sns:eu-west-1:123456789012:on-call'];
 
     expect(listAlarms(customStack().template)).toMatchObject(
-      Array(10).fill({ AlarmActions: actions, OKActions: actions }),
+      Array(15).fill({ AlarmActions: actions, OKActions: actions }),
     );
   });
 
-  it('watch only queues and functions if the config has no jobs', () => {
-    expect(Object.keys(describeAlarms(queueStack().template))).toEqual([
-      'MessagesWait',
-      'DeadLetters',
-      'FunctionsFail',
-    ]);
+  it('leave a stack with one job at 45 resources or fewer', () => {
+    const template = toTemplate(Stack.of(createLanekeeper({ consumers: [] })));
+
+    expect(Object.keys(template.toJSON()['Resources']).length).toBeLessThanOrEqual(45);
   });
 });
 
 describe('the alarms of a QueueFunction', () => {
-  it('watch its queue and its function, and allow for a long timeout', () => {
-    const { template } = synthesizeWorker({ timeout: Duration.minutes(20) });
-    const queue = (metric: string, id = 'Queue') =>
-      `Maximum(AWS/SQS Approximate${metric} OrdersWorkerMessages${id})`;
-
-    expect(describeAlarms(template)).toEqual({
-      MessagesWait: `${queue('AgeOfOldestMessage')} >= 2100 in 300 s`,
-      LongBacklog: `${queue('NumberOfMessagesVisible')} >= 60000 in 300 s`,
-      DeadLetters: `${queue('NumberOfMessagesVisible', 'DeadLetters')} >= 1 in 300 s`,
-      FunctionFails: 'Sum(AWS/Lambda Errors OrdersWorkerFunction) >= 1 in 300 s',
-      FunctionIsThrottled: 'Sum(AWS/Lambda Throttles OrdersWorkerFunction) >= 1 in 300 s',
-      NearTimeout: 'Maximum(AWS/Lambda Duration OrdersWorkerFunction) >= 1080000 in 300 s',
+  it('need no metric of its handler', () => {
+    expect(describeAlarms(workerStack().template)).toEqual({
+      Failing: `${errors('OrdersWorker')} >= 1 in 900 s`,
+      Waiting: `${age('OrdersWorkerMessagesQueue')} >= 900 in 300 s`,
+      DeadLetters:
+        'ApproximateNumberOfMessagesVisible(OrdersWorkerMessagesDeadLetters) >= 1 in 300 s',
     });
   });
 });
 
 describe.each([
-  ['a Lanekeeper', defaultStack],
-  ['a Lanekeeper with schedules', scheduleStack],
+  ['a Lanekeeper', mixedStack],
   ['a QueueFunction', workerStack],
 ])('each alarm of %s', (_, getStack) => {
   it('is explained in the section of the runbook that it names', () => {
@@ -132,40 +135,36 @@ const listDimensions = (template: Template) =>
   );
 
 describe('monitoring', () => {
-  it.each([
-    [defaultStack, ['commands-copy', 'consumer-audit']],
-    [scheduleStack, ['commands-copy', 'schedules']],
-  ])('makes every function write metrics (%#)', (getStack, ownSources) => {
-    const sources = [...ownSources, 'relay', 'timer', 'sweeper'];
-    const dimensions = listDimensions(getStack().template);
-
-    expect(dimensions.toSorted((a, b) => a.source.localeCompare(b.source))).toEqual(
-      sources.toSorted().map((source) => ({ construct: 'Test/Lanekeeper', source })),
-    );
-  });
-
   it('replaces the characters of a construct’s id that a dimension can’t have', () => {
     const stack = createStack();
     createLanekeeper({}, stack, 'Aufträge');
 
     expect(listDimensions(toTemplate(stack))).toContainEqual({
       construct: 'Test/Auftr-ge',
-      source: 'relay',
+      name: 'relay',
     });
   });
 
-  it('offers the metrics for alarms of your own, in total and by source', () => {
-    const { lanekeeper } = defaultStack();
-    const [construct, source] = ['Test/Lanekeeper', 'consumer-audit'];
+  it('offers the metrics for alarms of your own', () => {
+    const { lanekeeper } = mixedStack();
+    const construct = 'Test/Lanekeeper';
 
-    expect(lanekeeper.metric('write-refused')).toMatchObject({
-      metricName: 'write-refused',
-      dimensions: { construct },
+    expect(lanekeeper.metric('failed', 'pay')).toMatchObject({
+      namespace: 'lanekeeper',
+      metricName: 'failed',
+      statistic: 'Sum',
+      dimensions: { construct, name: 'pay' },
     });
-    expect(lanekeeper.metric('write-refused', { dimensionsMap: { source } })).toMatchObject({
-      metricName: 'write-refused',
-      dimensions: { construct, source },
-    });
+    expect(lanekeeper.metric('events-late').dimensions).toEqual({ construct });
+  });
+
+  it.each([
+    ['failed', undefined, 'needs one of these names: slow, render, greet, pay. Got undefined'],
+    ['failed', 'orders', 'Got "orders"'],
+    ['events-late', 'pay', 'Remove the name "pay"'],
+    ['job-failed', 'pay', 'there is no metric "job-failed". Use one of: succeeded, failed'],
+  ])('refuses the metric %s of %s, which would never have data', (metric, name, message) => {
+    expect(() => mixedStack().lanekeeper.metric(metric as never, name)).toThrow(message);
   });
 
   it.each([
@@ -185,7 +184,7 @@ describe('monitoring', () => {
     expect(createLanekeeper({ removalPolicy })).toMatchObject({
       alarms: [],
     });
-    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(10);
+    expect(createLanekeeper({ removalPolicy, alarmTopic }, stack).alarms).toHaveLength(9);
   });
 
   it.each([

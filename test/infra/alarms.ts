@@ -1,30 +1,30 @@
 import type { Template } from 'aws-cdk-lib/assertions';
 import { formatValue } from './permissions.ts';
 
-interface Metric {
-  readonly MetricName: string;
-  readonly Namespace: string;
-  readonly Dimensions: readonly { readonly Value: unknown }[];
+export interface MetricStat {
+  readonly Metric: {
+    readonly MetricName: string;
+    readonly Namespace: string;
+    readonly Dimensions: readonly { readonly Name: string; readonly Value: unknown }[];
+  };
+  readonly Stat: string;
+  readonly Period: number;
 }
 
-interface Alarm extends Metric {
+export interface Alarm {
   readonly AlarmName: string;
   readonly AlarmDescription: string;
-  readonly Statistic: string;
-  readonly Period: number;
-  readonly Metrics?: readonly {
+  readonly Metrics: readonly {
+    readonly Id: string;
     readonly Expression?: string;
-    readonly MetricStat?: {
-      readonly Metric: Metric;
-      readonly Stat: string;
-      readonly Period: number;
-    };
+    readonly MetricStat?: MetricStat;
+    readonly ReturnData?: boolean;
   }[];
   readonly Threshold: number;
   readonly ComparisonOperator: string;
   readonly TreatMissingData: string;
   readonly EvaluationPeriods: number;
-  readonly DatapointsToAlarm?: number;
+  readonly DatapointsToAlarm: number;
   readonly AlarmActions?: readonly unknown[];
   readonly OKActions?: readonly unknown[];
 }
@@ -34,28 +34,25 @@ export const listAlarms = (template: Template): readonly Alarm[] =>
     ({ Properties }) => Properties,
   );
 
-/** Says when each alarm fires, by the last part of its name. */
+/** Says when each alarm fires, by its name without the stack and the construct. */
 export const describeAlarms = (template: Template): Readonly<Record<string, string>> =>
   Object.fromEntries(
-    listAlarms(template).map((alarm) => [alarm.AlarmName.split('/').at(-1), describeAlarm(alarm)]),
+    listAlarms(template).map((alarm) => [
+      alarm.AlarmName.split('/').slice(2).join('/'),
+      describeAlarm(alarm),
+    ]),
   );
 
 function describeAlarm(alarm: Alarm): string {
-  const { Period, Threshold, EvaluationPeriods, DatapointsToAlarm = EvaluationPeriods } = alarm;
-  const metrics = alarm.Metrics?.flatMap(({ MetricStat }) => MetricStat ?? []) ?? [
-    { Metric: alarm, Stat: alarm.Statistic, Period },
-  ];
-  const terms = metrics.map(({ Metric: { Namespace, MetricName, Dimensions }, Stat }) => {
-    const resource = Dimensions.map(({ Value }) => formatValue(Value));
-    return `${Stat}(${Namespace} ${MetricName} ${resource})`;
+  const { Metrics, Threshold, EvaluationPeriods, DatapointsToAlarm } = alarm;
+  const [{ Expression = '' } = {}, first] = Metrics;
+  const value = Expression.replace(/\b[a-z]\w+/g, (id) => {
+    const { MetricName, Dimensions = [] } =
+      Metrics.find(({ Id }) => Id === id)?.MetricStat?.Metric ?? {};
+    return `${MetricName}(${formatValue(Dimensions.at(-1)?.Value)})`;
   });
-  const operator = alarm.ComparisonOperator.replace('GreaterThanOrEqualToThreshold', '>=').replace(
-    'LessThanThreshold',
-    '<',
-  );
-  const missing =
-    alarm.TreatMissingData === 'notBreaching' ? '' : `, no data is ${alarm.TreatMissingData}`;
+  const operator = alarm.ComparisonOperator === 'LessThanThreshold' ? '<' : '>=';
   const periods = EvaluationPeriods === 1 ? '' : `${DatapointsToAlarm} of ${EvaluationPeriods} × `;
-  const isDifference = alarm.Metrics?.some(({ Expression }) => Expression?.includes(' - '));
-  return `${terms.join(isDifference ? ' - ' : ' + ')} ${operator} ${Threshold} in ${periods}${metrics[0]?.Period} s${missing}`;
+  const missing = alarm.TreatMissingData === 'breaching' ? ', or no data' : '';
+  return `${value} ${operator} ${Threshold} in ${periods}${first?.MetricStat?.Period} s${missing}`;
 }

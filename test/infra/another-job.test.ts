@@ -111,7 +111,7 @@ describe('a job that is added to the sample', () => {
     const ids = Object.keys(template.findResources('AWS::Lambda::Function'));
     expect(ids.filter((id) => id.startsWith('LanekeeperJobgreet'))).toHaveLength(1);
     expect(JSON.stringify(template.findResources('AWS::CloudWatch::Dashboard'))).toContain(
-      'Job-greet',
+      'greet/Failing',
     );
   });
 

@@ -1,11 +1,12 @@
-import { Stack } from 'aws-cdk-lib';
+import { CfnResource, aws_ec2 as ec2, Stack } from 'aws-cdk-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { mapValues } from '../../lib/core/json.ts';
+import { defineConsumer } from '../../lib/index.ts';
 import type { Lanekeeper } from '../../lib/infra/index.ts';
 import { formatTemplateValue, type TemplateValue } from '../../lib/infra/template-values.ts';
 import { createLargeLanekeeper, manyJobsStack } from './many-jobs.ts';
 import { formatValue } from './permissions.ts';
-import { defaultStack } from './stacks.ts';
+import { createLanekeeper, createStack, defaultStack, defineEmptyJob } from './stacks.ts';
 
 const listProperties = (type: string) =>
   manyJobsStack()
@@ -95,7 +96,18 @@ describe('a stack with 60 jobs and 20 consumers', () => {
       .templates.slice(1)
       .flatMap((template) => Object.values<{ Type: string }>(template.toJSON()['Resources']))
       .map(({ Type }) => Type.split('::')[1]);
-    expect(new Set(nestedTypes)).toEqual(new Set(['IAM', 'Lambda']));
+    expect(new Set(nestedTypes)).toEqual(new Set(['IAM', 'Lambda', 'CloudWatch']));
+  });
+
+  it('names an alarm after its nested stack too, and shows all alarms on the dashboard', () => {
+    const names = listProperties('AWS::CloudWatch::Alarm').map(({ AlarmName }) => AlarmName);
+    const { id } = Stack.of(manyJobsStack().lanekeeper.function('audit-3')).node;
+    const dashboard = formatValue(listProperties('AWS::CloudWatch::Dashboard')[0].DashboardBody);
+    const widgets: { properties: { alarms?: string[] } }[] = JSON.parse(dashboard).widgets;
+    const shown = widgets.flatMap(({ properties }) => properties.alarms?.length ?? []);
+
+    expect(names).toContain(`shop-production/Lanekeeper/${id}/audit-3/Failing`);
+    expect(shown).toEqual([100, names.length - 100]);
   });
 
   it('moves no function when jobs are removed', () => {
@@ -105,13 +117,32 @@ describe('a stack with 60 jobs and 20 consumers', () => {
         (_, index) => Stack.of(lanekeeper.function(`audit-${index}`)).node.id,
       );
 
-    expect(listStacks(createLargeLanekeeper(21, 20).lanekeeper)).toEqual(
+    expect(listStacks(createLargeLanekeeper(11, 20).lanekeeper)).toEqual(
       listStacks(manyJobsStack().lanekeeper),
     );
   });
 });
 
 describe('a small stack', () => {
+  it('has room for 30 jobs and consumers with a VPC and every alarm', () => {
+    const stack = createStack();
+    const vpc = ec2.Vpc.fromVpcAttributes(stack, 'Vpc', {
+      vpcId: 'vpc-1',
+      availabilityZones: ['a'],
+      privateSubnetIds: ['subnet-1'],
+    });
+    const schedules = { nightly: { cron: '0 2 * * *', input: null, overlap: 'skip' } } as const;
+    const job = defineEmptyJob('copy', { schedules, group: () => 'all' });
+    const consumers = Array.from({ length: 29 }, (_, index) =>
+      defineConsumer({ name: `audit-${index}`, events: [job], poison: 'block', async handle() {} }),
+    );
+    createLanekeeper({ jobs: [job], consumers, functionDefaults: { vpc } }, stack);
+    const resources = stack.node.findAll().filter(CfnResource.isCfnResource);
+
+    expect(resources.filter((resource) => resource.stack !== stack)).toEqual([]);
+    expect(resources.length).toBeLessThanOrEqual(470);
+  }, 60_000);
+
   it('has neither nested stacks nor stored settings', () => {
     defaultStack().template.resourceCountIs('AWS::CloudFormation::Stack', 0);
     defaultStack().template.resourceCountIs('Custom::LanekeeperSettings', 0);

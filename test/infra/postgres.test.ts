@@ -140,10 +140,11 @@ describe('a config with postgres', () => {
     });
   });
 
-  it('raises an alarm for a row of 5 minutes, and after three silent intervals', () => {
-    expect(describeAlarms(shopStack().template)['PostgresOutboxIsLate']).toBe(
-      'Maximum(lanekeeper outbox-measured Test/Lanekeeper) >= 300000 in 180 s, no data is breaching',
-    );
+  it('raises an alarm for a late row, and after three silent intervals', () => {
+    expect(describeAlarms(shopStack().template)).toMatchObject({
+      EventsLate: expect.stringContaining('events-late(Test/Lanekeeper)'),
+      'postgres/Stopped': 'ran(postgres) < 1 in 180 s, or no data',
+    });
   });
 
   it('lets only the definitions that use it wake the relay', () => {
@@ -177,7 +178,7 @@ describe('a config with postgres', () => {
     );
     expect(Object.keys(lanekeeper.submitEnvironment())).toEqual(['LANEKEEPER_TARGETS']);
     template.hasResourceProperties('AWS::Events::Rule', { ScheduleExpression: 'rate(6 hours)' });
-    expect(describeAlarms(template)['PostgresOutboxIsLate']).toContain(`in ${18 * 3_600} s`);
+    expect(describeAlarms(template)['postgres/Stopped']).toContain(`in ${18 * 3_600} s`);
   });
 
   it('runs the relay in a container, with the same schedule and alarm', () => {
@@ -197,7 +198,7 @@ describe('a config with postgres', () => {
       'sqs:SendMessage on QueueordersMessagesQueue',
     );
     template.hasResourceProperties('AWS::Events::Rule', { Targets: [{ SqsParameters: {} }] });
-    expect(describeAlarms(template)).toHaveProperty('PostgresOutboxIsLate');
+    expect(describeAlarms(template)).toHaveProperty('postgres/Stopped');
     expect(() => lanekeeper.function('postgres')).toThrow("has runOn: 'container'");
   });
 

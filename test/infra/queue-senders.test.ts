@@ -43,8 +43,8 @@ function synthesize(connect: Connect, props: Partial<QueueFunctionProps> = {}) {
 }
 
 describe('a QueueFunction with fifo: false', () => {
-  it('has two standard queues, and no alarms about groups', () => {
-    const { template, worker } = synthesizeWorker({ fifo: false });
+  it('has two standard queues', () => {
+    const { template } = synthesizeWorker({ fifo: false });
     const absent = Match.absent();
 
     template.resourcePropertiesCountIs(
@@ -52,7 +52,6 @@ describe('a QueueFunction with fifo: false', () => {
       { FifoQueue: absent, DeduplicationScope: absent, FifoThroughputLimit: absent },
       2,
     );
-    expect(worker.alarms.map(({ node }) => node.id).join()).not.toMatch(/LongBacklog/);
   });
 
   it('lets a bucket notify it, once the queue has its policy', () => {

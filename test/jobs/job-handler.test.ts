@@ -214,6 +214,7 @@ describe('a worker', () => {
     expect(backend.telemetry).toContainEqual(
       expect.objectContaining({ failure: expect.objectContaining({ code: 'not-a-command' }) }),
     );
+    expect(backend.kinds()).toContain('command-invalid');
   });
 
   it.each(['not json', '{}', '{"specversion":"1.0"}'])(

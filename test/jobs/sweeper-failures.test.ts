@@ -61,6 +61,7 @@ describe('the sweeper', () => {
         failure: { message: expect.stringContaining('access denied') },
       },
       { kind: 'orphans-collected', count: deleted },
+      { kind: 'sweeper-ran' },
     ]);
     expect(await sweep(backend)).toMatchObject({ deleted: 4 - deleted, failed: 0 });
   });

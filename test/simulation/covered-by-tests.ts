@@ -58,6 +58,10 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/transition.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
+  'result jobs/telemetry command-invalid': [
+    'test/jobs/job-handler.test.ts',
+    'dead-letters a command that has %s, and claims nothing',
+  ],
   'result jobs/telemetry command-deferred': [
     'test/jobs/job-handler.test.ts',
     'defers the command of an unknown job without counting a failure',

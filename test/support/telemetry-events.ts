@@ -66,7 +66,7 @@ export const sampleEvents: {
   },
   'job-submitted': { ...job, kind: 'job-submitted' },
   'job-claimed': { ...job, kind: 'job-claimed' },
-  'attempt-failed': { ...job, kind: 'attempt-failed', failure },
+  'attempt-failed': { ...job, kind: 'attempt-failed', failure, failingFor: seconds(30) },
   'step-saved': { ...job, kind: 'step-saved', step: 'charge' },
   'step-failed': { ...job, kind: 'step-failed', step: 'ship', failure },
   'job-waiting': { ...job, kind: 'job-waiting', reason: 'time', wakeAt: testTime(9) },
@@ -74,7 +74,12 @@ export const sampleEvents: {
   'job-succeeded': { ...job, kind: 'job-succeeded' },
   'job-cancelled': { ...job, kind: 'job-cancelled' },
   'job-failed': { ...job, kind: 'job-failed', failure },
-  'job-crashed': { ...job, kind: 'job-crashed', leaseExpiredFor: seconds(70) },
+  'job-crashed': {
+    ...job,
+    kind: 'job-crashed',
+    leaseExpiredFor: seconds(70),
+    failingFor: seconds(0),
+  },
   'progress-skipped': { ...job, kind: 'progress-skipped', failure },
   'write-delayed': { ...job, kind: 'write-delayed', failure },
   'lease-expired': { ...job, kind: 'lease-expired' },
@@ -132,9 +137,13 @@ export const sampleEvents: {
     schedule: 'copy/nightly',
     count: 4,
     reason: 'late',
+    jobAge: undefined,
   },
   'jobs-overdue': { at: testTime(7), kind: 'jobs-overdue', oldest: seconds(300) },
   'follow-up-failed': { at: testTime(7), kind: 'follow-up-failed', job: job.job, failure },
+  'command-invalid': { ...message, kind: 'command-invalid' },
+  'schedules-ran': { at: testTime(7), kind: 'schedules-ran' },
+  'sweeper-ran': { at: testTime(7), kind: 'sweeper-ran' },
   'timer-ran': { ...several, kind: 'timer-ran' },
   'job-stuck': { ...job, kind: 'job-stuck' },
   'line-repaired': { at: testTime(7), kind: 'line-repaired', line: 'group#copy#a', reason: 'gone' },
@@ -142,9 +151,3 @@ export const sampleEvents: {
   'relay-missed': { ...several, kind: 'relay-missed' },
   'sweep-failed': { at: testTime(7), kind: 'sweep-failed', job: job.job, failure },
 };
-
-const kinds = (...names: readonly TelemetryEvent['kind'][]) =>
-  names.map((name) => sampleEvents[name]);
-
-/** Failures that are logged, but that no built-in metric counts. */
-export const uncountedFailures: readonly TelemetryEvent[] = kinds('message-failed', 'job-failed');

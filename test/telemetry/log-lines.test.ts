@@ -1,10 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
-import { metricNames } from '../../lib/core/telemetry-event.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
 import { jsonLinesObserver } from '../../lib/telemetry/log-lines.ts';
-import { sampleEvents, uncountedFailures } from '../support/telemetry-events.ts';
+import { sampleEvents } from '../support/telemetry-events.ts';
 
 let printed: string[];
 const lines = (...telemetry: readonly TelemetryEvent[]) => {
@@ -23,7 +22,8 @@ afterEach(() => {
 });
 
 describe('the default observer on AWS', () => {
-  it.each(metricNames)('prints one line of JSON for %s, with the kind at the top level', (kind) => {
+  it('prints one line of JSON, with the kind at the top level', () => {
+    const kind = 'write-refused';
     onAws().observe(sampleEvents[kind]);
 
     expect(printed).toHaveLength(1);
@@ -49,12 +49,15 @@ describe('the default log', () => {
     });
   });
 
-  it.each(uncountedFailures)('contains every event with a failure: $kind', (event) => {
-    const [line = ''] = lines(event);
+  it.each([sampleEvents['message-failed'], sampleEvents['job-failed']])(
+    'contains every event with a failure: $kind',
+    (event) => {
+      const [line = ''] = lines(event);
 
-    expect(JSON.parse(line)).toMatchObject({ kind: event.kind, code: 'no-total' });
-    expect(line).not.toContain('secret');
-  });
+      expect(JSON.parse(line)).toMatchObject({ kind: event.kind, code: 'no-total' });
+      expect(line).not.toContain('secret');
+    },
+  );
 
   it.each(Object.values(sampleEvents))(
     'contains $kind only if its level is above debug',

@@ -1,7 +1,6 @@
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { metricNames } from '../../lib/core/telemetry-event.ts';
 import { createJobs, defineJob, fifoHandler, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
 import { telemetryFormats } from '../../lib/telemetry/formats.ts';
@@ -19,12 +18,11 @@ function directive(line: Readonly<Record<string, unknown>> = {}): unknown {
   return CloudWatchMetrics[0];
 }
 
-const countedFromLogs = ['timer-ran', 'outbox-measured', ...metricNames];
 const all = Object.values(sampleEvents);
 
 describe('a metric', () => {
   it.each(all)('for $kind has the documented name, unit and dimension', (event) => {
-    metricsObserver(createMetrics(), { all: true })(event);
+    metricsObserver(createMetrics())(event);
 
     const { kind } = event;
     const { unit, dimension } = telemetryFormats[kind];
@@ -39,20 +37,9 @@ describe('a metric', () => {
   });
 
   it.each(all)('for $kind contains no ids', (event) => {
-    metricsObserver(createMetrics(), { all: true })(event);
+    metricsObserver(createMetrics())(event);
 
     expect(JSON.stringify(lines())).not.toMatch(/m-1|e-1|A2|tenant|[0-9a-f]{32}|arn:/);
-  });
-
-  it('is skipped if a monitored function already writes it', () => {
-    const observe = metricsObserver(createMetrics());
-
-    for (const event of all) observe(event);
-
-    const names = lines().map((line) => all.find(({ kind }) => kind in line)?.kind);
-    expect(names).toEqual(
-      all.map(({ kind }) => kind).filter((kind) => !countedFromLogs.includes(kind)),
-    );
   });
 
   it('is published at the end of the invocation, in one line per dimension', async () => {

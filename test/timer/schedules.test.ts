@@ -43,6 +43,11 @@ const listTicks = ({ store }: TestBackend) =>
     .filter(({ sk }) => sk === 'job')
     .map(({ key }) => String(key).slice(18, 23));
 
+/** Leaves out the event with which each run ends. */
+const listReports = ({ telemetry }: TestBackend) =>
+  telemetry.filter(({ kind }) => kind !== 'schedules-ran');
+const listKinds = (backend: TestBackend) => listReports(backend).map(({ kind }) => kind);
+
 describe('a schedule', () => {
   it('starts from then if it was removed and is added again, and skips nothing', async () => {
     const backend = createTestBackend();
@@ -123,7 +128,7 @@ describe('a schedule', () => {
     await runSchedules(backend, '05:00');
 
     expect(listTicks(backend)).toEqual(['04:00', '05:00']);
-    expect(backend.telemetry[0]).toMatchObject({
+    expect(listReports(backend)[0]).toMatchObject({
       kind: 'ticks-skipped',
       schedule: 'report/hourly',
       count: 3,
@@ -157,7 +162,11 @@ describe('a schedule', () => {
       lastTick: toInstant('05:00'),
       skippedTicks: 3,
     });
-    expect(backend.kinds().toSorted()).toEqual(['job-submitted', 'job-submitted', 'ticks-skipped']);
+    expect(listKinds(backend).toSorted()).toEqual([
+      'job-submitted',
+      'job-submitted',
+      'ticks-skipped',
+    ]);
   });
 
   it('does not move back if the write that started it arrives again', async () => {
@@ -258,7 +267,7 @@ describe('a schedule', () => {
 
     await runSchedules(backend, '01:00');
 
-    expect(backend.kinds()).toEqual(['job-submitted']);
+    expect(listKinds(backend)).toEqual(['job-submitted']);
     expect(backend.store.peek('messages', rowKey)).toMatchObject({ lastTick: toInstant('01:00') });
   });
 
@@ -268,7 +277,7 @@ describe('a schedule', () => {
 
     await Promise.all(['a', 'b'].map((input) => runSchedules(backend, '01:00', { input })));
 
-    expect(backend.kinds()).toEqual(['job-submitted']);
+    expect(listKinds(backend)).toEqual(['job-submitted']);
   });
 
   it('sends the command of a tick without waiting for the relay', async () => {
@@ -348,7 +357,7 @@ describe('ticks that overlap', () => {
     await runSchedules(backend, '05:10', settings);
 
     expect(listTicks(backend)).toEqual(['05:00']);
-    expect(backend.telemetry).toMatchObject([
+    expect(listReports(backend)).toMatchObject([
       { count: 2, reason: 'late' },
       { count: 2, reason: 'overlap' },
       { kind: 'job-submitted' },

@@ -1,113 +1,103 @@
 import { aws_cloudwatch as cloudwatch, Duration } from 'aws-cdk-lib';
-import type { Construct } from 'constructs';
-import { findSymptom, metricsNamespace, symptoms, thresholds } from '../../core/metrics.ts';
+import { Construct } from 'constructs';
+import { metricsNamespace, thresholds } from '../../core/metrics.ts';
 import { durations } from '../../core/resources.ts';
-import { metricNames } from '../../core/telemetry-event.ts';
 import type { Deployment } from '../deployment.ts';
-import type { HandlerQueue } from '../queues/handler-queue.ts';
-import type { LambdaQueue } from '../queues/lambda-queue.ts';
-import { getConstructName, getTotal } from './metrics.ts';
+import { readAlarmName } from './alarms.ts';
+import { getConstructName } from './metrics.ts';
+
+/** From the API reference of CloudWatch, "Dashboard body structure and syntax". */
+const maxAlarmsInWidget = 100;
 
 /**
- * Shows the alarms, then their causes by source, then the metrics of SQS and Lambda.
+ * Shows the user's work first, then the alarms, and then what may explain them.
  *
- * Each queue adds at most nine lines, and no graph. CloudWatch allows 500 lines in a graph, and 2,500 in a dashboard.
+ * Each queue adds at most six lines, and no graph. CloudWatch allows 500 lines in a graph, and 2,500 in a dashboard.
  */
 export function createDashboard(
   deployment: Deployment,
   alarms: readonly cloudwatch.Alarm[],
 ): cloudwatch.Dashboard {
-  const { scope, workers } = deployment;
-  const queues = workers.map(({ construct }) => construct);
-  const uncovered = metricNames.filter((name) => findSymptom(name) === undefined);
+  const { scope } = deployment;
+  const rows = [
+    drawJobs(deployment),
+    drawQueues(deployment),
+    drawAlarms(scope, alarms.map(readAlarmName)),
+    drawFunctions(deployment),
+    drawRelay(deployment),
+  ];
   return new cloudwatch.Dashboard(scope, 'Dashboard', {
     defaultInterval: Duration.hours(12),
-    widgets: [
-      [new cloudwatch.AlarmStatusWidget({ alarms: [...alarms], width: cloudwatch.GRID_WIDTH })],
-      Object.entries(symptoms).map(([title, causes]) => drawBySource(scope, title, causes)),
-      drawQueues(queues),
-      [
-        ...drawFunctions(queues.filter((queue) => 'function' in queue)),
-        drawBySource(scope, 'Recoveries and other events without an alarm', uncovered),
-      ],
-      drawOutbox(deployment),
-      drawPostgres(deployment),
-    ],
+    widgets: rows.filter((row) => row.length > 0),
   });
 }
 
-/** A search draws a line only for the sources that have reported something. It may have 1,024 characters. */
-function drawBySource(scope: Construct, title: string, names: readonly string[]) {
-  const schema = `{${metricsNamespace},construct,source}`;
-  const anyName = names.map((name) => `"${name}"`).join(' OR ');
-  const query = `${schema} construct="${getConstructName(scope)}" MetricName=(${anyName})`;
-  const expression = `SEARCH('${query}', 'Sum', 300)`;
-  return drawGraph(title, [new cloudwatch.MathExpression({ expression, label: '' })]);
+/** A search draws a line only for the jobs that have reported something. */
+function drawJobs({ scope, plan }: Deployment): cloudwatch.IWidget[] {
+  if (plan.jobs.length === 0) return [];
+  const draw = (title: string, metric: string) => {
+    const schema = `{${metricsNamespace},construct,name}`;
+    const query = `${schema} construct="${getConstructName(scope)}" MetricName="${metric}"`;
+    const expression = `SEARCH('${query}', 'Sum', 300)`;
+    const label = `\${PROP('Dim.name')}`;
+    return drawGraph(title, [new cloudwatch.MathExpression({ expression, label })]);
+  };
+  return [
+    draw('Jobs that succeeded', 'succeeded'),
+    draw('Jobs that failed', 'failed'),
+    draw('Attempts that are retried', 'retried'),
+  ];
 }
 
-function drawQueues(queues: readonly HandlerQueue[]): cloudwatch.IWidget[] {
-  const ages = queues.map(({ queue, node }) =>
-    queue.metricApproximateAgeOfOldestMessage({ label: node.id }),
-  );
-  const countMessages = (kind: 'queue' | 'deadLetters') =>
-    queues.map((worker) =>
-      worker[kind].metricApproximateNumberOfMessagesVisible({ label: worker.node.id }),
+function drawQueues({ workers }: Deployment): cloudwatch.IWidget[] {
+  const listLines = (kind: 'queue' | 'deadLetters', metric: string) =>
+    workers.map(({ planned, construct }) =>
+      construct[kind].metric(metric, { statistic: 'max', label: planned.name }),
     );
+  const alarm = { value: thresholds.waitTime / 1_000, label: 'alarm' };
   return [
-    drawGraph('Oldest message', ages, [{ value: thresholds.waitTime / 1_000, label: 'alarm' }]),
-    drawGraph('Messages visible', countMessages('queue')),
-    drawGraph('Dead letters', countMessages('deadLetters')),
+    drawGraph('Oldest message', listLines('queue', 'ApproximateAgeOfOldestMessage'), [alarm]),
+    drawGraph('Waiting messages', listLines('queue', 'ApproximateNumberOfMessagesVisible')),
+    drawGraph('Dead letters', listLines('deadLetters', 'ApproximateNumberOfMessagesVisible')),
   ];
 }
 
-function drawFunctions(workers: readonly LambdaQueue[]): cloudwatch.IWidget[] {
-  if (workers.length === 0) return [];
+/** A reference to an alarm would take one of the 200 outputs of its nested stack, so the widgets get its name instead. */
+function drawAlarms(parent: Construct, names: readonly string[]): cloudwatch.IWidget[] {
+  const scope = new Construct(parent, 'ShownAlarms');
+  const all = names.map((name, index) => cloudwatch.Alarm.fromAlarmName(scope, `${index}`, name));
+  const widgets: cloudwatch.IWidget[] = [];
+  while (all.length > 0)
+    widgets.push(
+      new cloudwatch.AlarmStatusWidget({
+        title: 'Alarms',
+        alarms: all.splice(0, maxAlarmsInWidget),
+        sortBy: cloudwatch.AlarmStatusWidgetSortBy.STATE_UPDATED_TIMESTAMP,
+        width: cloudwatch.GRID_WIDTH,
+      }),
+    );
+  return widgets;
+}
+
+function drawFunctions({ workers }: Deployment): cloudwatch.IWidget[] {
+  const functions = workers.flatMap(({ planned, construct }) =>
+    'function' in construct ? [{ label: planned.name, handler: construct.function }] : [],
+  );
+  if (functions.length === 0) return [];
   const listLines = (metric: string, statistic: string) =>
-    workers.map((worker) => worker.function.metric(metric, { statistic, label: worker.node.id }));
-  const timeouts = [...new Set(workers.map(({ limits }) => limits.timeout))];
-  const marks = timeouts.map((value) => ({ value, label: 'timeout' }));
+    functions.map(({ label, handler }) => handler.metric(metric, { statistic, label }));
   return [
-    drawGraph('Errors', listLines('Errors', 'sum')),
-    drawGraph('Throttles', listLines('Throttles', 'sum')),
-    drawGraph('Concurrency', listLines('ConcurrentExecutions', 'max')),
-    drawGraph('Duration: p50', listLines('Duration', 'p50')),
-    drawGraph('Duration: p99', listLines('Duration', 'p99'), marks),
+    drawGraph('Lambda: errors', listLines('Errors', 'sum')),
+    drawGraph('Lambda: throttles', listLines('Throttles', 'sum')),
+    drawGraph('Lambda: longest duration', listLines('Duration', 'max')),
   ];
 }
 
-function drawOutbox({ relay, timer, topic, workers }: Deployment): cloudwatch.IWidget[] {
-  if (!relay || !timer || !topic) return [];
-  const ofJobs = workers.filter(({ planned }) => planned.kind === 'job');
-  const lag = [relay.function.metric('IteratorAge', { statistic: 'max' })];
-
-  // The targets count what they receive, so the relay doesn't have to log its successes.
-  const published = [topic.metricNumberOfMessagesPublished({ label: 'events' })];
-  for (const { queue, node } of ofJobs.map(({ construct }) => construct))
-    published.push(queue.metricNumberOfMessagesSent({ label: node.id }));
-  return [
-    drawGraph('Relay: lag', lag, [{ value: durations.relayGrace, label: 'the timer steps in' }]),
-    drawGraph('Published events and commands', published),
-    drawGraph('Relay: failures and undelivered events', [
-      relay.function.metricErrors(),
-      relay.function.metricThrottles(),
-      topic.metricNumberOfNotificationsFailed(),
-    ]),
-    drawGraph('Timer: failures', [timer.function.metricErrors(), timer.function.metricThrottles()]),
-  ];
-}
-
-function drawPostgres({ scope, plan }: Deployment): cloudwatch.IWidget[] {
-  if (plan.postgres === undefined) return [];
-  const oldest = getTotal(scope, 'outbox-measured', { statistic: 'max' });
-  const blocks = getTotal(scope, 'outbox-blocks', { statistic: 'max' });
-  return [
-    drawGraph(
-      'PostgreSQL: oldest row',
-      [oldest],
-      [{ value: thresholds.outboxAge, label: 'alarm' }],
-    ),
-    drawGraph('PostgreSQL: blocked groups and targets', [blocks]),
-  ];
+function drawRelay({ relay }: Deployment): cloudwatch.IWidget[] {
+  if (relay === undefined) return [];
+  const lag = relay.function.metric('IteratorAge', { statistic: 'max' });
+  const mark = { value: durations.relayGrace, label: 'the timer steps in' };
+  return [drawGraph('Relay: lag', [lag], [mark])];
 }
 
 function drawGraph(

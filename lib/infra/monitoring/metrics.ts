@@ -1,39 +1,65 @@
 import { aws_cloudwatch as cloudwatch, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type MetricDimensions, metricsNamespace, type Symptom } from '../../core/metrics.ts';
-import type { MetricName } from '../../core/telemetry-event.ts';
+import { settingFailure } from '../../core/failure.ts';
+import {
+  type MetricDimensions,
+  type MetricName,
+  metricsByName,
+  metricsOfDeployment,
+} from '../../core/metrics.ts';
+import { type WatchedMetric, watchOwn } from '../../plan/alarms.ts';
+import type { Plan } from '../../plan/plan.ts';
 
-/** Names a `Lanekeeper` or a `QueueFunction` in metrics and alarms, in the form that `--stack` accepts. */
+/**
+ * Names a `Lanekeeper` or a `QueueFunction` in metrics and alarms, in the form that `--stack` accepts.
+ *
+ * A dimension must be ASCII (API reference of CloudWatch, "Dimension"), and a quote would end a dashboard's search.
+ */
 export function getConstructName(scope: Construct): string {
   const { stackName, node } = Stack.of(scope);
-  return `${stackName}${toDimension(scope.node.path.slice(node.path.length))}`;
+  return `${stackName}${scope.node.path.slice(node.path.length).replace(/[^\w./-]/g, '-')}`;
 }
 
 /** Returns the value of `LANEKEEPER_METRICS`, which makes a handler write metrics. */
-export function formatDimensions(scope: Construct, source: string): string {
-  const dimensions: MetricDimensions = {
-    construct: getConstructName(scope),
-    source: toDimension(source),
-  };
+export function formatDimensions(scope: Construct, name: string): string {
+  const dimensions: MetricDimensions = { construct: getConstructName(scope), name };
   return JSON.stringify(dimensions);
 }
 
-/** A dimension must be ASCII (API reference of CloudWatch, "Dimension"), and a quote would end a dashboard's search. */
-function toDimension(id: string): string {
-  return id.replace(/[^\w./-]/g, '-');
+export function createMetric({ dimensions, ...metric }: WatchedMetric): cloudwatch.Metric {
+  return new cloudwatch.Metric({ ...metric, dimensionsMap: dimensions });
 }
 
-/** Returns the total of a metric over all functions of a construct. */
-export function getTotal(
-  scope: Construct,
-  metricName: MetricName | Symptom | 'timer-ran' | 'outbox-measured' | 'outbox-blocks',
-  options: cloudwatch.MetricOptions = {},
+/** @throws Failure `setting-invalid` for a metric that no function writes, since an alarm on it would never fire */
+export function findOwnMetric(
+  { scope, plan }: { readonly scope: Construct; readonly plan: Plan },
+  metric: MetricName,
+  name: string | undefined,
 ): cloudwatch.Metric {
-  return new cloudwatch.Metric({
-    namespace: metricsNamespace,
-    metricName,
-    statistic: cloudwatch.Stats.SUM,
-    ...options,
-    dimensionsMap: { construct: getConstructName(scope), ...options.dimensionsMap },
-  });
+  const all = [...metricsByName, ...metricsOfDeployment];
+  if (!all.includes(metric))
+    throw settingFailure(
+      `there is no metric ${JSON.stringify(metric)}. Use one of: ${all.join(', ')}`,
+    );
+  const names = listCountedNames(plan, metric);
+  if (names === undefined && name !== undefined)
+    throw settingFailure(
+      `the metric "${metric}" belongs to the whole deployment. Remove the name ${JSON.stringify(name)}`,
+    );
+  if (names !== undefined && !names.some((each) => each === name))
+    throw settingFailure(
+      `the metric "${metric}" needs one of these names: ${names.join(', ') || 'none'}. Got ${typeof name === 'object' ? 'an object' : JSON.stringify(name)}`,
+    );
+  return createMetric(watchOwn(getConstructName(scope), metric, name));
+}
+
+function listCountedNames(plan: Plan, metric: MetricName): readonly string[] | undefined {
+  if (metricsOfDeployment.some((each) => each === metric)) return undefined;
+  const { timer, sweeper, schedules } = plan.builtIns;
+  const postgres = plan.workers.find(({ kind }) => kind === 'postgres');
+  if (metric === 'ran')
+    return [timer, sweeper, schedules, postgres].flatMap((each) => each?.id ?? []);
+  const handlers = ['faults', 'blocked'].includes(metric) ? plan.workers : [];
+  const named = [...plan.jobs, ...handlers.filter((worker) => worker !== postgres)];
+  return [...new Set(named.map(({ name }) => name))];
 }

@@ -3,7 +3,7 @@ import type { Construct } from 'constructs';
 import type { FunctionLimits } from '../../core/queue-limits.ts';
 import { environmentVariables } from '../../core/resources.ts';
 import { chooseBatchingWindow } from '../../plan/queue-access.ts';
-import { chooseFunctionScope, NestedFunctionScope } from '../lambda/nested-stacks.ts';
+import { NestedFunctionScope } from '../lambda/nested-stacks.ts';
 import { createFunction, type FunctionProps } from '../lambda/node-function.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
 import {
@@ -15,6 +15,8 @@ import {
 export interface LambdaQueueProps extends FunctionProps, HandlerQueueProps, QueueLimitSettings {
   /** The limits of a built-in worker or a `fifoHandler`. @default those of a definition with the other props */
   readonly limits?: FunctionLimits;
+  /** Whether the function goes to a nested stack. @default false */
+  readonly isNested?: boolean;
 }
 
 /** A queue with its dead-letter queue, a function, and the event source mapping between them. */
@@ -25,7 +27,7 @@ export class LambdaQueue extends HandlerQueue {
   constructor(scope: Construct, id: string, props: LambdaQueueProps) {
     super(scope, id, props.limits ?? resolveQueueLimits(props), props);
     const environment = { ...props.environment, ...this.environment };
-    const functionScope = chooseFunctionScope(scope, this, props.functionCount);
+    const functionScope = props.isNested ? new NestedFunctionScope(scope, this) : this;
     this.function = createFunction(functionScope, { ...props, environment }, this);
 
     const window = chooseBatchingWindow(this.limits.batchSize);

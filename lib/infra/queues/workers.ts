@@ -7,6 +7,7 @@ import {
   type PlannedWorker,
 } from '../../plan/plan.ts';
 import { checkQueueSenders } from '../checks/queue-senders.ts';
+import { needsNestedStacks } from '../lambda/nested-stacks.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';
 import { LambdaQueue } from './lambda-queue.ts';
@@ -50,6 +51,7 @@ export function createWorker(
           ...toFunctionProps(planned),
           ...settings,
           functionCount: countSharingFunctions(plan),
+          isNested: needsNestedStacks(plan),
         });
   if (wakeUpInterval) scheduleWakeUps(construct, wakeUpInterval);
   if (kind === 'queue' || wakeUpInterval) checkQueueSenders(construct, construct);

@@ -68,6 +68,7 @@ export function sweepHandler(backend: Backend): Handler<unknown, SweepReport> {
     if (report.deleted > 0)
       observe({ kind: 'orphans-collected', at: clock.now(), count: report.deleted });
     await Promise.all(shards);
+    observe({ kind: 'sweeper-ran', at: clock.now() });
     return report;
   });
 }

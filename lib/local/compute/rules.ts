@@ -28,7 +28,11 @@ export function startRules(parts: LocalParts, postgres: LocalPostgres | undefine
   const { clock, store } = parts;
   const alarms = new AlarmSet(clock);
   for (const createRule of [createSweeperRule, createTimerRule, createScheduleRule]) {
-    const checkAgain = startRule(createRule(parts), clock, alarms);
+    const rule = {
+      ...createRule(parts),
+      ...(parts.hooks.runsIdleRules && { findDueTime: () => 0 }),
+    };
+    const checkAgain = startRule(rule, clock, alarms);
     store.listen(tables.jobs, checkAgain);
     store.listen(tables.messages, checkAgain);
   }

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import {
   App,
+  aws_cloudwatch_actions as actions,
   CfnOutput,
   Duration,
   aws_iam as iam,
@@ -15,8 +16,7 @@ import {
   aws_sns_subscriptions as subscriptions,
 } from 'aws-cdk-lib';
 import { Lanekeeper } from '../../../lib/infra/index.ts';
-import { createAlarms } from '../../../lib/infra/monitoring/alarms.ts';
-import { getTotal } from '../../../lib/infra/monitoring/metrics.ts';
+import { grantAlarmTopic } from '../../../lib/infra/monitoring/alarm-topic.ts';
 import type { Outputs } from '../stack.ts';
 
 const app = new App();
@@ -58,9 +58,11 @@ const lanekeeper = new Lanekeeper(stack, 'Jobs', {
 
 // On an emulator the construct leaves out its alarms. This one lets the checks of alarms run there too.
 if (lanekeeper.alarms.length === 0) {
-  const metric = getTotal(lanekeeper, 'DeadLetters');
-  const DeadLetters = { metric, runbook: 'dead-letters', text: 'A message became a dead letter.' };
-  createAlarms(lanekeeper, { DeadLetters }, { alarmTopic });
+  const alarmName = `${stack.stackName}/Jobs/task/Failing`;
+  const settings = { alarmName, threshold: 1, evaluationPeriods: 1 };
+  const alarm = lanekeeper.metric('faults', 'task').createAlarm(stack, 'Failing', settings);
+  alarm.addAlarmAction(new actions.SnsAction(alarmTopic));
+  grantAlarmTopic(lanekeeper, alarmTopic);
 }
 
 (lanekeeper.function('fragile').node.defaultChild as lambda.CfnFunction).recursiveLoop =

@@ -10,6 +10,7 @@ import {
   defineQueue,
   defineTable,
   hours,
+  httpFailure,
   permanent,
   seconds,
 } from '../../../lib/index.ts';
@@ -24,7 +25,17 @@ export const log = defineTable({
 const note = (id: string, entry: string) =>
   ({ update: log, key: { id }, append: { entries: [entry] as string[] } }) as const;
 
-const acts = ['nothing', 'crash', 'overrun', 'hang', 'nap', 'sleep', 'wait', 'upload'] as const;
+const acts = [
+  'nothing',
+  'fail',
+  'crash',
+  'overrun',
+  'hang',
+  'nap',
+  'sleep',
+  'wait',
+  'upload',
+] as const;
 export type Act = (typeof acts)[number];
 
 /** A nap is too long to keep its worker, and a sleep too long for a wake-up message alone. */
@@ -58,6 +69,7 @@ function defineTask<const Name extends string>(name: Name, timeout: Duration) {
 }
 
 async function misbehave(act: Act, group: string, timeout: Duration): Promise<void> {
+  if (act === 'fail') throw httpFailure(new Response(null, { status: 404 }));
   if (act === 'crash') process.kill(process.pid, 'SIGKILL');
   if (act === 'overrun') await sleep(timeout);
   if (act !== 'hang') return;

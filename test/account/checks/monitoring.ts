@@ -7,12 +7,10 @@ import {
 import { metricsNamespace } from '../../../lib/core/metrics.ts';
 import { minutes, seconds } from '../../../lib/index.ts';
 import { receiveMessages } from '../../aws/support/queues.ts';
+import { task } from '../app/definitions.ts';
 import { type Assumption, formatSeconds, NotChecked, waitFor } from '../assumption.ts';
 import { isOnEmulator } from '../clients.ts';
-import type { Context } from '../context.ts';
-import { sendOrders } from './queues.ts';
-
-const symptom = 'DeadLetters';
+import { type Context, submitGroup } from '../context.ts';
 
 export const monitoring: readonly Assumption[] = [
   {
@@ -22,7 +20,7 @@ export const monitoring: readonly Assumption[] = [
     source: 'SNS developer guide, "Managing Amazon SNS encryption keys and costs"',
     code: 'lib/infra/monitoring/alarm-topic.ts',
     method: "Sets an alarm's state, and waits for the notification in a subscribed queue",
-    // The alarm must be back to OK before other checks make a dead letter.
+    // The alarm must be back to OK before another check makes a job fail.
     phase: 'first',
     async check(context) {
       const alarm = { AlarmName: getAlarmName(context), StateReason: 'set by the test' };
@@ -40,24 +38,24 @@ export const monitoring: readonly Assumption[] = [
   },
   {
     id: 'metric-line',
-    claim: "A line in the embedded format becomes a metric, with each of the line's definitions",
+    claim: 'A line in the embedded format becomes each of the metrics that it lists',
     source: 'CloudWatch user guide, "Specification: Embedded metric format"',
     code: 'lib/aws/embedded-metrics.ts',
-    method: 'Makes a dead letter, and reads the metrics of that event and of its symptom',
+    method: 'Makes a job fail, and reads the metrics `failed` and `faults`',
     async check(context) {
       const start = Date.now();
-      await sendOrders(context, 'measured', ['fails until fixed']);
-      await waitForMetric(context, 'message-dead-lettered');
-      await waitForMetric(context, symptom);
+      await submitGroup(context, task, 'measured', ['fail']);
+      await waitForMetric(context, 'failed');
+      await waitForMetric(context, 'faults');
       return `Both had data after ${formatSeconds(Date.now() - start)}.`;
     },
   },
   {
     id: 'alarm-fires',
-    claim: 'The alarm of a symptom watches that metric, and fires',
+    claim: 'The job’s alarm watches that metric, and fires',
     source: 'CloudWatch user guide, "Using Amazon CloudWatch alarms"',
-    code: 'lib/infra/monitoring/alarms.ts',
-    method: 'Waits for the alarm for dead letters',
+    code: 'lib/plan/alarms.ts',
+    method: 'Waits for the alarm `Failing`',
     async check(context) {
       await requireMetric(context);
       const start = Date.now();
@@ -76,11 +74,11 @@ export const monitoring: readonly Assumption[] = [
     id: 'metric-math',
     claim: 'In metric math, a missing value counts as 0',
     source: 'CloudWatch user guide, "Using metric math"',
-    code: 'lib/infra/monitoring/alarms.ts',
+    code: 'lib/plan/alarms.ts',
     method: 'Adds that metric to one that has no data',
     async check(context) {
       await requireMetric(context);
-      const sum = await addMetrics(context, symptom, 'never-written');
+      const sum = await addMetrics(context, 'faults', 'never-written');
       assert.ok(sum > 0, 'The sum has no value.');
       return `The sum is ${sum}.`;
     },
@@ -88,7 +86,7 @@ export const monitoring: readonly Assumption[] = [
 ];
 
 const getConstruct = ({ name, resources }: Context) => `${name}/${resources.construct}`;
-const getAlarmName = (context: Context) => `${getConstruct(context)}/${symptom}`;
+const getAlarmName = (context: Context) => `${getConstruct(context)}/task/Failing`;
 
 /** What an emulator's CloudWatch does at all, it does at once. */
 const getPatience = () => (isOnEmulator() ? seconds(20) : minutes(8));
@@ -103,7 +101,7 @@ function waitForMetric(context: Context, name: string): Promise<number> {
 }
 
 async function requireMetric(context: Context): Promise<void> {
-  await waitForMetric(context, symptom).catch((error) => {
+  await waitForMetric(context, 'faults').catch((error) => {
     throw error instanceof assert.AssertionError
       ? new NotChecked('The metric has no data.')
       : error;
@@ -112,7 +110,10 @@ async function requireMetric(context: Context): Promise<void> {
 
 /** Returns the total of the last hour. Several metrics are added by CloudWatch, period by period. */
 async function addMetrics(context: Context, ...names: string[]): Promise<number> {
-  const Dimensions = [{ Name: 'construct', Value: getConstruct(context) }];
+  const Dimensions = [
+    { Name: 'construct', Value: getConstruct(context) },
+    { Name: 'name', Value: task.name },
+  ];
   const isSingle = names.length === 1;
   const metrics = names.map((MetricName, index) => ({
     Id: `m${index}`,

@@ -13,7 +13,7 @@ export const unchecked: readonly Assumption[] = [
     claim:
       'A partition takes 1,000 write units a second, and a FIFO queue looks at its first 120,000 messages',
     source: 'The quotas of DynamoDB and SQS',
-    code: 'lib/core/metrics.ts',
+    code: 'lib/core/resources.ts',
     method: 'A test of load would cost more than this one may',
   },
   {

@@ -1,0 +1,198 @@
+/*
+ * Each incident runs in memory. The functions write their real metric lines, with the variable that the template gives
+ * them, and the template's own alarms are evaluated every minute. On AWS, CloudWatch adds a few minutes.
+ */
+import { Stack } from 'aws-cdk-lib';
+import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { withMetrics } from '../../lib/aws/embedded-metrics.ts';
+import { type Duration, minutes } from '../../lib/index.ts';
+import { readJobs } from '../../lib/local/start-local.ts';
+import { type Backend, overrideBackend } from '../../lib/ports/backend.ts';
+import {
+  defineShop,
+  endIncident,
+  harmlessCases,
+  type Incident,
+  incidents,
+  type Shop,
+  startShop,
+} from '../operations/incidents.ts';
+import { CloudWatch } from './cloudwatch.ts';
+import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
+
+/** The alarms that each incident must fire, and within how many minutes. No other one may fire. */
+const expectedAlarms: Readonly<Record<keyof typeof incidents, Readonly<Record<string, number>>>> = {
+  'every job throws': { 'invoice/Failing': 3 },
+  'a partner is down for 15 minutes': { 'invoice/Failing': 14 },
+  'a failed job blocks its group': { 'payout/Blocked': 3 },
+  'a message blocks its group': { 'orders/Blocked': 3, 'orders/Waiting': 17 },
+  'a message becomes a dead letter': { 'emails/DeadLetters': 3 },
+  'two groups deadlock': { 'credit/Failing': 125 },
+  'an hourly job never ends': { 'report/Failing': 125 },
+  'a queue is paused': { 'invoice/Waiting': 17 },
+  'the relay is dead': { EngineLate: 15 },
+  // Both functions have the same rule.
+  'the timer is dead': { 'timer/Stopped': 12, 'schedules/Stopped': 12 },
+  'the topic is down': { EventsLate: 15 },
+  'the topic rejects events': { EventsLate: 15 },
+  'the queue of a job refuses its messages': { 'invoice/Failing': 15 },
+  'a function cannot start': { 'invoice/Failing': 5, 'invoice/Waiting': 17 },
+};
+
+const deploy = memoize(() => {
+  const lanekeeper = createLanekeeper(defineShop().config);
+  const stack = Stack.of(lanekeeper);
+  return { lanekeeper, stack, template: toTemplate(stack) };
+});
+
+beforeAll(() => void deploy(), 120_000);
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+describe('the alarms of a shop', { timeout: 120_000 }, () => {
+  it.each(Object.keys(incidents) as (keyof typeof incidents)[])(
+    'fire in time if %s, and clear after the repair',
+    async (title) => {
+      const incident: Incident = incidents[title];
+      const { shop, watch, firstFired } = await startWatchedShop();
+
+      await incident.cause(shop);
+      await watch(incident.duration);
+      await endIncident(shop, incident);
+
+      expect(await watch(minutes(35))).toEqual([]);
+      const limits = expectedAlarms[title];
+      expect([...firstFired.keys()].toSorted()).toEqual(Object.keys(limits).toSorted());
+      for (const [name, minute] of firstFired)
+        expect(minute, name).toBeLessThanOrEqual(Number(limits[name]));
+      expect(listUnfinishedWork(shop)).toEqual([]);
+    },
+  );
+
+  it.each(Object.entries<Incident>(harmlessCases))('stay silent if %s', async (_, incident) => {
+    const { shop, watch, firstFired } = await startWatchedShop();
+
+    await incident.cause(shop);
+    await watch(incident.duration);
+    await endIncident(shop, incident);
+    await watch(minutes(15));
+
+    expect(firstFired).toEqual(new Map());
+  });
+
+  it.each([
+    ['construct', '["name"]'],
+    ['name', '["construct"]'],
+  ])('miss an incident if its metric lines lack the dimension %s', async (_, dimensions) => {
+    const { shop, watch } = await startWatchedShop((line) =>
+      line.includes('"faults"') ? line.replace('["construct","name"]', dimensions) : line,
+    );
+
+    await incidents['every job throws'].cause(shop);
+
+    expect(await watch(minutes(5))).toEqual([]);
+    expect(shop.local.telemetry('job-failed')).not.toEqual([]);
+  });
+});
+
+/** Starts the shop with the metrics of a deployment, and lets it run for five minutes. */
+async function startWatchedShop(editLine = (line: string) => line) {
+  const { lanekeeper, template } = deploy();
+  const cloudWatch = new CloudWatch(template);
+  vi.spyOn(process.stdout, 'write').mockImplementation((line) => {
+    cloudWatch.putLine(editLine(String(line)));
+    return true;
+  });
+  const sweepInterval = lanekeeper.deployment.plan.builtIns.sweeper?.interval as Duration;
+  const shop = startShop({ runsIdleRules: true, sweepInterval, wrapBackend: addMetrics });
+  onTestFinished(async () => shop.local[Symbol.asyncDispose]());
+  countLambdaErrors(shop, cloudWatch);
+
+  /** By the name of each alarm, how many minutes after the cause it has fired. */
+  const firstFired = new Map<string, number>();
+  let minute = -5;
+  /** Returns the alarms that fire at the end. */
+  async function watch(duration: Duration): Promise<readonly string[]> {
+    let firing: string[] = [];
+    for (const end = minute + duration / minutes(1); minute < end; ) {
+      await shop.passMinute();
+      minute += 1;
+      sampleQueues(shop, cloudWatch);
+      const names = cloudWatch.listFiring(shop.local.clock.now());
+      firing = names.map((name) => name.replace('Test/Lanekeeper/', ''));
+      for (const name of firing) if (!firstFired.has(name)) firstFired.set(name, minute);
+    }
+    return firing;
+  }
+  await watch(minutes(5));
+  return { shop, watch, firstFired };
+}
+
+/** Gives a local function the `LANEKEEPER_METRICS` of its counterpart in the template. */
+function addMetrics(backend: Backend, functionName: string): Backend {
+  const { lanekeeper, stack, template } = deploy();
+  const name = functionName === 'wake-ups' ? 'timer' : functionName.replace(/^commands-/, '');
+  const { Ref: id } = stack.resolve(lanekeeper.function(name).functionName);
+  const { Variables } = template.toJSON()['Resources'][id].Properties.Environment;
+  vi.stubEnv('LANEKEEPER_METRICS', Variables.LANEKEEPER_METRICS);
+  return overrideBackend(backend, { observe: withMetrics(backend.observe) });
+}
+
+/** Lambda dates an error by the start of its invocation. */
+function countLambdaErrors({ parts }: Shop, cloudWatch: CloudWatch): void {
+  const { lanekeeper, stack } = deploy();
+  for (const { planned, lambda } of parts.queueWorkers.values()) {
+    if (!('invoke' in lambda)) continue;
+    const FunctionName = stack.resolve(lanekeeper.function(planned.name).functionName);
+    const invoke = lambda.invoke.bind(lambda);
+    lambda.invoke = (event) => {
+      const start = parts.clock.now();
+      const count = (errors: number) =>
+        cloudWatch.put('AWS/Lambda', 'Errors', { FunctionName }, start, errors);
+      const response = invoke(event);
+      response.then(
+        () => count(0),
+        () => count(1),
+      );
+      return response;
+    };
+  }
+}
+
+/** The topic in memory delivers every event that it accepts, so SNS has no failures to report. */
+function sampleQueues({ parts }: Shop, cloudWatch: CloudWatch): void {
+  const { lanekeeper, stack } = deploy();
+  const now = parts.clock.now();
+  for (const { planned, queue, deadLetters } of parts.queueWorkers.values()) {
+    const pairs = [
+      [queue, lanekeeper.queue(planned.name)],
+      [deadLetters, lanekeeper.deadLetterQueue(planned.name)],
+    ] as const;
+    for (const [local, deployed] of pairs) {
+      const QueueName = stack.resolve(deployed.queueName);
+      const sentTimes = local.messages().map(({ sentAt }) => sentAt);
+      const values = {
+        ApproximateAgeOfOldestMessage: (now - Math.min(now, ...sentTimes)) / 1_000,
+        ApproximateNumberOfMessagesVisible: local.countVisible(),
+      };
+      for (const [name, value] of Object.entries(values))
+        cloudWatch.put('AWS/SQS', name, { QueueName }, now, value);
+    }
+  }
+}
+
+/** An alarm also clears if nobody repairs anything, so this shows that the repair has worked. */
+function listUnfinishedWork({ parts }: Shop): readonly string[] {
+  const isOld = (time: number) => time < parts.clock.now() - minutes(5);
+  const jobs = readJobs(parts).filter(
+    ({ status, submittedAt, published, lastEvent }) =>
+      isOld(submittedAt) && (!['succeeded', 'cancelled'].includes(status) || published < lastEvent),
+  );
+  const queues = parts.sqs.all.filter((queue) =>
+    queue.messages().some(({ sentAt }) => isOld(sentAt)),
+  );
+  return [...jobs.map(({ name, key }) => `${name} ${key}`), ...queues.map(({ name }) => name)];
+}
