@@ -72,12 +72,14 @@ export function withReadProgress({ progress }: Shell, source: Source): Source {
 async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<Source> {
   const { env } = shell;
   await configureSdk(env, options);
+  let construct: string | undefined;
   if (options.stack !== undefined) {
-    const { tables, bucket, targets, jobs, catalog } = await readStack(
+    const { tables, bucket, targets, jobs, catalog, monitoring } = await readStack(
       shell,
       options.stack,
       options.endpoint,
     );
+    construct = monitoring?.construct;
     env[environmentVariables.tables] = JSON.stringify(tables);
     env[environmentVariables.bucket] = bucket;
     env[environmentVariables.targets] = JSON.stringify(targets);
@@ -88,7 +90,16 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
     const targets = await loadNames(resolveTargets({}, env), () => onAws().bucket);
     env[environmentVariables.targets] = JSON.stringify(targets);
   }
-  return createSource(env, options);
+  const source = await createSource(env, options);
+  return construct === undefined ? source : { ...source, readAlarms: () => readAlarms(construct) };
+}
+
+async function readAlarms(construct: string) {
+  const { listFiringAlarms } = await importOptional(
+    '@aws-sdk/client-cloudwatch',
+    () => import('../aws/firing-alarms.ts'),
+  );
+  return listFiringAlarms(construct);
 }
 
 async function createSource(env: Shell['env'], options: DeploymentOptions): Promise<Source> {

@@ -50,7 +50,7 @@ export function formatJobs(jobs: readonly JobSummary[], now: number): readonly s
 }
 
 export function toJobJson(job: JobSummary) {
-  const { name, key, group, status, code, activity, submittedAt, changedAt, id } = job;
+  const { name, key, group, status, error, activity, submittedAt, changedAt, id } = job;
   const message = formatText(activity);
-  return { name, key, group: group?.key, status, error: code, message, submittedAt, changedAt, id };
+  return { name, key, group: group?.key, status, error, message, submittedAt, changedAt, id };
 }

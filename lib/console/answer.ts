@@ -11,8 +11,8 @@ export interface Answer<Data> {
   readonly now: Instant;
   /** What it cost in DynamoDB. Reads in memory cost nothing, so they have none. */
   readonly readUnits: number | undefined;
-  /** After how much real time the page may ask again. */
-  readonly pollAfter: Duration;
+  /** After how much real time the page may ask again. Without one, it waits for a click. */
+  readonly pollAfter: Duration | undefined;
 }
 
 /** The shortest time between two reads of a page from DynamoDB. */
@@ -26,7 +26,7 @@ const maxUnitsPerSecond = 20;
 /** Reads a page, and calculates what that cost and how often it can be repeated. */
 export async function readAnswer<Data>(
   consoleSource: ConsoleSource,
-  interval: Duration,
+  interval: Duration | undefined,
   read: (source: Source) => Data | Promise<Data>,
 ): Promise<Answer<Data>> {
   const source = consoleSource.getSource();
@@ -36,6 +36,6 @@ export async function readAnswer<Data>(
   if (consoleSource.memory !== undefined)
     return { data, now, readUnits: undefined, pollAfter: memoryInterval };
   const readUnits = Math.ceil(store.units);
-  const pollAfter = max(interval, seconds(Math.ceil(readUnits / maxUnitsPerSecond)));
+  const pollAfter = interval && max(interval, seconds(Math.ceil(readUnits / maxUnitsPerSecond)));
   return { data, now, readUnits, pollAfter };
 }

@@ -49,10 +49,10 @@ function describeMessage(message: StoredMessage, now: Instant) {
   return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };
 }
 
-/** Returns the job key of a command or an event, or else the `id` in a body. */
+/** Returns the job's key for a job's message or an event. For the user's own message, it returns the `id` in its body. */
 function findLabel(body: string): string | undefined {
-  const { key, id } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
-  const label = key ?? id;
+  const { key, id, specversion } = Object(tryParseJson(body)) as Readonly<Record<string, unknown>>;
+  const label = specversion === undefined ? (id ?? key) : key;
   return typeof label === 'string' ? label : undefined;
 }
 

@@ -2,12 +2,12 @@
 
 import { type Context, Hono, type TypedResponse } from 'hono';
 import { isFailure, permanent } from '../core/failure.ts';
-import type { Duration } from '../core/time.ts';
+import { type Duration, hours } from '../core/time.ts';
 import { readEvents } from '../operations/events.ts';
+import { readFailures } from '../operations/failures.ts';
 import { formatError } from '../operations/format.ts';
 import { applyJobAction } from '../operations/jobs/actions.ts';
 import { applyBulkAction, previewBulkAction } from '../operations/jobs/bulk.ts';
-import { countJobs } from '../operations/jobs/counts.ts';
 import { readJobData } from '../operations/jobs/data.ts';
 import { readJob } from '../operations/jobs/details.ts';
 import { readJobs } from '../operations/jobs/list.ts';
@@ -18,6 +18,7 @@ import { readLimits } from '../operations/lines/limits.ts';
 import { readOverview } from '../operations/overview.ts';
 import { readPostgres } from '../operations/postgres.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
+import { listFailingMessages } from '../operations/queues/alerts.ts';
 import { listDeadLetters } from '../operations/queues/dead-letters.ts';
 import { readQueue, readQueues } from '../operations/queues/queues.ts';
 import { readSchedules } from '../operations/schedules.ts';
@@ -54,13 +55,17 @@ function createReadRoutes(consoleSource: ConsoleSource) {
   return (
     new Hono()
       .get('/source', (c) => answer(c, overview, () => describeSource(consoleSource)))
-      .get('/overview', (c) => answer(c, overview, readOverview))
+      .get('/overview', (c) => answer(c, overview, (source) => readOverview(source)))
       .get('/jobs', validate('query', schemas.jobsQuery), (c) =>
         answer(c, list, (source) => readJobs(source, c.req.valid('query'))),
       )
-      .get('/counts', validate('query', schemas.nameQuery), (c) =>
-        answer(c, overview, (source) => countJobs(source, c.req.valid('query'))),
-      )
+      .get('/failures', validate('query', schemas.failuresQuery), (c) => {
+        const { name, hours: period = 24, hasMessages } = c.req.valid('query');
+        return answer(c, undefined, (source) => {
+          const since = Math.max(0, source.backend.clock.now() - hours(period));
+          return readFailures(source, { name, since, hasMessages: hasMessages === 'true' });
+        });
+      })
       .get('/search', validate('query', schemas.searchQuery), (c) =>
         answer(c, list, (source) => search(source, c.req.valid('query').text)),
       )
@@ -69,11 +74,11 @@ function createReadRoutes(consoleSource: ConsoleSource) {
         const options = { countsAllChildren: countsAllChildren === 'true' };
         return answer(c, detail, (source) => readJob(source, id, options));
       })
-      // Only this route and /dead-letters return data that may be personal.
+      // Only this route, /dead-letters and /failures with `hasMessages` return data that may be personal.
       .get('/job/data', validate('query', schemas.jobQuery), (c) =>
         answer(c, detail, (source) => readJobData(source, c.req.valid('query').id)),
       )
-      .get('/groups', (c) => answer(c, list, readGroups))
+      .get('/groups', (c) => answer(c, list, (source) => readGroups(source)))
       .get('/group', validate('query', schemas.groupQuery), (c) =>
         answer(c, detail, (source) => readGroup(source, c.req.valid('query'))),
       )
@@ -91,6 +96,9 @@ function createQueueRoutes(consoleSource: ConsoleSource) {
       .get('/queues', (c) => answer(c, list, readQueues))
       .get('/queue', validate('query', schemas.queueQuery), (c) =>
         answer(c, list, (source) => readQueue(source, c.req.valid('query').name)),
+      )
+      .get('/failing-messages', validate('query', schemas.nameQuery), (c) =>
+        answer(c, list, (source) => listFailingMessages(source, c.req.valid('query'))),
       )
       // It is a POST, because SQS hides the dead letters from others while they are listed.
       .post('/dead-letters', validate('json', schemas.deadLettersRequest), (c) =>
@@ -150,8 +158,11 @@ function createActionRoutes(consoleSource: ConsoleSource) {
 }
 
 function createAnswerer(consoleSource: ConsoleSource) {
-  return <Data>(c: Context, interval: Duration, read: (source: Source) => Data | Promise<Data>) =>
-    reply(c, readAnswer(consoleSource, interval, read));
+  return <Data>(
+    c: Context,
+    interval: Duration | undefined,
+    read: (source: Source) => Data | Promise<Data>,
+  ) => reply(c, readAnswer(consoleSource, interval, read));
 }
 
 /** The operations return plain JSON, so the client gets their own types. Hono would derive new ones, field by field. */

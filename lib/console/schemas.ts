@@ -28,6 +28,11 @@ const jobId = v.pipe(
 );
 
 export const nameQuery = v.object({ name: optionalText });
+export const failuresQuery = v.object({
+  name: optionalText,
+  hours: v.optional(v.pipe(text, v.digits(), v.transform(Number))),
+  hasMessages: v.optional(v.literal('true')),
+});
 export const searchQuery = v.object({ text });
 export const jobQuery = v.object({ id: jobId, countsAllChildren: v.optional(v.literal('true')) });
 export const groupQuery = v.object({ name: text, key: text });
@@ -35,9 +40,10 @@ export const limitsQuery = v.object({ name: optionalText, key: optionalText });
 export const queueQuery = v.object({ name: text });
 export const deadLettersRequest = v.object({ queue: text });
 export const jobsQuery = v.object({
-  tab: v.optional(v.picklist(['all', 'active', 'waiting', 'failed'] as const)),
+  tab: v.optional(v.picklist(['all', 'active', 'waiting', 'retrying', 'failed'] as const)),
   name: optionalText,
   group: optionalText,
+  error: optionalText,
   after: optionalText,
 });
 
@@ -84,5 +90,12 @@ export const queueAction = v.variant('kind', [
     id: optionalText,
   }),
   v.object({ kind: v.picklist(['pause', 'resume']), queue: text }),
+  v.object({
+    kind: v.picklist(['retry-message', 'skip-message']),
+    queue: text,
+    group: text,
+    messageId: text,
+    reason: optionalText,
+  }),
   v.object({ kind: v.literal('resend') }),
 ] as const);

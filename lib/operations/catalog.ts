@@ -5,6 +5,14 @@ export function selectJobNames({ jobs }: Catalog, name?: string): readonly strin
   return name === undefined ? jobs.map((job) => job.name) : [name];
 }
 
+/** Returns the part about one job or queue. A job comes with its queue, and a shared queue with its jobs. */
+export function narrowCatalog(catalog: Catalog, name: string | undefined): Catalog {
+  if (name === undefined) return catalog;
+  const queues = catalog.queues.filter((queue) => [queue.name, ...queue.jobs].includes(name));
+  const names = [name, ...(queues.find((queue) => queue.name === name)?.jobs ?? [])];
+  return { jobs: catalog.jobs.filter((job) => names.includes(job.name)), queues };
+}
+
 /** A catalog without any job says nothing about this one. The command line can work without a catalog. */
 export function isRemoved({ jobs }: Catalog, jobName: string): boolean {
   return jobs.length > 0 && !jobs.some(({ name }) => name === jobName);

@@ -14,11 +14,12 @@ import { Publisher } from '../outbox/publisher.ts';
 import type { Backend } from '../ports/backend.ts';
 import type { Store } from '../ports/store.ts';
 import { formatCommand, type Outcome, type Preview } from './action.ts';
-import { type Findings, reportUnreadable } from './findings.ts';
+import { type Alert, reportUnreadable } from './findings.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
+import { linkJob } from './jobs/phrases.ts';
 import { cutOff, type Found, found, mapSection, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
-import { code, say } from './text.ts';
+import { code, joinSentences, say } from './text.ts';
 
 /** The events that one target has not accepted. */
 export interface TargetBacklog {
@@ -31,7 +32,10 @@ export interface TargetBacklog {
 export interface UnpublishedEvent {
   readonly event: string;
   readonly job: JobId;
+  readonly name: string;
   readonly key: string;
+  /** The key of the job's group, if that waits until the event is published. */
+  readonly waitingGroup: string | undefined;
   readonly type: string;
   readonly target: string;
   readonly time: Instant;
@@ -55,27 +59,28 @@ export async function readEvents(source: JobSource): Promise<Section<readonly Ta
   );
 }
 
-export async function checkEvents(source: JobSource): Promise<Findings> {
-  if (source.catalog.jobs.length === 0) return { alerts: [], checks: [] };
+export async function checkEvents(source: JobSource): Promise<readonly Alert[]> {
+  if (source.catalog.jobs.length === 0) return [];
   const backlog = await readSection(() => readBacklog(source, limits.overview));
-  if (backlog.kind === 'failed')
-    return { alerts: [reportUnreadable('the backlog of events', backlog.reason)], checks: [] };
+  if (backlog.kind === 'failed') return [reportUnreadable('the late events', backlog.reason)];
   const [oldest] = backlog.value;
-  if (oldest === undefined) {
-    // If the backlog is cut off without an event, we have still read all jobs that have ended, because they come first.
-    const detail = backlog.kind === 'read' ? 'none is late' : 'none of an ended job is late';
-    return { alerts: [], checks: [{ name: 'Events', detail }] };
-  }
+  if (oldest === undefined) return [];
+  const { job: id, name, key, type, error, waitingGroup } = oldest;
   const age = formatAge(elapsed(oldest.time, source.backend.clock.now()));
-  const lastError = oldest.error && say` The last error was ${code(oldest.error)}.`;
-  const alert = {
-    kind: 'events',
-    severity: 'warning',
-    title: say`The events of ${formatJobCount(backlog)} are late`,
-    detail: say`One has waited ${age} for the target ${oldest.target}, and the timer keeps trying.${lastError}`,
-    link: { label: 'Open events', to: { kind: 'events' } },
-  } as const;
-  return { alerts: [alert], checks: [] };
+  return [
+    {
+      kind: 'events',
+      title: say`The events of ${formatJobCount(backlog)} are late`,
+      detail: joinSentences(
+        say`${code(type)} of ${linkJob({ id, key })} has not been published for ${age}.`,
+        waitingGroup !== undefined && say`Group ${waitingGroup} of ${name} waits for that.`,
+        error !== undefined && say`The last error was ${code(error)}.`,
+        say`The timer keeps trying.`,
+      ),
+      link: { label: 'Open events', to: { kind: 'events' } },
+      command: formatCommand(source, 'outbox list'),
+    },
+  ];
 }
 
 /** Reads up to `limit` jobs from the index `due`, and returns their unpublished events, oldest first. */
@@ -89,10 +94,22 @@ export async function readBacklog(
     // While a job has `needsRelay`, nobody has tried to publish its event yet.
     const event = job && !job.needsRelay && findUnpublished(job);
     if (!event) return [];
-    const { id, key, dueAt: nextTry, publishError: error } = job;
+    const { id, name, key, dueAt: nextTry, publishError: error } = job;
     const { type, time } = event;
     const target = targets.events;
-    return { event: event.id, job: id, key, type, target, time, nextTry, error };
+    const waitingGroup = findAwaitedEvent(job) && job.groupId;
+    return {
+      event: event.id,
+      job: id,
+      name,
+      key,
+      waitingGroup,
+      type,
+      target,
+      time,
+      nextTry,
+      error,
+    };
   });
   return { kind, value: events.sort((a, b) => a.time - b.time) };
 }
@@ -109,6 +126,12 @@ async function listDueJobs(store: Store, limit: number): Promise<readonly JobId[
   return [...ids];
 }
 
+/** Returns the event for which a job's group waits, if its target has refused it or was down. */
+export function findAwaitedEvent(job: JobRow): StoredEvent | undefined {
+  const keepsTurn = job.toRelease?.some(({ line }) => line === job.group);
+  return keepsTurn && job.publishError !== undefined ? findUnpublished(job) : undefined;
+}
+
 export function findUnpublished({ events, published }: JobRow): StoredEvent | undefined {
   return events.find(({ sequence }) => sequence > published);
 }
@@ -117,14 +140,14 @@ function formatJobCount({ kind, value }: Found<readonly unknown[]>): string {
   return `${kind === 'cut-off' ? 'at least ' : ''}${formatCount(value.length, 'job')}`;
 }
 
-const noBacklog = 'No event waits for its target.';
+const noBacklog = 'All events are published.';
 
 export async function previewResend(source: JobSource): Promise<Preview> {
   const backlog = await readBacklog(source, limits.page);
   const isPossible = backlog.value.length > 0;
   const effects = [
     say`This sends the events of ${formatJobCount(backlog)} now, oldest first, instead of at the timer's next try.`,
-    say`An event that is still not accepted stays in the backlog.`,
+    say`If an event is still not accepted, the timer keeps trying.`,
   ];
   return {
     title: 'Send the late events again?',

@@ -1,29 +1,38 @@
+import type { Offer } from './jobs/requests.ts';
+import type { FailingMessageView } from './queues/views.ts';
 import { type LinkTarget, say, type Text } from './text.ts';
 
-/** What a part of the overview has found: the things that need attention, and the checks that passed. */
-export interface Findings {
-  readonly alerts: readonly Alert[];
-  readonly checks: readonly PassedCheck[];
-}
-
+/** Something that needs attention. */
 export interface Alert {
-  /** What it is about. `unreadable` means that something could not be read. */
-  readonly kind: 'group' | 'failed' | 'overdue' | 'queue' | 'events' | 'schedule' | 'unreadable';
-  /** After an `error`, work doesn't move until somebody acts. */
-  readonly severity: 'error' | 'warning' | 'unknown';
+  readonly kind:
+    | 'failed'
+    | 'retrying'
+    | 'blocked'
+    | 'dead-letters'
+    | 'waiting'
+    | 'schedule'
+    | 'events'
+    | 'relay'
+    | 'timer'
+    | 'alarm'
+    | 'unreadable';
+  /** The job or queue. @default it is about the whole project */
+  readonly name?: string | undefined;
   readonly title: Text;
   readonly detail: Text;
   readonly link?: { readonly label: string; readonly to: LinkTarget } | undefined;
+  /** What to run next in the terminal. */
+  readonly command?: string | undefined;
+  /** The buttons for the job that blocks a group. */
+  readonly offers?: readonly Offer[] | undefined;
+  /** The message that blocks a group. */
+  readonly message?: FailingMessageView | undefined;
 }
 
-/** For example "Waits" and "none is overdue". */
-interface PassedCheck {
-  readonly name: string;
-  readonly detail: string;
-}
+/** So many blocked groups get an alert of their own. The others are counted. */
+export const maxBlockedGroups = 5;
 
 /** @param subject - for example `the dead letters of mails` */
 export function reportUnreadable(subject: string, reason: string): Alert {
-  const title = say`Could not read ${subject}`;
-  return { kind: 'unreadable', severity: 'unknown', title, detail: say`${reason}` };
+  return { kind: 'unreadable', title: say`Could not read ${subject}`, detail: say`${reason}` };
 }

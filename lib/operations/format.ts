@@ -1,4 +1,5 @@
 import { isFailure } from '../core/failure.ts';
+import type { FailureText } from '../core/failure-text.ts';
 import { type Duration, days, hours, minutes, seconds } from '../core/time.ts';
 import type { Found } from './section.ts';
 
@@ -29,6 +30,26 @@ export function formatCount(
   const { kind, value } = count;
   if (kind === 'read') return formatCount(value.length, one, many);
   return `${formatNumber(value.length)}+ ${many}`;
+}
+
+/** Returns a job's key. For a child without its own key, that is over 80 characters long, so it returns `#3 of month-end` instead. */
+export function formatKey({ key }: { readonly key: string }): string {
+  const [, parent, index] =
+    /^([\w-]+)-[0-9a-f]{32}\/[0-9A-Z]{26}\/[0-9a-f]{12}\/(\d+)$/.exec(key) ?? [];
+  return index === undefined ? key : `#${Number(index) + 1} of ${parent}`;
+}
+
+/** Picks the verb that follows {@link formatCount}. */
+export function pickVerb(count: number | Found<readonly unknown[]>, one: string, many: string) {
+  const isOne =
+    typeof count === 'number' ? count === 1 : count.kind === 'read' && count.value.length === 1;
+  return isOne ? one : many;
+}
+
+/** Returns the first line of an error's message, without the error's name, which is shown beside it. */
+export function shortenMessage({ message }: Pick<FailureText, 'message'>, name: string): string {
+  const [line = ''] = message.split('\n');
+  return line.startsWith(`${name}: `) ? line.slice(name.length + 2) : line;
 }
 
 /** Quotes a word of a command that the user is meant to copy. zsh would replace `=ls` with the path of `ls`. */

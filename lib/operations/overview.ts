@@ -1,41 +1,107 @@
-import type { Store } from '../ports/store.ts';
-import { listLimits } from './catalog.ts';
+import { days, subtractDuration } from '../core/time.ts';
+import { checkAlarms } from './alarms.ts';
+import { narrowCatalog } from './catalog.ts';
 import { checkEvents } from './events.ts';
-import { type Alert, type Findings, reportUnreadable } from './findings.ts';
-import { checkFailedJobs, checkGroups, checkOverdue, type NameIndexes } from './jobs/alerts.ts';
-import { type DueEntry, readDue, readFailed } from './jobs/indexes.ts';
-import type { JobTotals, Overview } from './jobs/views.ts';
-import { describeGroupLine } from './lines/group-lines.ts';
-import { findGroups } from './lines/groups.ts';
-import { readLimit } from './lines/limits.ts';
+import { type Failures, readFailures } from './failures.ts';
+import { type Alert, reportUnreadable } from './findings.ts';
+import { checkJobs, type NameIndexes } from './jobs/alerts.ts';
+import { type DueEntry, readDue, readErrors } from './jobs/indexes.ts';
+import type { GroupsView, JobTotals } from './jobs/views.ts';
+import { readGroups } from './lines/groups.ts';
 import { checkPostgres } from './postgres.ts';
-import { checkQueues } from './queues/queues.ts';
-import { checkSchedules } from './schedules.ts';
-import { countItems, found, joinSections, listItems, mapSection, type Section } from './section.ts';
+import { checkQueues } from './queues/alerts.ts';
+import type { QueueTotals } from './queues/views.ts';
+import { checkSchedules, readSchedules, type ScheduleView } from './schedules.ts';
+import { countItems, joinSections, listItems, mapSection, type Section } from './section.ts';
 import type { Source } from './source.ts';
 
-const severities: readonly Alert['severity'][] = ['error', 'warning', 'unknown'];
+/** What the console's first page and `lanekeeper status` show. */
+export interface Overview {
+  /** The most urgent one comes first. It is empty only if everything could be read. */
+  readonly alerts: readonly Alert[];
+  readonly jobs: readonly JobTotals[];
+  /** Without the queues of jobs, whose messages are counted as jobs. */
+  readonly queues: readonly QueueTotals[];
+}
 
-/** Lists what needs attention and the checks that passed, with the oldest lines, the counts of jobs, and the limits. */
-export async function readOverview(source: Source): Promise<Overview> {
-  const events = checkEvents(source);
-  const [{ findings, ...jobs }, ...others] = await Promise.all([
-    readJobParts(
-      source,
-      events.then(({ alerts }) => alerts.length > 0),
-    ),
-    checkQueues(source),
-    events,
-    checkSchedules(source),
-    checkPostgres(source),
+/** The overview of one job or queue, with its details. */
+export interface Status extends Overview {
+  readonly failures: Failures;
+  readonly groups: GroupsView;
+  readonly schedules: Section<readonly ScheduleView[]>;
+}
+
+const urgency: readonly Alert['kind'][] = [
+  'timer',
+  'failed',
+  'blocked',
+  'waiting',
+  'alarm',
+  'schedule',
+  'retrying',
+  'dead-letters',
+  'events',
+  'relay',
+  'unreadable',
+];
+
+/** With 8 shards, a count is cut off at about 1,000. */
+const perShard = 125;
+
+/** Says what needs attention, and counts the jobs and messages. It reads only the first entries of each index. */
+export async function readOverview(source: Source, name?: string): Promise<Overview> {
+  const part = { ...source, catalog: narrowCatalog(source.catalog, name) };
+  const indexes = Promise.all(part.catalog.jobs.map((job) => readIndexes(part, job.name)));
+  const [ofQueues, ...others] = await Promise.all([
+    checkQueues(part),
+    indexes.then((all) => checkJobs(part, all, name)),
+    checkEvents(part),
+    checkSchedules(part),
+    checkPostgres(part),
   ]);
-  const all = [...findings, ...others];
-  const alerts = [...all.flatMap((each) => each.alerts), ...checkCatalog(source)];
+  // A paused queue is the whole reason why its jobs wait.
+  const paused = ofQueues.alerts.filter(({ kind }) => kind === 'waiting');
+  const isPaused = ({ kind, name: job = '' }: Alert) =>
+    kind === 'waiting' &&
+    part.catalog.queues.some(
+      (queue) => queue.jobs.includes(job) && paused.some((alert) => alert.name === queue.name),
+    );
+  const found = [
+    ...ofQueues.alerts,
+    ...others.flat().filter((alert) => !isPaused(alert)),
+    ...checkCatalog(source),
+  ];
+  const alerts = [...found, ...(await checkAlarms(source, found, name))];
   return {
-    alerts: severities.flatMap((severity) => alerts.filter((alert) => alert.severity === severity)),
-    checks: all.flatMap(({ checks }) => checks),
-    ...jobs,
+    alerts: urgency.flatMap((kind) => alerts.filter((alert) => alert.kind === kind)),
+    jobs: (await indexes).map(countJobs),
+    queues: ofQueues.totals,
   };
+}
+
+/** Reads what `lanekeeper status NAME` shows. It includes the errors' messages, which may be personal. */
+export async function readStatus(source: Source, name: string): Promise<Status> {
+  const part = { ...source, catalog: narrowCatalog(source.catalog, name) };
+  const [overview, failures, groups, schedules] = await Promise.all([
+    readOverview(source, name),
+    readFailures(source, { name, hasMessages: true }),
+    readGroups(source, name),
+    readSchedules(part),
+  ]);
+  return { ...overview, failures, groups, schedules };
+}
+
+async function readIndexes({ backend }: Source, name: string): Promise<NameIndexes> {
+  const { store, clock } = backend;
+  const since = subtractDuration(clock.now(), days(1));
+  const [active, waking, behind, retrying, failed] = await Promise.all([
+    readDue(store, `run#${name}`, perShard),
+    readDue(store, `wake#${name}`, perShard),
+    readDue(store, `behind#${name}`, perShard),
+    readErrors(store, name, 'retrying', { perShard }),
+    readErrors(store, name, 'failed', { perShard, since }),
+  ]);
+  return { name, active, waking, behind, retrying, failed };
 }
 
 /** With an empty catalog, nothing is read and so no problem is found. This alert keeps that from looking healthy. */
@@ -46,68 +112,16 @@ function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
   return [reportUnreadable('any job or queue', reason)];
 }
 
-async function readJobParts(
-  source: Source,
-  areEventsLate: Promise<boolean>,
-): Promise<Omit<Overview, keyof Findings> & { readonly findings: readonly Findings[] }> {
-  const {
-    backend: { store },
-    catalog,
-  } = source;
-  // A project without jobs has no table for them.
-  if (catalog.jobs.length === 0) return { findings: [], groups: found([]), jobs: [], limits: [] };
-  const [names, blocked, unchecked] = await Promise.all([
-    Promise.all(catalog.jobs.map(({ name }) => readIndexes(store, name))),
-    readDue(store, 'blocked'),
-    readDue(store, 'check'),
-  ]);
-  const behind = joinSections(names.map((each) => each.behind));
-  const [fronts, failed, limits] = await Promise.all([
-    findGroups(source, { blocked, behind }, 5),
-    checkFailedJobs(source, names),
-    readLimits(source, behind),
-  ]);
-  const now = source.backend.clock.now();
-  const overdue = checkOverdue(
-    joinSections([unchecked, ...names.map(({ waking }) => waking)]),
-    joinSections(names.map(({ active }) => active)),
-    now,
-  );
-  return {
-    findings: [checkGroups(source, fronts, blocked, await areEventsLate), failed, overdue],
-    groups: mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now))),
-    jobs: names.map(countTotals),
-    limits,
-  };
-}
-
-async function readIndexes(store: Store, name: string): Promise<NameIndexes> {
-  const [active, waking, behind, failed] = await Promise.all([
-    readDue(store, `run#${name}`),
-    readDue(store, `wake#${name}`),
-    readDue(store, `behind#${name}`),
-    readFailed(store, name),
-  ]);
-  return { name, active, waking, behind, failed };
-}
-
-function readLimits(source: Source, behind: Section<readonly DueEntry[]>) {
-  const depth = { keys: 2, holders: 0, waiting: 15 };
-  return Promise.all(
-    listLimits(source.catalog).map((limit) =>
-      readLimit(source, limit, limit.hasKey ? { behind } : { key: '' }, depth),
-    ),
-  );
-}
-
-function countTotals({ name, active, behind, failed }: NameIndexes): JobTotals {
-  // A job of `behind` that is in no line waits for its children.
-  const inLine = mapSection(behind, (entries) => entries.filter(({ line }) => line !== undefined));
+function countJobs({ name, active, waking, behind, retrying, failed }: NameIndexes): JobTotals {
+  const countHealthy = (section: Section<readonly DueEntry[]>) =>
+    mapSection(section, (entries) => entries.filter(({ isRetrying }) => !isRetrying).length);
   return {
     name,
-    active: countItems(active),
-    inLine: countItems(inLine),
+    running: countHealthy(active),
+    retrying: countItems(retrying),
+    waiting: countHealthy(joinSections([waking, behind])),
+    // A job of `behind` that is in no line waits for its children.
+    waitingSince: listItems(behind).find(({ line }) => line !== undefined)?.dueAt,
     failed: countItems(failed),
-    inLineSince: listItems(inLine)[0]?.dueAt,
   };
 }

@@ -4,8 +4,9 @@ import { unavailable } from '../core/failure.ts';
 import { thresholds } from '../core/metrics.ts';
 import { elapsed, formatDuration, type Instant, seconds } from '../core/time.ts';
 import { systemClock } from '../invocation/system-clock.ts';
+import { formatCommand } from './action.ts';
 import { hasPostgres } from './catalog.ts';
-import { type Findings, reportUnreadable } from './findings.ts';
+import { type Alert, reportUnreadable } from './findings.ts';
 import { formatAge, formatCount } from './format.ts';
 import { type Found, found, readSection, type Section } from './section.ts';
 import type { Database, Source } from './source.ts';
@@ -48,33 +49,33 @@ export async function readPostgres({
   if (!hasPostgres(catalog)) return undefined;
   return {
     kind: 'failed',
-    reason: 'Only your config knows the database. Start the console with --config.',
+    reason: 'Only your config knows the database. Pass --config.',
   };
 }
 
-export async function checkPostgres(source: Source): Promise<Findings> {
+export async function checkPostgres(source: Source): Promise<readonly Alert[]> {
   const backlog = await readPostgres(source);
-  if (backlog === undefined) return { alerts: [], checks: [] };
+  if (backlog === undefined) return [];
   if (backlog.kind === 'failed')
-    return { alerts: [reportUnreadable('the outbox in PostgreSQL', backlog.reason)], checks: [] };
+    return [reportUnreadable('the outbox in PostgreSQL', backlog.reason)];
   const { groups, now } = backlog.value;
   const late = groups.find(
     ({ block, committedAt }) => block || now - committedAt >= thresholds.outboxAge,
   );
-  if (late === undefined)
-    return { alerts: [], checks: [{ name: 'PostgreSQL', detail: 'no row is late' }] };
+  if (late === undefined) return [];
   const age = formatAge(elapsed(late.committedAt, now));
   const cause = late.block
     ? say`The last error was ${code(late.block.reason)}.`
     : say`Check that the relay runs.`;
-  const alert = {
-    kind: 'events',
-    severity: 'warning',
-    title: say`Messages wait in the outbox in PostgreSQL`,
-    detail: say`The first of ${formatCount(late.rows, 'row')} of one group has waited ${age} for the target ${late.target}. ${cause}`,
-    link: { label: 'Open events', to: { kind: 'events' } },
-  } as const;
-  return { alerts: [alert], checks: [] };
+  return [
+    {
+      kind: 'events',
+      title: say`Messages wait in the outbox in PostgreSQL`,
+      detail: say`Group ${late.group} has ${formatCount(late.rows, 'message')} for ${late.target}, and the first has waited ${age}. ${cause}`,
+      link: { label: 'Open events', to: { kind: 'events' } },
+      command: formatCommand(source, 'outbox list', [], { postgres: true }),
+    },
+  ];
 }
 
 /** Reads up to `limit` groups from the oldest 10,000 rows. It returns no bodies. */

@@ -1,14 +1,16 @@
 import type { JobId } from '../core/ids.ts';
 import { durations, tables } from '../core/resources.ts';
-import { elapsed, type Instant } from '../core/time.ts';
-import { createJobId, type JobRow } from '../jobs/job-row.ts';
+import { elapsed, type Instant, minutes } from '../core/time.ts';
+import { createJobId, hasEnded, type JobRow } from '../jobs/job-row.ts';
 import { readWellFormedJob } from '../jobs/malformed-rows.ts';
 import type { CatalogJob } from '../plan/catalog.ts';
 import { findNextTick, type Timing } from '../timer/schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from '../timer/schedule-rows.ts';
 import { formatJobKey } from '../timer/submit-ticks.ts';
-import { type Alert, type Findings, reportUnreadable } from './findings.ts';
-import { formatAge } from './format.ts';
+import { formatCommand } from './action.ts';
+import { type Alert, reportUnreadable } from './findings.ts';
+import { formatAge, formatDistance } from './format.ts';
+import { linkJob } from './jobs/phrases.ts';
 import { found, readSection, type Section } from './section.ts';
 import type { JobSource } from './source.ts';
 import { say } from './text.ts';
@@ -26,47 +28,48 @@ export interface ScheduleView {
   readonly lastTick: Instant | undefined;
   /** The job of the last tick. It has no status once it has expired. */
   readonly lastJob:
-    | { readonly id: JobId; readonly status: JobRow['status'] | undefined }
+    | { readonly id: JobId; readonly key: string; readonly status: JobRow['status'] | undefined }
     | undefined;
+  /** Whether it skips its runs because that job has not finished. */
+  readonly isSkipping: boolean;
 }
 
-export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
-  return readSection(async () => found(await listSchedules(source)));
-}
+/** Skipped runs are normal for a job that takes longer than its interval. They need attention once that job is this old. */
+const longestSkipping = minutes(90);
 
 /** Takes one query for each job that may have schedules, and one read for each schedule's last job. */
-export async function listSchedules(source: JobSource): Promise<readonly ScheduleView[]> {
-  const addStatus = async ({ lastJob, ...schedule }: ScheduleView) => {
-    const row = lastJob && (await readWellFormedJob(source.backend.store, lastJob.id));
-    return { ...schedule, lastJob: lastJob && { id: lastJob.id, status: row?.status } };
-  };
-  return Promise.all((await readAllSchedules(source)).map(addStatus));
-}
-
-export async function checkSchedules(source: JobSource): Promise<Findings> {
-  const schedules = await readSection(async () => found(await readAllSchedules(source)));
-  if (schedules.kind === 'failed')
-    return { alerts: [reportUnreadable('the schedules', schedules.reason)], checks: [] };
-  const now = source.backend.clock.now();
-  const alerts = schedules.value
-    .filter(({ state }) => state === 'overdue')
-    .map(
-      ({ id, nextTick }): Alert => ({
-        kind: 'schedule',
-        severity: 'error',
-        title: say`The schedule ${id} is overdue`,
-        detail: say`Its tick was due ${formatAge(elapsed(nextTick, now))} ago. Check the log of the function for schedules.`,
-        link: { label: 'Open schedules', to: { kind: 'schedules' } },
-      }),
-    );
-  const hasPassed = alerts.length === 0 && schedules.value.length > 0;
-  return { alerts, checks: hasPassed ? [{ name: 'Schedules', detail: 'none is overdue' }] : [] };
-}
-
-/** Leaves out the status of their last jobs, which costs one more read for each. */
-async function readAllSchedules(source: JobSource): Promise<readonly ScheduleView[]> {
+export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
   const jobs = source.catalog.jobs.filter(({ schedules }) => schedules?.length !== 0);
-  return (await Promise.all(jobs.map((job) => readSchedulesOfJob(source, job)))).flat();
+  return readSection(async () =>
+    found((await Promise.all(jobs.map((job) => readSchedulesOfJob(source, job)))).flat()),
+  );
+}
+
+export async function checkSchedules(source: JobSource): Promise<readonly Alert[]> {
+  const schedules = await readSchedules(source);
+  if (schedules.kind === 'failed') return [reportUnreadable('the schedules', schedules.reason)];
+  const now = source.backend.clock.now();
+  return schedules.value.flatMap((schedule): Alert | [] => {
+    const { id, job: name, state, nextTick, lastTick = now, lastJob, isSkipping } = schedule;
+    if (state === 'overdue')
+      return {
+        kind: 'schedule',
+        name,
+        title: say`The schedule ${id} is overdue`,
+        detail: say`It should have run ${formatDistance(nextTick, now)}. Check the rule and the log of the function for schedules.`,
+        link: { label: 'Open schedules', to: { kind: 'schedules' } },
+        command: formatCommand(source, 'doctor'),
+      };
+    if (!isSkipping || !lastJob || elapsed(lastTick, now) < longestSkipping) return [];
+    return {
+      kind: 'schedule',
+      name,
+      title: say`The schedule ${id} skips its runs`,
+      detail: say`It waits behind its job ${linkJob(lastJob)}, which has not finished after ${formatAge(elapsed(lastTick, now))}. If that job will never finish, cancel it.`,
+      link: { label: 'Open job', to: { kind: 'job', id: lastJob.id } },
+      command: formatCommand(source, 'jobs show', [name, lastJob.key]),
+    };
+  });
 }
 
 /** If the catalog doesn't list the schedules, their rows do. */
@@ -77,17 +80,20 @@ async function readSchedulesOfJob({ backend }: JobSource, job: CatalogJob) {
     if (String(row['sk']).startsWith(prefix))
       rows.set(String(row['sk']).slice(prefix.length), parseScheduleRow(row));
   const stored = [...rows].flatMap(([name, row]) => (row ? { ...row, name } : []));
-  return (job.schedules ?? stored).map((schedule) =>
-    describeSchedule(job.name, schedule, rows.get(schedule.name), backend.clock.now()),
+  return Promise.all(
+    (job.schedules ?? stored).map((schedule) =>
+      describeSchedule(backend, job.name, schedule, rows.get(schedule.name)),
+    ),
   );
 }
 
-function describeSchedule(
+async function describeSchedule(
+  { store, clock }: JobSource['backend'],
   job: string,
   schedule: Timing & { readonly name: string },
   row: ScheduleRow | undefined,
-  now: Instant,
-): ScheduleView {
+): Promise<ScheduleView> {
+  const now = clock.now();
   const { name, cron, timeZone } = schedule;
   const { lastTick, skippedTicks = 0 } = row ?? {};
   const hasStarted = row?.cron === cron && row.timeZone === timeZone;
@@ -96,10 +102,13 @@ function describeSchedule(
   const nextTick = findNextTick(schedule, hasStarted ? row.handledUntil : now);
   const stateIfStarted = elapsed(nextTick, now) > durations.timerTimeout ? 'overdue' : 'on-time';
   const state = hasStarted ? stateIfStarted : 'new';
-  const lastJob =
-    lastTick === undefined
-      ? undefined
-      : { id: createJobId(job, formatJobKey(schedule, lastTick)), status: undefined };
   const id = `${job}/${name}`;
-  return { id, job, cron, timeZone, nextTick, state, skippedTicks, lastTick, lastJob };
+  const view = { id, job, cron, timeZone, nextTick, state, skippedTicks, lastTick } as const;
+  if (row === undefined || lastTick === undefined)
+    return { ...view, lastJob: undefined, isSkipping: false };
+  const key = formatJobKey(schedule, lastTick);
+  const lastId = createJobId(job, key);
+  const last = await readWellFormedJob(store, lastId);
+  const isSkipping = last !== undefined && !hasEnded(last) && row.handledUntil > lastTick;
+  return { ...view, lastJob: { id: lastId, key, status: last?.status }, isSkipping };
 }

@@ -1,3 +1,4 @@
+import type { Instant } from '../core/time.ts';
 import type { CheckedRequest } from '../jobs/client/job-request.ts';
 import type { Notification } from '../jobs/steps/notifications.ts';
 import type { Catalog } from '../plan/catalog.ts';
@@ -18,6 +19,15 @@ export interface Source {
   readonly checks?: JobChecks | undefined;
   /** @default PostgreSQL is not read, because the project has none, or its config is not loaded */
   readonly database?: Database | undefined;
+  /** @default there are no alarms, or their names are unknown */
+  readonly readAlarms?: (() => Promise<readonly FiringAlarm[]>) | undefined;
+}
+
+export interface FiringAlarm {
+  /** Such as `shop/Lanekeeper/invoice/Failing`. */
+  readonly name: string;
+  readonly description: string;
+  readonly since: Instant;
 }
 
 /** Calls a function of the schema `lanekeeper` through the user's client, which may be in another process. */

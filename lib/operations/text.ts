@@ -20,13 +20,15 @@ export type LinkTarget =
       readonly tab?: JobTab;
       readonly name?: string;
       readonly group?: string;
+      readonly error?: string;
     }
+  | { readonly kind: 'failures'; readonly name?: string }
   | { readonly kind: 'group' | 'limit'; readonly name: string; readonly key: string }
   | { readonly kind: 'queue'; readonly name: string }
   | { readonly kind: 'groups' | 'limits' | 'queues' | 'schedules' | 'events' };
 
 /** `active` means queued or running. */
-export type JobTab = 'all' | 'active' | 'waiting' | 'failed';
+export type JobTab = 'all' | 'active' | 'waiting' | 'retrying' | 'failed';
 
 /** Builds a text from a template, as in say`It failed with ${code(name)}.` The values `undefined` and `false` add nothing. */
 export function say(

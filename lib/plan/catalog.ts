@@ -18,6 +18,8 @@ export interface CatalogJob {
   /** The name of its group. */
   readonly group?: string | undefined;
   readonly limit?: CatalogLimit | undefined;
+  /** Its `retry.maxUnavailable`. @default unknown */
+  readonly maxUnavailable?: Duration | undefined;
   /** The names of the notifications that it accepts. */
   readonly notifications: readonly string[];
   /** @default unknown, so all that have a row in the table `messages` are shown */

@@ -105,7 +105,7 @@ export function describeDefinitions(config: Config): ConfigDescription {
 
 function createCatalogJobs(jobs: readonly Job[]): readonly CatalogJob[] {
   return jobs.map((job) => {
-    const { name, limit, notifications, schedules } = getDefinition(job);
+    const { name, limit, retry, notifications, schedules } = getDefinition(job);
     return {
       name,
       group: listLineNames(job).group,
@@ -115,6 +115,7 @@ function createCatalogJobs(jobs: readonly Job[]): readonly CatalogJob[] {
         interval: limit.interval as Duration | undefined,
         hasKey: limit.key !== undefined,
       },
+      maxUnavailable: retry.maxUnavailable,
       notifications: [...notifications.keys()],
       schedules: Object.entries(schedules).map(([name, { cron, timeZone = 'UTC' }]) => ({
         name,

@@ -11,7 +11,7 @@ import { onAws } from '../../lib/aws/index.ts';
 import type { Answer } from '../../lib/console/answer.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { type Backend, createJobs, type JobClient } from '../../lib/index.ts';
-import type { Overview } from '../../lib/operations/jobs/views.ts';
+import type { Overview } from '../../lib/operations/overview.ts';
 import type { QueueView } from '../../lib/operations/queues/views.ts';
 import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
 import { runCdk } from '../../scripts/emulators/suites.ts';

@@ -29,7 +29,7 @@ describe('an event that its target does not accept', () => {
     expect([await resend(), await resend()]).toEqual(['done', 'unchanged']);
     expect(local.events(report)).toHaveLength(1);
     expect(JSON.stringify(shop.parts.store.all('jobs'))).not.toContain('unavailable');
-    expect(await checkEvents(source)).toMatchObject({ alerts: [], checks: [{ name: 'Events' }] });
+    expect(await checkEvents(source)).toEqual([]);
   });
 });
 
@@ -60,9 +60,6 @@ describe('a schedule', () => {
     expect(listTitles(await checkSchedules(shop.source))).toEqual([
       'The schedule report/nightly is overdue',
     ]);
-    expect(await checkSchedules({ ...shop.source, catalog: { jobs, queues: [] } })).toEqual({
-      alerts: [],
-      checks: [],
-    });
+    expect(await checkSchedules({ ...shop.source, catalog: { jobs, queues: [] } })).toEqual([]);
   });
 });

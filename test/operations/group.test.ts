@@ -1,12 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, seconds } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
 import { applyResend, readBacklog } from '../../lib/operations/events.ts';
 import type { GroupView } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
-import { denyReads, requireValue, startProject, toWords, transfer } from './project.ts';
+import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
+import { denyReads, requireValue, secret, startProject, toWords, transfer } from './project.ts';
 
 const listTitles = ({ causes }: GroupView) => causes.map(({ title }) => toWords(title));
 
@@ -39,11 +40,11 @@ describe('the page of a group', () => {
       await press(findButton(group, label), fields, dev);
 
       expect(listTitles(group)).toEqual([
-        '2 jobs wait for their turn behind payout first',
+        '2 jobs wait behind payout first',
         `payout first ${cause}`,
       ]);
-      expect(requireValue(group.line.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
-      expect(group.line.isBlocked).toBe(plan === 'fail');
+      expect(requireValue(group.line?.waiting).map(({ key }) => key)).toEqual(['second', 'third']);
+      expect(group.isBlocked).toBe(plan === 'fail');
       expect(await getStatus('third')).toBe('succeeded');
     },
   );
@@ -72,7 +73,7 @@ describe('the page of a group', () => {
     await press(findButton(await readSeller(), 'Cancel slow by force'));
 
     expect(listTitles(group)).toEqual([
-      '1 job waits for its turn behind payout first',
+      '1 job waits behind payout first',
       'payout first waits for its child',
       'transfer of-first waits for a slot of the limit bank',
       'transfer slow has been running for 5 s, in attempt 1',
@@ -111,19 +112,18 @@ describe('the page of a group', () => {
     const group = await readSeller();
 
     expect(listTitles(group).slice(2)).toEqual([
-      'transfer of-first waits for its turn in the group ada',
+      'transfer of-first waits in the group ada',
       'transfer earlier waits for a slot of the limit bank',
     ]);
     expect(toWords(group.causes[3]?.detail)).toContain('The slot is taken by transfer slow.');
   });
 
-  it('has no cause for a group without open jobs', async () => {
+  it('says so if a group has no unfinished job', async () => {
     const { submit, readSeller } = startProject();
     await submit('only');
 
     expect(await readSeller()).toMatchObject({
-      causes: [],
-      line: { cause: 'No open job' },
+      causes: [{ title: ['This group has no unfinished job'] }],
       lastEnded: { key: 'only' },
     });
   });
@@ -140,13 +140,53 @@ describe('the page of a group', () => {
     const gone = await readSeller();
 
     expect(listTitles(malformed)).toEqual([`Could not read ${id}, which is ahead of the others`]);
-    expect(toWords(gone.causes[0]?.detail)).toContain('its row is missing');
+    expect(toWords(gone.causes[0]?.detail)).toContain('it no longer exists');
     expect(requireValue(await readGroups(source))).toMatchObject([{ key: 'ada', isBlocked: true }]);
     const denied = denyReads(source, /^group#/);
     await expect(readGroup(denied, { name: 'seller', key: 'ada' })).rejects.toThrow(
       'access denied',
     );
     expect(await readGroups(denied)).toEqual({ kind: 'failed', reason: 'access denied' });
+  });
+});
+
+describe('a group that is blocked', () => {
+  it('is found by the name of its job, although the group has another', async () => {
+    const { source, submit } = startProject();
+    await submit('first', 'fail');
+
+    expect(await readGroup(source, { name: 'payout', key: 'ada' })).toMatchObject({
+      isBlocked: true,
+    });
+  });
+
+  it('names its failing message here and in the overview, until that is skipped', async () => {
+    const hooks = defineQueue({
+      name: 'hooks',
+      schema: v.string(),
+      poison: 'block',
+      handle: () => Promise.reject(new RangeError(secret)),
+    });
+    const { local, source, settle } = startProject({ queues: [hooks] });
+    await local.queue(hooks).send('', { group: 'ada' });
+    await local.clock.advance(minutes(10));
+    const read = () =>
+      Promise.all([readGroup(source, { name: 'hooks', key: 'ada' }), readOverview(source)]);
+
+    const [group, { alerts }] = await read();
+    await applyQueueAction(source, { kind: 'skip-message', queue: 'hooks', group: 'ada' });
+    await settle();
+
+    expect(group).toMatchObject({
+      isBlocked: true,
+      causes: [{ message: { error: 'RangeError' } }],
+    });
+    expect(toWords(alerts[0]?.detail)).toMatch(/times with "RangeError". The next attempt is in/);
+    expect(JSON.stringify([group, alerts])).not.toContain(secret);
+    expect(await read()).toMatchObject([
+      { isBlocked: false },
+      { alerts: [{ kind: 'dead-letters' }] },
+    ]);
   });
 });
 
@@ -165,24 +205,22 @@ describe('a group that waits for an event', () => {
 
     const group = await readSeller();
 
-    expect(group.line).toMatchObject({ cause: 'Event not published', isBlocked: false });
-    expect(listTitles(group)).toEqual([
-      'payout first keeps the turn, because its event is not published',
-    ]);
+    expect(group.isBlocked).toBe(false);
+    expect(listTitles(group)).toEqual(['The event of payout first is not published yet']);
     expect(toWords(group.causes[0]?.detail)).toBe(explanation);
     for (const key of ['first', 'second'])
       expect(toWords((await read(key)).sentence)).toContain(explanation);
   });
 
-  it('is blocked in the overview after 5 minutes', async () => {
-    const { local, source, explanation } = await start();
+  it('is named in the overview, but not as blocked', async () => {
+    const { local, source } = await start();
     await local.clock.advance(minutes(5));
 
-    const alert = (await readOverview(source)).alerts.find(({ kind }) => kind === 'group');
+    const { alerts } = await readOverview(source);
 
-    expect(toWords(alert?.title)).toBe('ada is blocked, and has not moved for 5 min');
-    expect(toWords(alert?.detail)).toBe(
-      `1 job waits behind payout first, which succeeded 5 min ago. ${explanation}`,
+    expect(alerts.map(({ kind }) => kind)).toEqual(['events']);
+    expect(toWords(alerts[0]?.detail)).toContain(
+      '"payout.succeeded" of first has not been published for 5 min. Group ada of payout waits',
     );
   });
 

@@ -93,7 +93,7 @@ describe('an action on a job', () => {
 
     expect([kind, toWords(message)]).toEqual([
       'stale',
-      'The job has changed since you saw it: it is cancelled, in generation 1. Look at it again.',
+      'The job has changed since you saw it: it is cancelled. Look at it again.',
     ]);
   });
 
@@ -114,7 +114,7 @@ describe('an action on a job', () => {
 
     expect([title, confirmation]).toEqual(['Cancel payout a?', undefined]);
     expect(effects.map(toWords)).toEqual([
-      "The job ends as cancelled, and can't run again.",
+      "The job is cancelled, and can't run again.",
       'Its step "reserve" is saved. Nothing is undone.',
       'Its child is cancelled too, unless that has succeeded.',
       'Next in the group ada is payout b.',
@@ -127,7 +127,7 @@ describe('an action on a job', () => {
     expect((await readJobData(source, id)).reasons.cancel).toBe("it's a copy");
   });
 
-  it('says before a retry whether the job keeps its turn', async () => {
+  it('says before a retry whether the job stays first in its group', async () => {
     const { source, submit, see } = startProject();
     await submit('a', 'fail');
     const foresee = async () =>
@@ -135,7 +135,7 @@ describe('an action on a job', () => {
 
     expect(await foresee()).toEqual([
       'It runs again with the same input, and its failures count from zero.',
-      'It keeps its turn in the group ada.',
+      'It stays the first job of the group ada.',
       'Its step "reserve" is saved, and won\'t run again.',
     ]);
     await submit('b', 'fail', { job: transfer });

@@ -32,7 +32,7 @@ describe('the sentence on a job', () => {
     ],
     [
       'sleep',
-      'It waits for the end of the sleep "cool-off". If you do nothing, it goes on in 2 h, at <time>.',
+      'It waits for the end of the sleep "cool-off". If you do nothing, it continues in 2 h, at <time>.',
     ],
     [
       'confirm',
@@ -40,11 +40,11 @@ describe('the sentence on a job', () => {
     ],
     [
       'work',
-      'It has been running for 4 s, in attempt 1. If you do nothing, it runs until it ends or its time is up.',
+      'It has been running for 4 s, in attempt 1. If you do nothing, it runs until it finishes or times out.',
     ],
     [
       'fail',
-      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group waits for ever.',
+      'It has failed with "iban-rejected" in the step "pay". If you do nothing, its group stays blocked.',
     ],
   ] as const)(
     'says what a job with the plan %s does, and the job behind it says so too',
@@ -54,10 +54,10 @@ describe('the sentence on a job', () => {
       await submit('second');
 
       expect(toWords((await read('first')).sentence)).toBe(
-        `${sentence} Meanwhile it has the turn in the group ada, with 1 job behind it.`,
+        `${sentence} It is the first job of the group ada, with 1 job behind it.`,
       );
       expect(toWords((await read('second')).sentence)).toContain(
-        `It waits for its turn in the group ada, behind payout first, which ${sentence.slice(3, sentence.indexOf('. If'))}.`,
+        `It waits in the group ada, behind payout first, which ${sentence.slice(3, sentence.indexOf('. If'))}.`,
       );
     },
   );
@@ -81,7 +81,7 @@ describe('the sentence on a job', () => {
     await submit('second');
 
     expect(toWords((await read('second')).sentence)).toContain(
-      'If you do nothing, it waits for ever. Retry or cancel that job.',
+      'The group is blocked until you retry or cancel that job.',
     );
   });
 
@@ -91,7 +91,7 @@ describe('the sentence on a job', () => {
     await submit('next', 'succeed', { job: transfer, seller: 'bob' });
 
     expect(toWords((await read('slow', transfer)).sentence)).toContain(
-      'It has a slot of the limit bank, with 1 job in line.',
+      'It has a slot of the limit bank, for which 1 job waits.',
     );
   });
 
@@ -130,10 +130,10 @@ describe('the sentence on a job', () => {
     });
 
     expect(toWords((await read('b', call)).sentence)).toBe(
-      'It waits for the rate of the limit call for ada. If you do nothing, it starts in 59 min, at <time>.',
+      'It waits for the rate limit call for ada. If you do nothing, it starts in 59 min, at <time>.',
     );
     expect(toWords((await read('c', call)).sentence)).toBe(
-      'It waits for its start. If you do nothing, it starts in 5 h, at <time>.',
+      'It waits for its start time. If you do nothing, it starts in 5 h, at <time>.',
     );
   });
 
@@ -146,10 +146,10 @@ describe('the sentence on a job', () => {
     await local.clock.advance(minutes(20));
 
     expect(toWords((await read('queued')).sentence)).toContain(
-      'None has taken it for 20 min, so look for a paused queue',
+      'No worker has taken it for 20 min, so look for a paused queue',
     );
     expect(toWords((await read('retrying')).sentence)).toContain(
-      'It was due 10 min ago, so check that the timer runs.',
+      'It should have continued 10 min ago, so check that the timer runs.',
     );
   });
 
@@ -195,7 +195,7 @@ describe('the sentence on a job', () => {
 
     for (const id of ids) {
       const { sentence, refusedWrites } = await readJob(denyReads(source, /^(group|history)#/), id);
-      expect(toWords(sentence)).toContain('whose line could not be read (access denied)');
+      expect(toWords(sentence)).toContain('whose other jobs could not be read (access denied)');
       expect(refusedWrites).toEqual({ kind: 'failed', reason: 'access denied' });
     }
   });
@@ -228,8 +228,8 @@ describe('the waterfall of a job', () => {
     expect(outline(details)).toEqual([
       'list (step): done',
       'send (step): done',
-      '  Attempt 1 (handler-threw): failed',
-      '  Attempt 2 (handler-threw): failed',
+      '  Attempt 1 (Error): failed',
+      '  Attempt 2 (Error): failed',
       '  Attempt 3 (worker stopped): stopped',
       '  Attempt 4 (succeeded): done',
     ]);
@@ -239,7 +239,7 @@ describe('the waterfall of a job', () => {
       'Event',
     ]);
     expect(requireValue(details.refusedWrites).map(({ detail }) => detail)).toEqual([
-      '"step" of attempt 3: attempt-ended in generation 4',
+      'Attempt 3 tried "step" after it had lost the job',
     ]);
     expect(spans).toMatchObject({
       'step#list': { value: [1, 2] },
@@ -261,10 +261,10 @@ describe('the waterfall of a job', () => {
 
     expect(outline(await read('first'))).toEqual([
       'reserve (step): done',
-      'confirmation (notification, still open when the job ended): stopped',
+      'confirmation (notification, still open when the job finished): stopped',
     ]);
     expect(outline(await read('second'))).toEqual([
-      'Its turn (): done',
+      'Earlier jobs of its group (): done',
       'reserve (step): done',
       'pay (step): open',
       '  Attempt 1 (bank-busy): failed',
@@ -313,7 +313,7 @@ describe('the waterfall of a job', () => {
     const details = await read('may', month);
 
     expect(toWords(details.sentence)).toMatch(
-      /^It waits for its 3 children, of which transfer #2 has not ended\./,
+      /^It waits for its 3 children, of which transfer #2 of month has not finished\./,
     );
     expect(outline(details)).toEqual(['statements (3 children): open']);
     expect(details.children).toMatchObject([
@@ -323,7 +323,7 @@ describe('the waterfall of a job', () => {
       succeeded: 1,
       failed: 1,
       open: 1,
-      examples: [{ code: 'bank-refused' }, { reason: 'notification' }],
+      examples: [{ error: 'bank-refused' }, { reason: 'notification' }],
     });
   });
 });

@@ -1,20 +1,21 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { defineJob, defineQueue, hours, minutes, permanent, transient } from '../../lib/index.ts';
+import { defineJob, defineQueue, hours, httpFailure, minutes, permanent } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import { readFailures } from '../../lib/operations/failures.ts';
 import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
-import { countJobs } from '../../lib/operations/jobs/counts.ts';
 import { readJobData } from '../../lib/operations/jobs/data.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
 import { readJobs } from '../../lib/operations/jobs/list.ts';
 import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
 import { search } from '../../lib/operations/jobs/search.ts';
-import type { JobsQuery, Overview } from '../../lib/operations/jobs/views.ts';
+import type { JobsQuery } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readLimits } from '../../lib/operations/lines/limits.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
+import { type Overview, readOverview, readStatus } from '../../lib/operations/overview.ts';
 import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
 import type { Source } from '../../lib/operations/source.ts';
+import { formatText } from '../../lib/operations/text.ts';
 import type { Row } from '../../lib/ports/store.ts';
 import { plantEndedJobs, plantLine } from './plant.ts';
 import {
@@ -46,76 +47,110 @@ async function listKeys(source: Source, query: JobsQuery): Promise<readonly stri
 }
 
 describe('the overview', () => {
-  it('lists the checks that passed, and a long wait alone is no alert', async () => {
+  it('is calm about long waits and expected failures, and counts each job once', async () => {
     const { local, source, submit } = startProject();
     await submit('first', 'confirm');
     await submit('second');
+    await submit('declined', 'fail', { job: transfer });
     await local.clock.advance(hours(3));
+    await submit('busy', 'retry', { seller: 'bob' });
 
-    const { alerts, checks, groups, jobs } = await readOverview(source);
+    const { alerts, jobs } = await readOverview(source);
 
     expect(alerts).toEqual([]);
-    expect(checks.map(({ name }) => name)).toEqual(['Failed jobs', 'Waits', 'Queues', 'Events']);
-    expect(requireValue(groups)).toMatchObject([
-      { key: 'ada', cause: 'Notification', isBlocked: false },
+    expect(jobs).toMatchObject([
+      { name: 'payout', running: { value: 0 }, retrying: { value: 1 }, waiting: { value: 2 } },
+      { name: 'transfer', failed: { value: 1 } },
     ]);
-    expect(jobs[0]).toMatchObject({
-      name: 'payout',
-      inLine: { kind: 'read', value: 1 },
-      failed: { value: 0 },
+  });
+
+  it('names a blocked group, jobs that keep retrying, and dead letters', async () => {
+    const { local, source, submit } = startProject({ queues: [webhooks] });
+    await submit('blocked', 'fail');
+    await submit('behind');
+    await submit('busy', 'retry', { seller: 'bob' });
+    await local.queue(webhooks).send('', { group: 'cy' });
+    await local.clock.advance(minutes(15));
+
+    expect(listAlerts(await readOverview(source))).toEqual([
+      'Group ada of payout has been blocked for 15 min: blocked failed with "iban-rejected". 1 job waits until you retry or cancel it.',
+      expect.stringMatching(/^1 payout job has been retrying for 15 min: It gets "bank-busy"/),
+      expect.stringMatching(/^The queue webhooks has 1 dead letter/),
+    ]);
+    expect(listAlerts(await readStatus(source, 'webhooks'))).toHaveLength(1);
+    expect(await readStatus(source, 'transfer')).toMatchObject({
+      alerts: [],
+      groups: { value: [] },
     });
   });
 
-  it('reports failed and retrying groups, dead letters, and failed jobs by their code', async () => {
-    const { local, source, submit } = startProject({ queues: [webhooks] });
-    await submit('blocked', 'fail');
-    for (const [seller, plan] of [
-      ['bob', 'retry'],
-      ['cy', 'confirm'],
-    ] as const)
-      for (const n of [1, 2]) await submit(`${seller}-${n}`, plan, { seller });
-    await submit('refused', 'fail', { job: transfer });
-    await local.queue(webhooks).send('', { group: 'cy' });
-    await local.clock.advance(minutes(55));
-    expect(listAlerts(await readOverview(source)).join()).not.toContain('bob');
-    await local.clock.advance(minutes(10));
+  it('counts unexpected failures by their error, for 24 hours', async () => {
+    const invoice = defineJob({
+      name: 'invoice',
+      input: v.number(),
+      retry: { maxAttempts: 1 },
+      async run({ input }) {
+        if (input === 0) throw permanent('card-declined', 'no');
+        throw new TypeError(input === 1 ? 'no lines' : `order ${input} has no total`);
+      },
+    });
+    const { local, source } = startProject({ jobs: [invoice] });
+    for (const input of [0, 1, 2, 3]) await local.jobs.submit(invoice, { key: `${input}`, input });
+    await local.clock.advance(minutes(3));
 
-    expect(listAlerts(await readOverview(source))).toEqual([
-      'ada is blocked, and has not moved for 65 min: It waits behind payout blocked, which has failed with "iban-rejected" in the step "pay".',
-      'bob is blocked, and has not moved for 65 min: 1 job waits behind payout bob-1, which waits for a retry, after "bank-busy" in the step "pay".',
-      '1 payout job has failed: 1 with "iban-rejected", the latest 65 min ago.',
-      '1 transfer job has failed: 1 with "bank-refused", the latest 65 min ago.',
-      expect.stringMatching(/^The queue webhooks has about 1 dead letter/),
+    const { failures, ...overview } = await readStatus(source, 'invoice');
+    const [top, ...others] = requireValue(failures.failed);
+
+    expect(listAlerts(overview)).toEqual([
+      expect.stringMatching(/^3 invoice jobs have failed unexpectedly: 2 of them .* "TypeError"/),
     ]);
+    expect(top).toMatchObject({ count: 2, message: expect.stringMatching(/^order \d has no/) });
+    expect(others.filter(({ isExpected }) => isExpected)).toMatchObject([
+      { error: 'card-declined' },
+    ]);
+    expect((await listKeys(source, { tab: 'failed', error: top?.errorId })).toSorted()).toEqual([
+      '2',
+      '3',
+    ]);
+    await local.clock.advance(hours(24));
+    expect((await readOverview(source)).alerts).toEqual([]);
   });
 
-  it('counts the blocked groups that it has no room for, and says that the codes are a sample', async () => {
-    const { source } = startProject();
-    for (let i = 0; i < 12; i++)
-      await plantLine(source.backend, {
-        name: 'payout',
-        count: 1,
-        group: { name: 'seller', key: `s${i}` },
-      });
+  it('says which host has been down since when, and when its jobs give up', async () => {
+    const response = { status: 503, url: 'https://crm.example/ada', headers: new Headers() };
+    const run = () => Promise.reject(httpFailure(response));
+    const sync = defineJob({ name: 'sync', input: v.null(), run });
+    const { local, source } = startProject({ jobs: [sync], now: new Date('2026-05-01T12:00Z') });
+    await local.jobs.submit(sync, { key: 'a', input: null });
+    await local.clock.advance(minutes(11));
+
+    expect(formatText((await readOverview(source)).alerts[0]?.detail ?? [])).toMatch(
+      /"crm.example" has been unavailable since 2026-05-01T12:00.* beyond 2026-05-02T12:00/,
+    );
+  });
+
+  it('counts the blocked groups that it has no room for', async () => {
+    const { source, submit } = startProject();
+    for (const seller of 'abcdefg') await submit(seller, 'fail', { seller });
 
     expect(listAlerts(await readOverview(source)).slice(5)).toEqual([
-      expect.stringMatching(/^Failed jobs block 7 other groups/),
-      '12 payout jobs have failed: Of the newest 10: 10 with "planted", the latest 0 s ago.',
+      expect.stringMatching(/^2 more groups of payout are blocked/),
     ]);
   });
 
-  it('reports waits that the timer has not ended', async () => {
+  it.each([
+    ['timer', 'retry', minutes(20), /^The timer has stopped/],
+    ['stream', 'succeed', minutes(5), /^The timer is doing the relay's work/],
+  ] as const)('notices that the %s is down', async (part, plan, delay, alert) => {
     const { local, source, submit } = startProject();
-    await submit('a', 'retry');
-    local.faults.outage('timer', hours(1));
-    await local.clock.advance(minutes(20));
+    local.faults.outage(part, hours(1));
+    await submit('a', plan);
+    await local.clock.advance(delay);
 
-    expect(listAlerts(await readOverview(source))).toEqual([
-      expect.stringMatching(/^The timer is late for 1 job: The first was due 10 min ago/),
-    ]);
+    expect(listAlerts(await readOverview(source))).toContainEqual(expect.stringMatching(alert));
   });
 
-  it('doesn’t blame the timer for jobs that wait in a paused queue', async () => {
+  it('blames neither the timer nor the workers for jobs that wait in a paused queue', async () => {
     const { local, source, submit } = startProject();
     await applyQueueAction(source, { kind: 'pause', queue: 'payout' });
     await submit('a');
@@ -124,69 +159,43 @@ describe('the overview', () => {
     await local.clock.advance(minutes(9));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      expect.stringMatching(/^The queue payout is paused/),
-      expect.stringMatching(/^The workers are behind with 1 job/),
+      'The queue payout is paused: About 1 job waits until you resume it.',
     ]);
   });
 
-  it('reports a holder that has been retrying for an hour, however short its delays', async () => {
-    const ping = defineJob({
-      name: 'ping',
-      input: v.string(),
-      group: { key: (host) => host },
-      retry: { maxAttempts: 100 },
-      run: () => Promise.reject(transient('busy', 'later', { retryAfter: minutes(3) })),
-    });
-    const { local, source } = startProject({ jobs: [ping] });
-    for (const key of ['a', 'b']) await local.jobs.submit(ping, { key, input: 'host' });
-    await local.clock.advance(minutes(55));
-    expect(listAlerts(await readOverview(source))).toEqual([]);
-    await local.clock.advance(minutes(10));
-
-    expect(listAlerts(await readOverview(source))).toEqual([
-      expect.stringMatching(/^host is blocked, and has not moved for 65 min/),
-    ]);
-  });
-
-  it('says so if it has examined only some of the lines', async () => {
-    const { source, submit } = startProject();
-    for (const seller of 'abcdef')
-      for (const n of [1, 2]) await submit(`${seller}-${n}`, 'confirm', { seller });
-
-    expect((await readOverview(source)).checks).toContainEqual({
-      name: 'Lines',
-      detail: 'examined only the first 5',
-    });
-  });
-
-  it('doesn’t say that no failed job blocks a group while the events of such a job are late', async () => {
+  it('adds each firing alarm that nothing else explains', async () => {
     const { local, source, submit } = startProject();
-    local.faults.outage('events', hours(1));
     await submit('blocked', 'fail');
-    await local.clock.advance(minutes(5));
+    const firing = ['payout/Blocked', 'transfer/Blocked', 'timer/Stopped'].map((id) => ({
+      name: `shop/Lanekeeper/${id}`,
+      description: '',
+      since: local.clock.now(),
+    }));
 
-    const { alerts, checks } = await readOverview(source);
+    const { alerts } = await readOverview({ ...source, readAlarms: async () => firing });
 
-    expect(alerts.map(({ kind }) => kind)).toContain('events');
-    expect(checks.map(({ name }) => name)).not.toContain('Failed jobs');
+    expect(alerts.map(({ title }) => toWords(title))).toEqual([
+      'The timer has stopped',
+      expect.stringMatching(/^Group ada of payout/),
+      'The alarm shop/Lanekeeper/transfer/Blocked is firing',
+    ]);
   });
 
   it.each([
-    [/^blocked#/, 'the groups of jobs', 'Failed jobs'],
-    [/^behind#payout/, 'the groups of jobs', undefined],
-    [/^wake#/, 'whether jobs are overdue', 'Waits'],
-    [/^payout#failed/, 'the failed payout jobs', undefined],
-  ])(
-    'says so if it can’t read %s, and leaves out that check',
-    async (partitions, subject, check) => {
-      const { source } = startProject();
+    [/^blocked#/, 'the blocked groups'],
+    [/^wake#payout/, 'the payout jobs'],
+    [/^payout#failed/, 'the payout jobs'],
+    [/^failures#/, 'the failing messages of webhooks'],
+    [/^alarms/, 'the alarms'],
+  ])('is not calm if it can’t read %s', async (denied, subject) => {
+    const { source } = startProject({ queues: [webhooks] });
+    const readAlarms = async () =>
+      denied.test('alarms') ? Promise.reject(new Error('access denied')) : [];
 
-      const overview = await readOverview(denyReads(source, partitions));
+    const overview = await readOverview({ ...denyReads(source, denied), readAlarms });
 
-      expect(listAlerts(overview)).toEqual([`Could not read ${subject}: access denied`]);
-      expect(overview.checks.map(({ name }) => name)).not.toContain(check);
-    },
-  );
+    expect(listAlerts(overview)).toEqual([`Could not read ${subject}: access denied`]);
+  });
 
   it('reads no table of jobs in a project that has only queues', async () => {
     const { source } = startProject({ jobs: [], queues: [webhooks] });
@@ -198,7 +207,7 @@ describe('the overview', () => {
 });
 
 describe('the list of jobs', () => {
-  it('filters by tab, name and group, and counts the tabs', async () => {
+  it('filters by tab, name and group', async () => {
     const { source, submit } = startProject();
     await submit('done');
     await submit('failed', 'fail');
@@ -219,11 +228,6 @@ describe('the list of jobs', () => {
     expect(await listKeys(source, { group: 'ada', name: 'payout', tab: 'failed' })).toEqual([
       'failed',
     ]);
-    expect(await countJobs(source)).toMatchObject({
-      active: { value: 1 },
-      waiting: { value: 2 },
-      failed: { value: 1 },
-    });
   });
 
   it('has each job on exactly one page, in order', async () => {
@@ -242,7 +246,10 @@ describe('the list of jobs', () => {
       ...count('ada').reverse(),
       'ada-holder',
     ]);
-    expect((await countJobs(source)).waiting).toEqual({ kind: 'cut-off', value: 128 });
+    await plantEndedJobs(source.backend, { name: 'review', count: 300, status: 'failed' });
+    expect(await listKeys(source, { name: 'review', tab: 'failed' })).toEqual(
+      count('failed').reverse(),
+    );
     await expect(readJobs(source, { after: 'x' })).rejects.toMatchObject({ code: 'page-invalid' });
   });
 
@@ -297,8 +304,8 @@ describe('the list of jobs', () => {
       jobs: { value: [{ key: 'whole' }] },
       unreadable: [{ id }],
     });
-    expect((await readJobs(denied)).jobs).toEqual(failed);
-    expect((await countJobs(denied)).failed).toEqual(failed);
+    expect((await readJobs(denied, { tab: 'failed' })).jobs).toEqual(failed);
+    expect((await readFailures(denied)).failed).toEqual(failed);
     expect(await search(denied, 'ada')).toEqual(failed);
     expect((await readLimits(denied))[0]?.lines).toEqual(failed);
   });
@@ -369,6 +376,7 @@ describe('data that may be personal', () => {
 
     const pages = await Promise.all([
       readOverview(source),
+      readFailures(source),
       readJobs(source),
       readGroups(source),
       readLimits(source),

@@ -4,7 +4,7 @@ import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { startEnvironment } from '../../lib/local/start-local.ts';
-import type { Findings } from '../../lib/operations/findings.ts';
+import type { Alert } from '../../lib/operations/findings.ts';
 import type { Source } from '../../lib/operations/source.ts';
 import { formatText } from '../../lib/operations/text.ts';
 import { createCatalog } from '../../lib/plan/catalog.ts';
@@ -68,4 +68,5 @@ export function startShop() {
   };
 }
 
-export const listTitles = ({ alerts }: Findings) => alerts.map(({ title }) => formatText(title));
+export const listTitles = (alerts: readonly Alert[]) =>
+  alerts.map(({ title }) => formatText(title));

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { permanent } from '../../lib/core/failure.ts';
 import { formatCommand } from '../../lib/operations/action.ts';
+import { readOverview } from '../../lib/operations/overview.ts';
 import { applyQueueAction, previewQueueAction } from '../../lib/operations/queues/actions.ts';
 import { findQueue } from '../../lib/operations/queues/find-queue.ts';
-import { checkQueues, readQueues } from '../../lib/operations/queues/queues.ts';
+import { readQueues } from '../../lib/operations/queues/queues.ts';
 import { formatText } from '../../lib/operations/text.ts';
 import { listTitles, startShop } from './queue-shop.ts';
 
-describe('the check of queues', () => {
+describe('the overview of queues', () => {
   it('reports dead letters, without their failures or bodies', async () => {
     await using shop = startShop();
     await shop.fail('mails', 'B1', 'C1');
 
-    const findings = await checkQueues(shop.source);
+    const overview = await readOverview(shop.source);
 
-    expect(listTitles(findings)).toEqual(['The queue mails has about 2 dead letters']);
-    expect(findings.checks).toMatchObject([{ name: 'Other queues' }]);
-    expect(JSON.stringify([findings, await readQueues(shop.source)])).not.toMatch(/secret|B1/);
+    expect(listTitles(overview.alerts)).toEqual(['The queue mails has 2 dead letters']);
+    expect(JSON.stringify([overview, await readQueues(shop.source)])).not.toMatch(/secret|B1/);
   });
 
   it('says what it could not read, and does not count that queue as healthy', async () => {
@@ -27,11 +27,11 @@ describe('the check of queues', () => {
       return queues.describe(queue);
     };
 
-    const findings = await checkQueues({ ...shop.source, queues: { ...queues, describe } });
+    const overview = await readOverview({ ...shop.source, queues: { ...queues, describe } });
 
-    expect(listTitles(findings)).toEqual(['Could not read the dead letters of mails']);
-    expect(findings.alerts[0]?.detail).toEqual(['access-denied: allow sqs:Get…']);
-    expect(findings.checks[0]?.detail).toMatch(/^2 without/);
+    expect(listTitles(overview.alerts)).toEqual(['Could not read the dead letters of mails']);
+    expect(overview.alerts[0]?.detail).toEqual(['access-denied: allow sqs:Get…']);
+    expect(overview.queues[1]?.deadLetters.kind).toBe('failed');
   });
 });
 
@@ -73,7 +73,9 @@ describe('a paused queue', () => {
     await shop.send('mails', 'A1');
 
     expect(shop.runs).toEqual([]);
-    expect(listTitles(await checkQueues(shop.source))).toEqual(['The queue mails is paused']);
+    expect(listTitles((await readOverview(shop.source)).alerts)).toEqual([
+      'The queue mails is paused',
+    ]);
     expect(await applyQueueAction(shop.source, pause)).toMatchObject({ kind: 'unchanged' });
 
     const resume = { ...pause, kind: 'resume' } as const;

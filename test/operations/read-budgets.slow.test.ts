@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { countJobs } from '../../lib/operations/jobs/counts.ts';
+import { readFailures } from '../../lib/operations/failures.ts';
 import { readJob } from '../../lib/operations/jobs/details.ts';
 import { readJobs } from '../../lib/operations/jobs/list.ts';
 import { search } from '../../lib/operations/jobs/search.ts';
@@ -53,12 +53,12 @@ describe('with thousands of jobs, children and jobs in one line', () => {
     const { next: after } = await readJobs(source);
 
     const pages: Record<string, [budget: number, read: (source: Source) => Promise<unknown>]> = {
-      overview: [50 + 16 * names, readOverview],
+      overview: [80 + 20 * names, readOverview],
       jobs: [50 + 8 * names, readJobs],
       'older jobs': [50 + 8 * names, (on) => readJobs(on, { after })],
       'waiting jobs': [50 + 8 * names, (on) => readJobs(on, { tab: 'waiting' })],
       'jobs of a group': [50 + 8 * names, (on) => readJobs(on, { group: 'ada' })],
-      counts: [16 * names, countJobs],
+      failures: [50 + 8 * names, readFailures],
       groups: [50 + 8 * names, readGroups],
       limits: [50 + 8 * names, readLimits],
       search: [30, (on) => search(on, 'ada')],
@@ -74,7 +74,7 @@ describe('with thousands of jobs, children and jobs in one line', () => {
       expect.soft(requests, `requests of ${page}`).toBeLessThanOrEqual(2 * budget);
     }
 
-    expect((await readGroup(source, ada)).line.waiting.kind).toBe('cut-off');
+    expect((await readGroup(source, ada)).line?.waiting.kind).toBe('cut-off');
     expect((await readJob(source, large)).children).toMatchObject([
       { count: 20_000, progress: undefined },
     ]);

@@ -48,8 +48,8 @@ describe('a job that would only replay its error', () => {
     const preview = await previewJobAction(source, { kind: 'retry', job, from: 'charge' });
 
     expect(preview.effects.slice(1).map(toWords)).toEqual([
-      'What it forgets, and runs again if its code gets there: "charge", "pack", "label", "ship", "refund".',
-      'What had succeeded gets a new idempotency key, so a partner does it a second time: "charge", "pack", "label", "refund".',
+      'These saved steps and waits are deleted, and run again if its code gets there: "charge", "pack", "label", "ship", "refund".',
+      'These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: "charge", "pack", "label", "refund".',
       'Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.',
       'Its step "check" is saved, and won\'t run again.',
     ]);

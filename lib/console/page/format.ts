@@ -2,12 +2,17 @@ import type { Duration } from '../../core/time.ts';
 import { formatAge, formatNumber } from '../../operations/format.ts';
 import type { Section } from '../../operations/section.ts';
 
-const clock = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
+const clock = {
+  hour: '2-digit',
+  minute: '2-digit',
+  hourCycle: 'h23',
+  timeZoneName: 'short',
+} as const;
 const timeOfDay = new Intl.DateTimeFormat('en', { ...clock, second: '2-digit' });
 const dayAndTime = new Intl.DateTimeFormat('en', { ...clock, month: 'short', day: 'numeric' });
 const fullTime = new Intl.DateTimeFormat('en', { dateStyle: 'full', timeStyle: 'long' });
 
-/** In the browser's time zone. A time within 12 hours of `now` has seconds, and any other has its date. */
+/** In the browser's time zone, which it names. A time within 12 hours of `now` has seconds, and any other has its date. */
 export function formatTime(time: number, now: number): string {
   return (Math.abs(time - now) < 12 * 3_600_000 ? timeOfDay : dayAndTime).format(time);
 }

@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact';
 import { looks } from './components/looks.ts';
 import { Title } from './components/title.tsx';
 import { EventsPage } from './events/events-page.tsx';
+import { FailuresPage } from './failures/failures-page.tsx';
 import { JobPage } from './job/job-page.tsx';
 import { JobsPage } from './jobs/jobs-page.tsx';
 import { SearchPage } from './jobs/search-page.tsx';
@@ -28,6 +29,7 @@ interface Page {
 
 export const pages: readonly Page[] = [
   { name: 'overview', Content: OverviewPage, menu: { label: 'Overview', Icon: Activity } },
+  { name: 'failures', Content: FailuresPage, menu: { label: 'Failures', Icon: looks.failed.Icon } },
   { name: 'jobs', Content: JobsPage, menu: { label: 'Jobs', Icon: List } },
   { name: 'job', Content: JobPage, parent: 'jobs' },
   { name: 'search', Content: SearchPage },

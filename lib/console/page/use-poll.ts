@@ -41,6 +41,7 @@ export function usePoll<Data>(
       if (!isCurrent) return;
       lastRead.current = `${revision} ${key}`;
       setPoll((last) => ({ ...(last.key === key && last), ...result, key }));
+      if (result.answer && result.answer.pollAfter === undefined) return;
       delay = result.answer?.pollAfter ?? Math.max(delay, retryAfter);
       if (state === 'live') timer = window.setTimeout(() => void readAndRepeat(), delay);
     };

@@ -107,7 +107,7 @@ export function describeStale(seen: JobReference, job: JobRow | undefined): Outc
   const { generation, status } = job;
   if (seen.generation === generation && seen.status === status) return undefined;
   const verb = status === 'failed' || status === 'succeeded' ? 'has' : 'is';
-  const message = `The job has changed since you saw it: it ${verb} ${status}, in generation ${generation}. Look at it again.`;
+  const message = `The job has changed since you saw it: it ${verb} ${status}${seen.status === status ? ' again' : ''}. Look at it again.`;
   return { kind: 'stale', message: [message] };
 }
 

@@ -1,19 +1,21 @@
 // Finds the jobs and groups that need attention, for the overview.
 
-import type { JobId } from '../../core/ids.ts';
-import { elapsed, type Instant } from '../../core/time.ts';
+import { elapsed, type Instant, seconds } from '../../core/time.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
-import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
-import { formatAge, formatCount, formatDistance } from '../format.ts';
-import { describeAwaitedEvent } from '../lines/awaited-event.ts';
-import { describeGroupLine, type GroupFront } from '../lines/group-lines.ts';
-import { type Found, found, joinSections, listItems, type Section } from '../section.ts';
+import { formatCommand } from '../action.ts';
+import { countByError } from '../failures.ts';
+import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';
+import { formatAge, formatCount, formatDistance, formatNumber, pickVerb } from '../format.ts';
+import { blocksGroup } from '../lines/group-lines.ts';
+import { readWaiting } from '../lines/line-front.ts';
+import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { code, joinSentences, say, type Text } from '../text.ts';
-import type { DueEntry } from './indexes.ts';
-import { linkId, nameJob } from './phrases.ts';
-import { readRows } from './rows.ts';
-import { describeState, overdueAfter } from './state.ts';
+import { code, joinSentences, say, time } from '../text.ts';
+import { type DueEntry, type ErrorEntry, readDue } from './indexes.ts';
+import { findCancelOffer, listOffersToContinue } from './offers.ts';
+import { findGroup, linkJob, nameFailure } from './phrases.ts';
+import { getJobName, readRows } from './rows.ts';
+import { describeOutage, failingAfter, overdueAfter } from './state.ts';
 
 /** The first entries of each index, for the jobs with one name. */
 export interface NameIndexes {
@@ -24,178 +26,205 @@ export interface NameIndexes {
   readonly waking: Section<readonly DueEntry[]>;
   /** Waiting for other jobs: in a line, or for their children. */
   readonly behind: Section<readonly DueEntry[]>;
-  readonly failed: Section<readonly JobId[]>;
+  readonly retrying: Section<readonly ErrorEntry[]>;
+  /** In the last 24 hours. */
+  readonly failed: Section<readonly ErrorEntry[]>;
 }
 
-/** No index has the code of a failure. So the rows of this many jobs are read, shared among the names that have any. */
-const sampleSize = 10;
+const relayLateAfter = seconds(45);
 
-/** @param areEventsLate - a failed job joins the partition `blocked` only once its event is published */
-export function checkGroups(
-  source: JobSource,
-  fronts: Section<readonly GroupFront[]>,
-  blocked: Section<readonly DueEntry[]>,
-  areEventsLate: boolean,
-): Findings {
-  const now = source.backend.clock.now();
-  const alerts = listItems(fronts).flatMap((front) => reportBlocked(source, front, now) ?? []);
-  if (fronts.kind === 'failed') alerts.push(reportUnreadable('the groups of jobs', fronts.reason));
-  if (blocked.kind === 'failed') return { alerts, checks: [] };
-  const checks = [
-    ...(blocked.value.length === 0 && !areEventsLate
-      ? [{ name: 'Failed jobs', detail: 'none blocks a group' }]
-      : []),
-    ...(fronts.kind === 'cut-off'
-      ? [{ name: 'Lines', detail: `examined only the first ${fronts.value.length}` }]
-      : []),
-  ];
-
-  const reported = listItems(fronts).flatMap(({ holders }) => holders.ids);
-  const others = found(
-    blocked.value.filter(({ id }) => !reported.includes(id)),
-    blocked.kind === 'cut-off',
-  );
-  const [oldest] = others.value;
-  if (oldest !== undefined)
-    alerts.push({
-      kind: 'group',
-      severity: 'error',
-      title: say`Failed jobs block ${formatCount(others, others.value.length < blocked.value.length ? 'other group' : 'group')}`,
-      detail: say`The oldest is ${linkId(oldest.id)}, which failed ${formatDistance(oldest.dueAt, now)}. A blocked group waits until you retry or cancel its job.`,
-      link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed' } },
-    });
-  return { alerts, checks };
-}
-
-function reportBlocked(source: JobSource, front: GroupFront, now: Instant): Alert | undefined {
-  const { name, key, holders, waiting } = front;
-  const { isBlocked, since = now } = describeGroupLine(front, now);
-  if (!isBlocked) return undefined;
-  const common = {
-    kind: 'group',
-    severity: 'error',
-    link: { label: 'Open group', to: { kind: 'group', name, key } },
-  } as const;
-  const [holder] = holders.jobs;
-  if (holder === undefined)
-    return {
-      ...common,
-      title: say`Could not read the job that has the turn in ${key}`,
-      detail: say`${holders.unreadable[0]?.reason}`,
-    };
-
-  const { length } = waiting.value;
-  const subject =
-    length === 0
-      ? say`It waits behind ${nameJob(holder)}`
-      : say`${formatCount(waiting, 'job')} ${length === 1 ? 'waits' : 'wait'} behind ${nameJob(holder)}`;
-  return {
-    ...common,
-    title: say`${key} is blocked, and has not moved for ${formatAge(elapsed(since, now))}`,
-    detail: joinSentences(
-      say`${subject}, which ${describeState(holder, now).predicate}.`,
-      describeAwaitedEvent(source, holder),
-    ),
-  };
-}
-
-export async function checkFailedJobs(
+/** @param only - leaves out the groups that jobs with other names block */
+export async function checkJobs(
   source: JobSource,
   names: readonly NameIndexes[],
-): Promise<Findings> {
-  const share = Math.ceil(
-    sampleSize / names.filter(({ failed }) => listItems(failed).length > 0).length,
-  );
-  const alerts = await Promise.all(
-    names.map(async ({ name, failed }) => {
-      if (failed.kind === 'failed')
-        return [reportUnreadable(`the failed ${name} jobs`, failed.reason)];
-      return failed.value.length === 0 ? [] : [await reportFailed(source, name, failed, share)];
-    }),
-  );
-  return { alerts: alerts.flat(), checks: [] };
+  only: string | undefined,
+): Promise<readonly Alert[]> {
+  // A project without jobs has no table for them.
+  if (names.length === 0) return [];
+  const { store } = source.backend;
+  const [blocked, unchecked] = await Promise.all([
+    readDue(store, 'blocked', 125),
+    readDue(store, 'check'),
+  ]);
+  const isWanted = (job: string) => only === undefined || names.some(({ name }) => name === job);
+  const alerts = await Promise.all([
+    ...names.map((each) => checkName(source, each)),
+    checkBlocked(source, blocked, isWanted),
+    checkRelay(source, unchecked),
+    checkTimer(source, [unchecked, ...names.map(({ waking }) => waking)].flatMap(listItems)),
+  ]);
+  return alerts.flat();
 }
 
-async function reportFailed(
-  { backend }: JobSource,
-  name: string,
-  failed: Found<readonly JobId[]>,
-  share: number,
-): Promise<Alert> {
-  const { jobs, unreadable } = await readRows(backend.store, failed.value.slice(0, share));
-  const isSample = failed.value.length > share;
-  const sentences = describeCodes(
-    jobs.filter(({ status }) => status === 'failed'),
-    backend.clock.now(),
+async function checkName(source: JobSource, indexes: NameIndexes): Promise<readonly Alert[]> {
+  const { name, active, waking, behind, retrying, failed } = indexes;
+  const all = joinSections<unknown>([active, waking, behind, retrying, failed]);
+  return [
+    all.kind === 'failed' ? reportUnreadable(`the ${name} jobs`, all.reason) : [],
+    checkFailed(source, indexes),
+    await checkRetrying(source, indexes),
+    checkWorkers(source, indexes),
+  ].flat();
+}
+
+function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly Alert[] {
+  const isCutOff = failed.kind === 'cut-off';
+  const jobs = found(
+    listItems(failed).filter(({ isExpected }) => !isExpected),
+    isCutOff,
   );
-  return {
-    kind: 'failed',
-    severity: 'warning',
-    title: say`${formatCount(failed, `${name} job`)} ${failed.value.length === 1 ? 'has' : 'have'} failed`,
+  const [top] = countByError(jobs.value);
+  if (top === undefined) return [];
+  const { error, count, first, last, errorId } = top;
+  const ago = formatDistance(last, source.backend.clock.now());
+  const share = count === jobs.value.length && !isCutOff ? 'All' : formatNumber(count);
+  const least = isCutOff && 'At least ';
+  const when = isCutOff ? say`the last` : say`the first at ${time(first)} and the last`;
+  const details = {
+    only: say`It failed with ${code(error)} ${ago}.`,
+    allDiffer: say`Each with another error, such as ${code(error)} ${ago}.`,
+    same: say`${least}${share} of them with the same ${code(error)}, ${when} ${ago}.`,
+  };
+  const shape = count > 1 ? 'same' : 'allDiffer';
+  return [
+    {
+      kind: 'failed',
+      name,
+      title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'has', 'have')} failed unexpectedly`,
+      detail: details[jobs.value.length === 1 ? 'only' : shape],
+      link: { label: 'Show failures', to: { kind: 'failures', name } },
+      command: formatCommand(source, 'jobs list', [name], { status: 'failed', error: errorId }),
+    },
+  ];
+}
+
+async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes) {
+  const { store, clock } = source.backend;
+  const jobs = found(listItems(retrying), retrying.kind === 'cut-off');
+  const [oldest] = jobs.value;
+  const [top] = countByError(jobs.value);
+  if (!oldest || !top || elapsed(oldest.errorAt, clock.now()) < failingAfter) return [];
+  const [job] = (await readRows(store, [oldest.id])).jobs;
+  const age = formatAge(elapsed(oldest.errorAt, clock.now()));
+  const isOne = jobs.value.length === 1;
+  const all = isOne ? 'It gets' : 'They get';
+  const some = `${formatNumber(top.count)} of them ${top.count === 1 ? 'gets' : 'get'}`;
+  const alert: Alert = {
+    kind: 'retrying',
+    name,
+    title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'has', 'have')} been retrying for ${!isOne && 'up to '}${age}`,
     detail: joinSentences(
-      isSample && say`Of the newest ${String(share)}:`,
-      ...sentences,
-      unreadable.length > 0 && say`${formatCount(unreadable.length, 'row')} could not be read.`,
+      say`${top.count === jobs.value.length ? all : some} ${code(top.error)}.`,
+      (job && describeOutage(source, job, isOne ? 'it' : 'the oldest')) ??
+        say`If you do nothing, ${isOne ? 'it keeps' : 'they keep'} retrying until no attempt is left.`,
     ),
-    link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed', name } },
+    link: { label: 'Show failures', to: { kind: 'failures', name } },
+    command: formatCommand(source, 'jobs list', [name], { status: 'retrying' }),
+  };
+  return [alert];
+}
+
+/** The timer leaves queued jobs alone on purpose while their queue is long. So if they are overdue, the workers are behind. */
+function checkWorkers({ backend }: JobSource, { name, active }: NameIndexes): readonly Alert[] {
+  const overdue = listOverdue(listItems(active), backend.clock.now());
+  if (overdue.length === 0) return [];
+  const jobs = found(overdue, active.kind === 'cut-off');
+  return [
+    {
+      kind: 'waiting',
+      name,
+      title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'is', 'are')} overdue`,
+      detail: say`Look for too few workers, or a function that can't start. If the queue is short, check that the timer runs.`,
+      link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'active', name } },
+    },
+  ];
+}
+
+const listOverdue = (entries: readonly DueEntry[], now: Instant) =>
+  entries.filter(({ dueAt }) => elapsed(dueAt, now) >= overdueAfter);
+
+async function checkBlocked(
+  source: JobSource,
+  blocked: Section<readonly DueEntry[]>,
+  isWanted: (name: string) => boolean,
+): Promise<readonly Alert[]> {
+  if (blocked.kind === 'failed') return [reportUnreadable('the blocked groups', blocked.reason)];
+  const ids = blocked.value.map(({ id }) => id).filter((id) => isWanted(getJobName(id)));
+  const { jobs, unreadable } = await readRows(source.backend.store, ids.slice(0, maxBlockedGroups));
+  const others = ids.slice(maxBlockedGroups).map(getJobName);
+  const countOthers = (name: string): Alert => {
+    const groups = found(
+      others.filter((other) => other === name),
+      blocked.kind === 'cut-off',
+    );
+    return {
+      kind: 'blocked',
+      name,
+      title: say`${formatCount(groups, 'more group')} of ${name} ${pickVerb(groups, 'is', 'are')} blocked`,
+      detail: say`A blocked group waits until you retry or cancel its failed job.`,
+      link: { label: 'Show jobs', to: { kind: 'jobs', tab: 'failed', name } },
+      command: formatCommand(source, 'jobs list', [name], { status: 'failed' }),
+    };
+  };
+  return [
+    ...(await Promise.all(jobs.filter(blocksGroup).map((job) => reportBlocker(source, job)))),
+    ...[...new Set(others)].map(countOthers),
+    ...unreadable.map(({ id, reason }) => reportUnreadable(`${id}, which blocks a group`, reason)),
+  ];
+}
+
+async function reportBlocker(source: JobSource, job: JobRow): Promise<Alert> {
+  const { store, clock } = source.backend;
+  const { name, groupId: key, errorAt = job.changedAt } = job;
+  const waiting = await readSection(() => readWaiting(store, String(job.group), 50));
+  const who =
+    waiting.kind === 'failed' || waiting.value.length === 0
+      ? 'Later jobs wait'
+      : `${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}`;
+  const offers = [listOffersToContinue(source, job)[0], findCancelOffer(job)];
+  return {
+    kind: 'blocked',
+    name,
+    title: say`Group ${key} of ${name} has been blocked for ${formatAge(elapsed(errorAt, clock.now()))}`,
+    detail: say`${linkJob(job)} failed with ${code(nameFailure(job))}. ${who} until you retry or cancel it.`,
+    link: { label: 'Open group', to: { kind: 'group', name, key, ...findGroup(job) } },
+    command: formatCommand(source, 'groups show', [name, key]),
+    offers: offers.filter((offer) => offer !== undefined),
   };
 }
 
-/** For example "8 with iban-rejected, the latest 6 min ago." and "2 with not-settled." */
-function describeCodes(jobs: readonly JobRow[], now: Instant): readonly Text[] {
-  const codes = [...new Set(jobs.map(({ failure }) => failure?.code))];
-  const byCode = codes.map((each) => jobs.filter(({ failure }) => failure?.code === each));
-  return byCode
-    .sort((a, b) => b.length - a.length)
-    .map((same, i) => {
-      const failure = same[0]?.failure;
-      const latest = Math.max(
-        ...same.map(({ events, changedAt }) => events.at(-1)?.time ?? changedAt),
-      ) as Instant;
-      const when = i === 0 && failure && `, the latest ${formatDistance(latest, now)}`;
-      return say`${String(same.length)} ${failure ? say`with ${code(failure.code)}` : 'erased'}${when}.`;
-    });
+/** The relay normally handles a change within a second, and then removes `needsRelay`. The timer does so after two minutes. */
+async function checkRelay(source: JobSource, unchecked: Section<readonly DueEntry[]>) {
+  if (unchecked.kind === 'failed')
+    return [reportUnreadable('whether the relay is late', unchecked.reason)];
+  const { store, clock } = source.backend;
+  const oldest = unchecked.value.slice(0, 3).map(({ id }) => id);
+  const { jobs } = await readRows(store, oldest);
+  const ages = jobs.flatMap((job) => (job.needsRelay ? elapsed(job.changedAt, clock.now()) : []));
+  // An even older change means that the timer isn't doing that work either, which `checkTimer` reports.
+  const age = ages.find((each) => each >= relayLateAfter && each < overdueAfter);
+  if (age === undefined) return [];
+  const alert: Alert = {
+    kind: 'relay',
+    title: say`The timer is doing the relay's work`,
+    detail: say`The relay has not handled a change from ${formatAge(age)} ago. Nothing is lost, but events and waiting jobs are 2 to 3 minutes late.`,
+    command: formatCommand(source, 'doctor'),
+  };
+  return [alert];
 }
 
-/**
- * Reports the jobs that the timer or a worker should have handled long ago.
- *
- * @param waits - the partitions in which only the timer can be late
- * @param active - those of queued and running jobs, which the timer leaves alone on purpose while their queue is long
- */
-export function checkOverdue(
-  waits: Section<readonly DueEntry[]>,
-  active: Section<readonly DueEntry[]>,
-  now: Instant,
-): Findings {
-  const all = joinSections([waits, active]);
-  if (all.kind === 'failed')
-    return { alerts: [reportUnreadable('whether jobs are overdue', all.reason)], checks: [] };
-  const isOverdue = ({ dueAt }: DueEntry) => elapsed(dueAt, now) >= overdueAfter;
-  const isTimerLate = listItems(waits).some(isOverdue);
-  const entries = isTimerLate ? waits : active;
-  // A shard may be cut off. But it is read from its oldest entry on, so the oldest overdue job is always among these.
-  const overdue = listItems(entries)
-    .filter(isOverdue)
-    .sort((a, b) => a.dueAt - b.dueAt);
-  const [oldest] = overdue;
-  if (oldest === undefined)
-    return { alerts: [], checks: [{ name: 'Waits', detail: 'none is overdue' }] };
-  const { id, dueAt } = oldest;
-  const total = formatCount(found(overdue, entries.kind === 'cut-off'), 'job');
-  const common = { kind: 'overdue', link: { label: 'Open job', to: { kind: 'job', id } } } as const;
-  const alert: Alert = isTimerLate
-    ? {
-        ...common,
-        severity: 'error',
-        title: say`The timer is late for ${total}`,
-        detail: say`The first was due ${formatDistance(dueAt, now)}. Check that the timer's rule is enabled, and its log for errors.`,
-      }
-    : {
-        ...common,
-        severity: 'warning',
-        title: say`The workers are behind with ${total}`,
-        detail: say`Look for a paused queue, or too few workers. If the queue is short, check that the timer runs.`,
-      };
-  return { alerts: [alert], checks: [] };
+/** @param waits - the entries for which only the timer can be late */
+function checkTimer(source: JobSource, waits: readonly DueEntry[]): readonly Alert[] {
+  const now = source.backend.clock.now();
+  const [oldest] = listOverdue(waits, now).sort((a, b) => a.dueAt - b.dueAt);
+  if (oldest === undefined) return [];
+  return [
+    {
+      kind: 'timer',
+      title: say`The timer has stopped, or is far behind`,
+      detail: say`It should have continued a ${getJobName(oldest.id)} job ${formatDistance(oldest.dueAt, now)}. Check that its rule is enabled, and its log for errors.`,
+      link: { label: 'Open job', to: { kind: 'job', id: oldest.id } },
+      command: formatCommand(source, 'doctor'),
+    },
+  ];
 }

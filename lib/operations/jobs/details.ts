@@ -2,8 +2,15 @@ import type { JobId } from '../../core/ids.ts';
 import { countBytes } from '../../core/json.ts';
 import { isGroupLine } from '../../core/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
+import { type JobRow } from '../../jobs/job-row.ts';
+import {
+  formatCount,
+  formatDistance,
+  formatError,
+  formatKey,
+  formatNumber,
+  pickVerb,
+} from '../format.ts';
 import { describeAwaitedEvent } from '../lines/awaited-event.ts';
 import { blocksGroup } from '../lines/group-lines.ts';
 import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
@@ -13,9 +20,9 @@ import { joinSentences, link, listParts, say, type Text, time } from '../text.ts
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
 import { listOffers } from './offers.ts';
-import { findLimit, formatKey, linkGroup, linkId, linkLimit, nameJob } from './phrases.ts';
+import { findLimit, linkGroup, linkId, linkLimit, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
-import { describeRemoval, describeState, summarizeJob } from './state.ts';
+import { describeOutage, describeRemoval, describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
 import { buildWaterfall, toFacts } from './waterfall.ts';
 
@@ -57,8 +64,9 @@ export async function describeJob(
       describeRemoval(source, job) ??
         describeAwaitedEvent(source, first) ??
         (first !== job && blocksGroup(first)
-          ? say`If you do nothing, it waits for ever. Retry or cancel that job.`
+          ? say`The group is blocked until you retry or cancel that job.`
           : outlook),
+      describeOutage(source, job),
       behind,
       behindSlot,
     ),
@@ -82,7 +90,7 @@ async function readJobsAhead({ backend: { store, clock } }: JobSource, { entry }
     if (!isGroupLine(entry.pk)) return { ids, clause: describeSlots(holders) };
     return { ids, clause: describeTurn(holders, clock.now()), turnHolder: jobs[0] };
   } catch (error) {
-    return { ids: [], clause: say`, whose line could not be read (${formatError(error)})` };
+    return { ids: [], clause: say`, whose other jobs could not be read (${formatError(error)})` };
   }
 }
 
@@ -91,11 +99,11 @@ function describeTurn({ jobs: [holder], unreadable: [unreadable] }: Holders, now
     return say`, behind ${nameJob(holder)}, which ${describeState(holder, now).predicate}`;
   if (unreadable)
     return say`, behind ${linkId(unreadable.id)}, which could not be read (${unreadable.reason})`;
-  return say`, which is being passed on`;
+  return say`, whose next job is about to start`;
 }
 
 function describeSlots({ ids, jobs }: Holders): Text {
-  if (ids.length === 0) return say`, whose slots are being passed on`;
+  if (ids.length === 0) return say`, whose next job is about to start`;
   const names = ids.map((id) => {
     const holder = jobs.find((job) => job.id === id);
     return holder ? link(`${holder.name} ${formatKey(holder)}`, { kind: 'job', id }) : linkId(id);
@@ -114,11 +122,11 @@ function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: J
     ({ status }) => !['succeeded', 'failed', 'cancelled'].includes(status),
   );
   if (child === undefined || waitsFor !== undefined) return [];
-  const name = say`${child.name} ${link(formatKey({ key: child.key }), { kind: 'job', id: child.id })}`;
+  const name = nameJob(child);
   if (children.some(({ count }) => count > 1) || open > 1)
     return open === 1
-      ? say`, of which ${name} has not ended`
-      : say`, of which ${formatNumber(open)} have not ended, such as ${name}`;
+      ? say`, of which ${name} has not finished`
+      : say`, of which ${formatNumber(open)} have not finished, such as ${name}`;
   return say` ${name}`;
 }
 
@@ -132,9 +140,9 @@ async function describeJobsBehind(
       listItems(waiting).length === 0
         ? 'with no job behind it'
         : `with ${formatCount(waiting, 'job')} behind it`,
-    (error) => `whose line could not be read (${formatError(error)})`,
+    (error) => `whose other jobs could not be read (${formatError(error)})`,
   );
-  return say`Meanwhile it has the turn in the group ${linkGroup(job)}, ${behind}.`;
+  return say`It is the first job of the group ${linkGroup(job)}, ${behind}.`;
 }
 
 async function describeJobsBehindSlot(
@@ -147,25 +155,27 @@ async function describeJobsBehindSlot(
     (waiting) =>
       waiting.value.length === 0
         ? undefined
-        : say`${slot}, with ${formatCount(waiting, 'job')} in line.`,
-    (error) => say`${slot}, whose line could not be read (${formatError(error)}).`,
+        : say`${slot}, for which ${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}.`,
+    (error) => say`${slot}, whose other jobs could not be read (${formatError(error)}).`,
   );
 }
 
 function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly Fact[] {
   const { failures, crashes, interruptions, result, input, inputKey, dueAt, ttl } = job;
   const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
-  const size = input && `${formatCount(countBytes(input), 'byte')} in the row`;
+  const failingSince = job.errorKey?.includes('#retrying#') && job.errorAt;
+  const stored = input ? `${formatCount(countBytes(input), 'byte')} in DynamoDB` : inputKey;
   return toFacts({
-    Version: say`${`${job.version}, generation ${job.generation}`}`,
+    Generation: say`${String(job.generation)}`,
     'Waits behind': ahead.length > 0 && listParts(ahead.map(linkId)),
     'Last change': at(job.changedAt),
     'Attempts used': say`${`failures ${failures}, crashes ${crashes}, interruptions ${interruptions}`}`,
-    'Lease ends': job.status === 'running' && at(job.leaseUntil),
+    'Failing since': failingSince && at(failingSince),
+    'Worker must answer by': job.status === 'running' && at(job.leaseUntil),
     'Code version': job.codeVersion !== undefined && say`${String(job.codeVersion)}`,
-    'Stored input': (size ?? inputKey) !== undefined && say`${size ?? inputKey}`,
+    'Stored input': stored !== undefined && say`${stored}`,
     File: result && say`${result.key}, ${formatCount(result.size, 'byte')}, ${result.contentType}`,
-    'Cleanup due': job.dueKey?.startsWith('clean#') && dueAt !== undefined && at(dueAt),
+    'Next cleanup': job.dueKey?.startsWith('clean#') && dueAt !== undefined && at(dueAt),
     Expires: ttl !== undefined && at((ttl * 1_000) as Instant),
   });
 }

@@ -19,7 +19,7 @@ import { code, say, type Text } from '../text.ts';
 import { describeSavedSteps, linkGroup, linkLimit, nameJob } from './phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 
-const takenFromWorker = say`It is taken from its worker, whose code may go on for a moment but can no longer change the job. This can't be undone.`;
+const takenFromWorker = say`It is taken from its worker, whose code may continue for a moment but can no longer change the job. This can't be undone.`;
 
 function listPresent(...sentences: readonly (Text | undefined | false)[]): readonly Text[] {
   return sentences.filter((sentence) => typeof sentence === 'object');
@@ -39,7 +39,9 @@ export function listRetryEffects(
   { hasNewInput, from }: { readonly hasNewInput: boolean; readonly from: string | undefined },
 ): readonly Text[] {
   if (job.reason === 'turn')
-    return [say`It no longer waits for its start time, but still for its turn.`];
+    return [
+      say`It no longer waits for its start time, but still for the earlier jobs of its group.`,
+    ];
   const forgotten = from === undefined ? [] : listCallsFrom(job, from);
   const rest = forgetCalls(job, forgotten, true);
   const saved = describeSavedSteps(rest);
@@ -56,7 +58,7 @@ export function listRetryEffects(
 }
 
 function listNewRunEffects(job: JobRow, hasNewInput: boolean): readonly Text[] {
-  const place = job.turn ? 'keeps its turn in' : 'goes to the end of';
+  const place = job.turn ? 'stays the first job of' : 'goes to the end of';
   return listPresent(
     say`It runs again with ${hasNewInput ? 'the new' : 'the same'} input, and its failures count from zero.`,
     hasNewInput &&
@@ -77,13 +79,13 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
   );
   return listPresent(
     calls.length > 0 &&
-      say`What it forgets, and runs again if its code gets there: ${listNames(calls)}.`,
+      say`These saved steps and waits are deleted, and run again if its code gets there: ${listNames(calls)}.`,
     succeeded.length > 0 &&
-      say`What had succeeded gets a new idempotency key, so a partner does it a second time: ${listNames(succeeded)}.`,
+      say`These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: ${listNames(succeeded)}.`,
     succeeded.length > 0 &&
       say`Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.`,
     starters.length > 0 &&
-      say`The jobs of ${listNames(starters)} are not started again. It goes on with them as they are now.`,
+      say`The jobs of ${listNames(starters)} are not started again. It continues with their current results.`,
   );
 }
 
@@ -110,8 +112,8 @@ export async function listCancelEffects(
     0,
   );
   const ending = job.parent
-    ? say`The job ends as cancelled. Only a retry by force runs it again.`
-    : say`The job ends as cancelled, and can't run again.`;
+    ? say`The job is cancelled. Only a retry by force runs it again.`
+    : say`The job is cancelled, and can't run again.`;
   return listPresent(
     isRequest
       ? say`Its worker is asked to stop, and hears of that within 30 seconds. The job may still succeed.`
@@ -139,8 +141,8 @@ async function describeNextInLine({ backend }: JobSource, line: string, name: Te
 export function listNotificationEffects({ waitsFor }: JobRow, name: string): readonly Text[] {
   return [
     waitsFor?.includes(name)
-      ? say`The job waits for ${code(name)}, and goes on with this data.`
-      : say`The job is not waiting for ${code(name)} now. It keeps the notification until a wait takes it.`,
+      ? say`The job waits for ${code(name)}, and continues with this data.`
+      : say`The job is not waiting for ${code(name)} now. It keeps the notification until its code waits for one.`,
     say`A notification can't be taken back.`,
   ];
 }

@@ -4,60 +4,81 @@ import type { JobId } from '../../core/ids.ts';
 import { dueIndex, errorsIndex, tables } from '../../core/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
-import { listErrorKeys } from '../../jobs/errors.ts';
+import { type ErrorPartition, listErrorKeys } from '../../jobs/errors.ts';
 import { parseJobId } from '../../jobs/job-row.ts';
 import type { Row, RowQuery, Store } from '../../ports/store.ts';
-import { found, readSection, type Section } from '../section.ts';
+import { found, mapSection, readSection, type Section } from '../section.ts';
 
 export interface DueEntry {
   readonly id: JobId;
   readonly dueAt: Instant;
   /** The partition key of the line in which the job waits. */
   readonly line: string | undefined;
+  /** Whether the job is in the index `errors` too. */
+  readonly isRetrying: boolean;
+}
+
+export interface ErrorEntry {
+  readonly id: JobId;
+  readonly errorAt: Instant;
+  readonly errorId: string;
+  readonly isExpected: boolean;
 }
 
 /** A query of an index costs half a read unit for its first 4 KB, even if it finds nothing. This many entries fit into that. */
 export const entriesPerShard = 16;
 
+/** With 8 shards, this finds up to about 10,000 jobs of each name. */
+export const errorsPerShard = 1_250;
+
 /** Reads the entries of a partition of `due` that are due first, in that order. */
-export function readDue(
+export async function readDue(
   store: Store,
   partition: DuePartition,
+  limit = entriesPerShard,
 ): Promise<Section<readonly DueEntry[]>> {
-  return readSection(async () => {
-    const { kind, value } = await readShards(store, listDueKeys(partition), {
-      index: dueIndex.index,
-    });
-    const entries = value.map((row) => ({
-      id: parseJobId(row),
-      dueAt: Number(row['dueAt']) as Instant,
-      line: Object(row['entry']).pk,
-    }));
-    return { kind, value: entries.sort((a, b) => a.dueAt - b.dueAt) };
+  const toEntry = (row: Row): DueEntry => ({
+    id: parseJobId(row),
+    dueAt: Number(row['dueAt']) as Instant,
+    line: Object(row['entry']).pk,
+    isRetrying: row['errorAt'] !== undefined,
   });
+  const rows = await readShards(store, listDueKeys(partition), { index: dueIndex.index, limit });
+  return mapSection(rows, (all) => all.map(toEntry).sort((a, b) => a.dueAt - b.dueAt));
 }
 
-/** Reads the ids of the failed jobs with one name, newest first. */
-export function readFailed(store: Store, name: string): Promise<Section<readonly JobId[]>> {
-  return readSection(async () => {
-    const keys = listErrorKeys(name, 'failed');
-    const { kind, value } = await readShards(store, keys, {
-      index: errorsIndex.index,
-      descending: true,
-    });
-    const newestFirst = value.toSorted((a, b) => Number(b['errorAt']) - Number(a['errorAt']));
-    return { kind, value: newestFirst.map(parseJobId) };
+/** Reads the jobs that failed last, or that have been retrying longest. Either list begins with its oldest entry. */
+export async function readErrors(
+  store: Store,
+  name: string,
+  partition: ErrorPartition,
+  { perShard, since }: { readonly perShard: number; readonly since?: number | undefined },
+): Promise<Section<readonly ErrorEntry[]>> {
+  const toEntry = (row: Row): ErrorEntry => ({
+    id: parseJobId(row),
+    errorAt: Number(row['errorAt']) as Instant,
+    errorId: String(Object(row['error']).id),
+    isExpected: Object(row['error']).expected === true,
   });
+  const rows = await readShards(store, listErrorKeys(name, partition), {
+    index: errorsIndex.index,
+    limit: perShard,
+    startAt: since,
+    descending: partition === 'failed',
+  });
+  return mapSection(rows, (all) => all.map(toEntry).sort((a, b) => a.errorAt - b.errorAt));
 }
 
-async function readShards(store: Store, keys: readonly string[], query: Omit<RowQuery, 'pk'>) {
-  const pages = await Promise.all(
-    keys.map((pk) => queryRows(store, { ...query, pk, limit: entriesPerShard })),
-  );
-  return found(
-    pages.flat(),
-    pages.some(({ length }) => length === entriesPerShard),
-  );
+function readShards(
+  store: Store,
+  keys: readonly string[],
+  query: Omit<RowQuery, 'pk'> & { readonly limit: number },
+): Promise<Section<readonly Row[]>> {
+  return readSection(async () => {
+    const pages = await Promise.all(keys.map((pk) => queryRows(store, { ...query, pk })));
+    const isCutOff = pages.some(({ length }) => length === query.limit);
+    return found(pages.flat(), isCutOff);
+  });
 }
 
 /** The query must have a limit, so that no page reads more as the table grows. */

@@ -12,7 +12,7 @@ import { formatError } from '../format.ts';
 import { found } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import type { JobTab } from '../text.ts';
-import { entriesPerShard, queryRows } from './indexes.ts';
+import { entriesPerShard, errorsPerShard, queryRows } from './indexes.ts';
 import { getJobName, readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import type { JobsQuery, JobsView } from './views.ts';
@@ -21,6 +21,8 @@ import type { JobsQuery, JobsView } from './views.ts';
 interface Partitions {
   readonly index: typeof dueIndex | typeof errorsIndex | typeof listIndex | typeof groupIndex;
   readonly keys: readonly string[];
+  /** Selects the entries of `errors` with this error. */
+  readonly error?: string | undefined;
 }
 
 /** A job's position in a list. The positions sort as text, so the last one of a page is where the next page begins. */
@@ -43,6 +45,7 @@ const statuses: Readonly<Record<JobTab, readonly JobRow['status'][] | undefined>
   all: undefined,
   active: ['queued', 'running'],
   waiting: ['waiting'],
+  retrying: ['queued', 'running', 'waiting'],
   failed: ['failed'],
 };
 
@@ -50,7 +53,7 @@ const statuses: Readonly<Record<JobTab, readonly JobRow['status'][] | undefined>
 export async function readJobs(source: JobSource, query: JobsQuery = {}): Promise<JobsView> {
   const { index } = choosePartitions(source, query);
   const order = index === dueIndex ? 'due' : 'newest';
-  const pattern = order === 'due' ? /^\d{16}\/./ : /^[0-9A-Z]{26}\/./;
+  const pattern = index.sortKeyType === 'N' ? /^\d{16}\/./ : /^[0-9A-Z]{26}\/./;
   if (query.after !== undefined && !pattern.test(query.after))
     throw permanent(
       'page-invalid',
@@ -73,7 +76,7 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
 }
 
 /** No index has a job's status, and an index can be out of date. So each job's row decides whether it is in the tab. */
-export async function readPage(
+async function readPage(
   source: JobSource,
   query: JobsQuery,
 ): Promise<Omit<JobsView, 'jobs' | 'order'> & { readonly jobs: readonly JobRow[] }> {
@@ -89,7 +92,10 @@ export async function readPage(
   const wanted = new Set(ids.filter((id) => name === undefined || getJobName(id) === name));
   const { jobs, unreadable } = await readRows(store, [...wanted]);
   return {
-    jobs: jobs.filter(({ status }) => statuses[tab]?.includes(status) ?? true),
+    jobs: jobs
+      .filter(({ status }) => statuses[tab]?.includes(status) ?? true)
+      .filter(({ error }) => tab !== 'retrying' || error !== undefined)
+      .filter(({ error }) => query.error === undefined || error?.id === query.error),
     unreadable,
     ...paging,
   };
@@ -97,7 +103,7 @@ export async function readPage(
 
 function choosePartitions(
   { catalog }: JobSource,
-  { tab = 'all', name, group }: JobsQuery,
+  { tab = 'all', name, group, error }: JobsQuery,
 ): Partitions {
   const names = selectJobNames(catalog, name);
   if (group !== undefined) {
@@ -112,8 +118,8 @@ function choosePartitions(
     // A project without jobs has no table for them.
     return { index: dueIndex, keys: names.length === 0 ? [] : partitions.flatMap(listDueKeys) };
   }
-  if (tab === 'failed')
-    return { index: errorsIndex, keys: names.flatMap((each) => listErrorKeys(each, 'failed')) };
+  if (tab === 'failed' || tab === 'retrying')
+    return { index: errorsIndex, keys: names.flatMap((each) => listErrorKeys(each, tab)), error };
   const keys = names.flatMap((each) => shards.map((shard) => formatListKey(each, shard)));
   return { index: listIndex, keys };
 }
@@ -124,7 +130,11 @@ function choosePartitions(
  * A partition that has filled its limit may have more entries, and they may come before those of other partitions. So the
  * page ends at the last entry of such a partition, even if it then has fewer than 50.
  */
-async function readPositions(store: Store, { index, keys }: Partitions, after: string | undefined) {
+async function readPositions(
+  store: Store,
+  { index, keys, error }: Partitions,
+  after: string | undefined,
+) {
   const descending = index !== dueIndex;
   const isByTime = index.sortKeyType === 'N';
   const pageSize = descending ? pageSizes.other : pageSizes.due;
@@ -139,8 +149,11 @@ async function readPositions(store: Store, { index, keys }: Partitions, after: s
     `${String(time).padStart(16, '0')}/${descending ? '~' : '-'}`;
   const isAfter = (position: string) => after === undefined || compare(after, position) < 0;
   async function readPartition(pk: string, count = limit): Promise<Partition> {
-    const rows = await queryRows(store, { index: index.index, pk, ...range, limit: count });
+    const most = error === undefined ? count : errorsPerShard;
+    const rows = await queryRows(store, { index: index.index, pk, ...range, limit: most });
     const positions = rows
+      .filter((row) => error === undefined || Object(row['error']).id === error)
+      .slice(0, count)
       .map((row): Position => `${String(row[index.key.sk]).padStart(16, '0')}/${parseJobId(row)}`)
       .sort(compare);
     const last = positions[count - 1];

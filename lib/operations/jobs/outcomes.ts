@@ -37,7 +37,7 @@ export function describeChange(action: 'retry' | 'cancel', { kind, job }: Change
 function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
   const { status } = job;
   if (kind === 'changed') return createOutcome('done', 'The job runs again.');
-  if (kind === 'woken') return createOutcome('done', 'Its delay is over.');
+  if (kind === 'woken') return createOutcome('done', 'The job no longer waits for its time.');
   if (kind === 'finished')
     return createOutcome(
       'refused',
@@ -55,9 +55,9 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
 }
 
 function describeCancel(kind: ChangeResult['kind'], { status }: JobRow): Outcome {
-  const force = 'Only a cancel by force ends the job without its worker.';
+  const force = 'Only a cancel by force stops the job without its worker.';
   if (kind === 'requested') return createOutcome('done', `Its worker is asked to stop. ${force}`);
-  if (kind === 'finished') return createOutcome('refused', 'The job has already ended.');
+  if (kind === 'finished') return createOutcome('refused', 'The job has already finished.');
   if (kind === 'already')
     return createOutcome(
       'unchanged',
@@ -75,7 +75,7 @@ export function describeNotification(kind: NotifyResult['kind']): Outcome {
       'unchanged',
       'The job already has a notification with this id, whose data stays.',
     ),
-    ended: createOutcome('refused', 'The job has already ended.'),
+    ended: createOutcome('refused', 'The job has already finished.'),
     missing,
   }[kind];
 }
@@ -86,5 +86,5 @@ export function describeSkip({ kind }: JobSource, job: JobRow | undefined): Outc
   if (job === undefined) return missing;
   return canSkip(job)
     ? createOutcome('done', 'The wait is over.')
-    : createOutcome('unchanged', 'The job is in no sleep, and waits for no notification.');
+    : createOutcome('unchanged', 'The job is neither sleeping nor waiting for a notification.');
 }

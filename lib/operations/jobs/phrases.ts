@@ -1,23 +1,27 @@
 // The names and phrases that several sentences about jobs share.
 
+import { parseErrorName } from '../../core/error-names.ts';
 import type { JobId } from '../../core/ids.ts';
-import type { Instant } from '../../core/time.ts';
+import { elapsed, type Instant, seconds } from '../../core/time.ts';
 import type { JobRow, JobState } from '../../jobs/job-row.ts';
 import { nameStartStep } from '../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../jobs/steps/records.ts';
-import { formatDistance } from '../format.ts';
+import { formatDistance, formatKey } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';
 
-/** Returns a job's key. For a child without its own key, that is over 80 characters long, so it returns `#3` instead. */
-export function formatKey({ key }: Pick<JobState, 'key'>): string {
-  const [, index] = /-[0-9a-f]{32}\/[0-9A-Z]{26}\/[0-9a-f]{12}\/(\d+)$/.exec(key) ?? [];
-  return index === undefined ? key : `#${Number(index) + 1}`;
+export function linkJob(job: Pick<JobState, 'id' | 'key'>): TextPart {
+  return link(formatKey(job), { kind: 'job', id: job.id });
 }
 
 /** For example "payout po-20931", with a link. */
 export function nameJob(job: Pick<JobState, 'id' | 'name' | 'key'>): Text {
-  return say`${job.name} ${link(formatKey(job), { kind: 'job', id: job.id })}`;
+  return say`${job.name} ${linkJob(job)}`;
+}
+
+/** Names a job's last error, such as `TypeError`. Erasing a job removes its failure, but not its past attempts. */
+export function nameFailure({ error, attempts }: JobRow): string {
+  return error ? parseErrorName(error.id) : (attempts?.at(-1)?.code ?? 'an unknown error');
 }
 
 /** Links to a job whose row was not read, so that its key is unknown. */
@@ -32,11 +36,6 @@ export function findGroup({ group, groupId }: JobState): LineName | undefined {
 
 export function findLimit({ limit }: JobState): LineName | undefined {
   return limit && { name: getLineName(limit.line), key: limit.key };
-}
-
-export function nameLineWaits(job: JobRow) {
-  const limit = findLimit(job)?.name;
-  return { turn: 'Its turn', slot: `Slot of ${limit}`, rate: `Rate of ${limit}` };
 }
 
 export function linkGroup(job: JobState): TextPart | undefined {
@@ -54,7 +53,9 @@ export function linkLimit(job: JobState): TextPart | undefined {
 
 /** Says when a job's wait ends, such as "in 4 min" or "now". */
 export function formatWakeUp({ wakeAt }: JobState, now: Instant): string {
-  return wakeAt !== undefined && wakeAt > now ? formatDistance(wakeAt, now) : 'now';
+  return wakeAt !== undefined && elapsed(now, wakeAt) >= seconds(1)
+    ? formatDistance(wakeAt, now)
+    : 'now';
 }
 
 /** For example "Its steps reserve and transfer are saved", without a full stop. */

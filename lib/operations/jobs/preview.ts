@@ -6,6 +6,7 @@ import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
 import { decideNotification } from '../../jobs/steps/notifications.ts';
 import { requireSameJob } from '../../store/submissions.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
+import { formatKey } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { say, type Text } from '../text.ts';
 import {
@@ -28,7 +29,6 @@ import {
   describeSkip,
   describeSubmission,
 } from './outcomes.ts';
-import { formatKey } from './phrases.ts';
 import type { ActionOf, JobAction } from './requests.ts';
 
 export interface JobPreview extends Preview {

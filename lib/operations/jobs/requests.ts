@@ -63,14 +63,20 @@ export interface JobOutcome extends Outcome {
 /** An action that the page offers for a job, as a button. The page adds what the operator types, and makes a {@link JobAction} of it. */
 export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'retry' | 'cancel'; readonly force: boolean }
-  /** `steps` has the saved steps and waits from which the job can run again, in their order. */
-  | { readonly kind: 'retry-from'; readonly steps: readonly string[]; readonly force: boolean }
-  | { readonly kind: 'correct'; readonly steps: readonly string[] }
+  | ({ readonly kind: 'retry-from'; readonly force: boolean } & StepChoice)
+  | ({ readonly kind: 'correct' } & StepChoice)
   | { readonly kind: 'skip' }
   /** `names` has the notifications that the job waits for first. */
   | { readonly kind: 'notify'; readonly names: readonly string[] }
   | { readonly kind: 'copy'; readonly name: string }
 );
+
+export interface StepChoice {
+  /** The saved steps and waits from which the job can run again, in their order. */
+  readonly steps: readonly string[];
+  /** Whether one of them has started jobs. Running that one again needs `force`. */
+  readonly hasStartedJobs: boolean;
+}
 
 /** Selects the jobs to retry or cancel: those that the operator has ticked, or all that match the filters. */
 export interface BulkSelection {

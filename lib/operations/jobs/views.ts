@@ -5,7 +5,7 @@ import type { JobId } from '../../core/ids.ts';
 import type { Json } from '../../core/json.ts';
 import type { Duration, Instant } from '../../core/time.ts';
 import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
-import type { Findings } from '../findings.ts';
+import type { FailingMessageView } from '../queues/views.ts';
 import type { Section } from '../section.ts';
 import type { JobTab, LinkTarget, Text } from '../text.ts';
 import type { Offer, SeenJob } from './requests.ts';
@@ -16,11 +16,11 @@ export interface JobSummary extends SeenJob {
   readonly reason: WaitReason | undefined;
   readonly isErased: boolean;
   readonly group: LineName | undefined;
-  /** The code of its last failure. */
-  readonly code: string | undefined;
+  /** The name of its last error, such as `TypeError` or `http-503`. */
+  readonly error: string | undefined;
   /** The status with its reason, such as "Waiting for a retry". */
   readonly label: string;
-  /** What is happening, such as "For a slot of bank". It is empty for a job that has succeeded. */
+  /** What is happening, such as "Waits for a slot of the limit bank". It is empty for a job that has succeeded. */
   readonly activity: Text;
   readonly submittedAt: Instant;
   /** When it began to wait, or ended. */
@@ -46,6 +46,8 @@ export interface JobsQuery {
   readonly name?: string | undefined;
   /** The key of a group. */
   readonly group?: string | undefined;
+  /** The id of an error, in the tabs `failed` and `retrying`. */
+  readonly error?: string | undefined;
   /** The `next` of the page before. */
   readonly after?: string | undefined;
 }
@@ -62,9 +64,6 @@ export interface JobsView {
   /** So many jobs are due in one millisecond that the pages leave some of them out. */
   readonly skipsJobs: boolean;
 }
-
-/** Approximate, because they come from indexes. */
-export type JobCounts = Readonly<Record<Exclude<JobTab, 'all'>, Section<number>>>;
 
 /** The jobs, groups and keys of limits with exactly this name. */
 export type SearchView = Section<readonly Match[]>;
@@ -189,19 +188,23 @@ export interface GroupLine extends LineView {
   readonly cause: string;
   /** Since when the holder has had the turn. */
   readonly since: Instant | undefined;
-  /** Whether somebody has to act. A long wait is not enough, because a job may wait for days on purpose. */
+  /** Whether it waits behind a failure until an operator acts. */
   readonly isBlocked: boolean;
 }
 
 /** The groups that failed jobs block, and those of the jobs that have waited longest. */
 export type GroupsView = Section<readonly GroupLine[]>;
 
-export interface GroupView {
-  readonly line: GroupLine;
-  /** The job that was submitted before the holder, if it has ended. */
-  readonly lastEnded: JobSummary | undefined;
-  /** The line, what its holder waits for, and what that waits for. It is empty if the group has no open job. */
+/** A group of jobs or of messages. */
+export interface GroupView extends LineName {
+  /** Whether it waits behind a failure until an operator acts. */
+  readonly isBlocked: boolean;
+  /** What the group waits for, and what that waits for. It is never empty. */
   readonly causes: readonly Cause[];
+  /** Only a group of jobs has one, because SQS can't list messages. */
+  readonly line?: GroupLine | undefined;
+  /** The job that was submitted before the holder, if it has ended. */
+  readonly lastEnded?: JobSummary | undefined;
 }
 
 /** One reason why a group doesn't move. Each cause in a list explains the one before it. */
@@ -211,6 +214,8 @@ export interface Cause {
   /** Ends with what happens if you do nothing. */
   readonly detail: Text;
   readonly offers: readonly Offer[];
+  /** The failing message that this is about. */
+  readonly message?: FailingMessageView | undefined;
 }
 
 export interface LimitsQuery {
@@ -235,18 +240,15 @@ export interface LimitLine extends LineView {
   readonly used: number;
 }
 
-export interface Overview extends Findings {
-  readonly groups: GroupsView;
-  readonly jobs: readonly JobTotals[];
-  /** Without their `holders`. */
-  readonly limits: readonly LimitView[];
-}
-
+/** A row of the overview. A job is in one column at most. */
 export interface JobTotals {
   readonly name: string;
-  readonly active: Section<number>;
-  readonly inLine: Section<number>;
+  /** Includes those that are queued. */
+  readonly running: Section<number>;
+  readonly retrying: Section<number>;
+  readonly waiting: Section<number>;
+  /** When the longest wait for a group or a limit began. */
+  readonly waitingSince: Instant | undefined;
+  /** In the last 24 hours, with the expected failures. */
   readonly failed: Section<number>;
-  /** When the job that has been in a line longest joined it. */
-  readonly inLineSince: Instant | undefined;
 }

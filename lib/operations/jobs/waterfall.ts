@@ -8,7 +8,7 @@ import { createStepKey } from '../../jobs/steps/read-step.ts';
 import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
 import { formatCount, formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
-import { nameLineWaits } from './phrases.ts';
+import { findLimit } from './phrases.ts';
 import type { Fact, Span } from './views.ts';
 
 export const attemptSpanId = (generation: number): string => `attempt#${generation}`;
@@ -111,7 +111,7 @@ function describeOutcome(
 ): { state: Span['state']; remark: string } {
   if (endedAt === undefined)
     return hasEnded(job)
-      ? { state: 'stopped', remark: ', still open when the job ended' }
+      ? { state: 'stopped', remark: ', still open when the job finished' }
       : { state: 'open', remark: '' };
   const hasTimedOut = waitsFor !== undefined && notificationId === undefined;
   return hasTimedOut ? { state: 'stopped', remark: ', timed out' } : { state: 'done', remark: '' };
@@ -187,6 +187,11 @@ function createAttempt({
   } as const;
 }
 
+function nameLineWaits(job: JobRow) {
+  const limit = findLimit(job)?.name;
+  return { turn: 'Earlier jobs of its group', slot: `Limit ${limit}`, rate: `Rate limit ${limit}` };
+}
+
 function listLineWaits(job: JobRow): readonly Span[] {
   const waits = [
     ['turn', job.waitedForTurn],
@@ -212,9 +217,9 @@ function listCurrentWait(job: JobRow, now: Instant): readonly Span[] {
   const { wakeAt = now, generation, changedAt: start } = job;
   const names: Partial<Record<Span['kind'], string>> = {
     ...nameLineWaits(job),
-    queued: 'A worker',
+    queued: 'Queued',
     retry: 'Next attempt',
-    ...(generation === 0 && { time: 'Its start' }),
+    ...(generation === 0 && { time: 'Its start time' }),
   };
   const kind = job.status === 'queued' ? 'queued' : job.reason;
   const name = kind && names[kind];

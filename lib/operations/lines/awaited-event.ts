@@ -1,17 +1,10 @@
 // A job passes its group's turn on only once its event is published. This says so, and names the ways out.
 
-import type { StoredEvent } from '../../core/cloud-event.ts';
 import type { JobRow } from '../../jobs/job-row.ts';
 import { formatCommand } from '../action.ts';
-import { findUnpublished } from '../events.ts';
+import { findAwaitedEvent } from '../events.ts';
 import type { JobSource } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
-
-/** Returns the event for which a job's group waits, if its target has refused it or was down. */
-export function findAwaitedEvent(job: JobRow): StoredEvent | undefined {
-  const keepsTurn = job.toRelease?.some(({ line }) => line === job.group);
-  return keepsTurn && job.publishError !== undefined ? findUnpublished(job) : undefined;
-}
 
 export function describeAwaitedEvent(source: JobSource, job: JobRow): Text | undefined {
   const event = findAwaitedEvent(job);

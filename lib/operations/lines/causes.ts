@@ -2,16 +2,17 @@
 
 import { isGroupLine } from '../../core/table-keys.ts';
 import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { formatCount, formatError } from '../format.ts';
+import { findAwaitedEvent } from '../events.ts';
+import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findOpenChild } from '../jobs/children.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
-import { describeSavedSteps, formatKey, linkId, nameJob } from '../jobs/phrases.ts';
+import { describeSavedSteps, linkId, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
-import { describeRemoval, describeState } from '../jobs/state.ts';
+import { describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
 import type { Cause, UnreadableJob } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
-import { describeAwaitedEvent, findAwaitedEvent } from './awaited-event.ts';
+import { describeAwaitedEvent } from './awaited-event.ts';
 import { blocksGroup, findTurnStart } from './group-lines.ts';
 import { type LineFront, readHolders } from './line-front.ts';
 
@@ -33,15 +34,11 @@ export async function readCauses(
   const [holder] = holders.jobs;
   const [unreadable] = holders.unreadable;
   const hasLine = waiting.value.length > 0;
-  const verb = waiting.value.length === 1 ? 'waits for its' : 'wait for their';
-  const line = `${formatCount(waiting, 'job')} ${verb} turn`;
+  const line = `${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}`;
   if (unreadable !== undefined) return [describeUnreadable(unreadable)];
   const keeper = holders.jobs.find(findAwaitedEvent);
   if (keeper !== undefined) return [describeLateEvent(source, keeper)];
-  if (holder?.turn === undefined) {
-    const detail = say`No job has the turn at this moment. If you do nothing, the first one gets it within a few minutes.`;
-    return hasLine ? [{ kind: 'line', title: say`${line}`, detail, offers: [] }] : [];
-  }
+  if (holder?.turn === undefined) return [describeIdle(hasLine && line)];
 
   const saved = describeSavedSteps(holder);
   const cancel = findCancelOffer(holder, formatKey(holder));
@@ -51,13 +48,24 @@ export async function readCauses(
       ? say`${line} behind ${nameJob(holder)}`
       : say`No job waits behind ${nameJob(holder)}`,
     detail: joinSentences(
-      say`It has had the turn since ${time(findTurnStart(holder))}.`,
+      say`That job has been the first of its group since ${time(findTurnStart(holder))}.`,
       saved && say`${saved}.`,
-      !blocksGroup(holder) && hasLine && say`If you do nothing, the next job starts when it ends.`,
+      !blocksGroup(holder) &&
+        hasLine &&
+        say`If you do nothing, the next job starts when it has finished.`,
     ),
     offers: cancel ? [cancel] : [],
   };
   return [first, ...(await followWaits(source, holder, 1))];
+}
+
+/** @param line - says how many jobs wait, if any does */
+function describeIdle(line: string | false): Cause {
+  const title = say`${line || 'This group has no unfinished job'}`;
+  const detail = line
+    ? say`None of them has started yet. If you do nothing, the first one starts within a few minutes.`
+    : say`Its next job will not wait behind another.`;
+  return { kind: 'line', title, detail, offers: [] };
 }
 
 async function followWaits(
@@ -95,7 +103,11 @@ function describeCause(
     kind:
       job.reason ?? (job.status === 'queued' || job.status === 'running' ? job.status : 'failed'),
     title: say`${nameJob(job)} ${predicate}`,
-    detail: joinSentences(ahead?.sentence, describeRemoval(source, job) ?? outlook),
+    detail: joinSentences(
+      ahead?.sentence,
+      describeRemoval(source, job) ?? outlook,
+      describeOutage(source, job),
+    ),
   };
 }
 
@@ -110,7 +122,7 @@ async function findJobAhead(
       unreadable: [unreadable],
     } = await readRows(store, id ? [id] : []);
     return {
-      sentence: child ? say`The first that has not ended is ${nameJob(child)}.` : [],
+      sentence: child ? say`The first unfinished child is ${nameJob(child)}.` : [],
       job: child,
       unreadable,
     };
@@ -124,7 +136,7 @@ async function findJobAhead(
     jobs.toSorted((a, b) => a.changedAt - b.changedAt)[0];
   if (holder === undefined) return { sentence: [], unreadable: unreadable[0] };
   if (isGroupLine(job.entry.pk))
-    return { sentence: say`${nameJob(holder)} has the turn.`, job: holder };
+    return { sentence: say`It waits behind ${nameJob(holder)}.`, job: holder };
   const sentence =
     ids.length === 1
       ? say`The slot is taken by ${nameJob(holder)}.`
@@ -133,7 +145,7 @@ async function findJobAhead(
 }
 
 function describeLateEvent(source: JobSource, job: JobRow): Cause {
-  const title = say`${nameJob(job)} keeps the turn, because its event is not published`;
+  const title = say`The event of ${nameJob(job)} is not published yet`;
   return { kind: 'event', title, detail: describeAwaitedEvent(source, job) ?? [], offers: [] };
 }
 

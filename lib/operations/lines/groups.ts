@@ -1,62 +1,65 @@
+import { toMessageGroupId } from '../../core/ids.ts';
 import { groupIndex } from '../../core/resources.ts';
 import { hasEnded, type JobRow, parseJobId } from '../../jobs/job-row.ts';
 import { formatLine } from '../../jobs/lines/settings.ts';
-import { type DueEntry, queryRows, readDue } from '../jobs/indexes.ts';
-import { readRows } from '../jobs/rows.ts';
+import { narrowCatalog } from '../catalog.ts';
+import { queryRows, readDue } from '../jobs/indexes.ts';
+import { getJobName, readRows } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
-import type { GroupsView, GroupView, JobSummary, LineName } from '../jobs/views.ts';
-import {
-  found,
-  joinSections,
-  listItems,
-  mapSection,
-  readSection,
-  type Section,
-} from '../section.ts';
-import type { JobSource } from '../source.ts';
+import type { Cause, GroupsView, GroupView, JobSummary, LineName } from '../jobs/views.ts';
+import { describeFailingMessage, listFailingMessages } from '../queues/alerts.ts';
+import { found, joinSections, listItems, readSection } from '../section.ts';
+import type { JobSource, Source } from '../source.ts';
+import { link, say, time } from '../text.ts';
 import { readCauses } from './causes.ts';
-import { describeGroupLine, type GroupFront, listLines, readGroupFronts } from './group-lines.ts';
+import { describeGroupLine, listLines, readGroupFronts } from './group-lines.ts';
 import { readLineFront } from './line-front.ts';
 
-/** No index lists the groups. A page finds the ones to show through these signs that jobs wait. */
-interface Signs {
-  /** The failed jobs that block their groups. */
-  readonly blocked: Section<readonly DueEntry[]>;
-  /** The jobs that wait for other jobs. */
-  readonly behind: Section<readonly DueEntry[]>;
-}
+const maxGroups = 10;
 
-/** Reads the groups that failed jobs block, and those whose jobs have waited longest. */
-export async function readGroups(source: JobSource): Promise<GroupsView> {
-  const { backend, catalog } = source;
-  const names = catalog.jobs.flatMap(({ name, group }) => (group === undefined ? [] : name));
+/**
+ * Reads the groups of jobs that are blocked, and those whose jobs have waited longest. No index lists the groups, so we
+ * find them through these jobs.
+ *
+ * @param name - of a job. @default all jobs
+ */
+export async function readGroups(source: JobSource, name?: string): Promise<GroupsView> {
+  const { store, clock } = source.backend;
+  const { jobs } = narrowCatalog(source.catalog, name);
+  const names = jobs.flatMap((job) => (job.group === undefined ? [] : job.name));
   if (names.length === 0) return found([]);
-  const [blocked, behind] = await Promise.all([
-    readDue(backend.store, 'blocked'),
-    Promise.all(names.map((name) => readDue(backend.store, `behind#${name}`))),
+  const [blocked, ...behind] = await Promise.all([
+    readDue(store, 'blocked'),
+    ...names.map((each) => readDue(store, `behind#${each}`)),
   ]);
-  const fronts = await findGroups(source, { blocked, behind: joinSections(behind) }, 10);
-  const now = backend.clock.now();
-  return mapSection(fronts, (value) => value.map((front) => describeGroupLine(front, now)));
-}
-
-/** Reads up to `most` groups: first the blocked ones, then those with the longest wait. */
-export function findGroups(
-  { backend }: JobSource,
-  { blocked, behind }: Signs,
-  most: number,
-): Promise<Section<readonly GroupFront[]>> {
+  const entries = joinSections([blocked, ...behind]);
+  if (entries.kind === 'failed') return entries;
+  const toRead = {
+    blocked: listItems(blocked).filter(({ id }) => !name || names.includes(getJobName(id))),
+    lines: listLines(behind.flatMap(listItems)),
+  };
   return readSection(async () => {
-    const entries = joinSections([blocked, behind]);
-    if (entries.kind === 'failed') return entries;
-    const toRead = { blocked: listItems(blocked), lines: listLines(listItems(behind)) };
-    const { fronts, isCutOff } = await readGroupFronts(backend.store, toRead, most);
-    return found(fronts, isCutOff || entries.kind === 'cut-off');
+    const { fronts, isCutOff } = await readGroupFronts(store, toRead, maxGroups);
+    const lines = fronts.map((front) => describeGroupLine(front, clock.now()));
+    return found(lines, isCutOff || entries.kind === 'cut-off');
   });
 }
 
-/** Reads the line of one group, and why it doesn't move. It throws if the line itself can't be read. */
-export async function readGroup(source: JobSource, { name, key }: LineName): Promise<GroupView> {
+/**
+ * Reads one group, and why it doesn't move. It throws if the group itself can't be read.
+ *
+ * `name` is that of a job, of the group that several jobs share, or of a queue or consumer.
+ */
+export async function readGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
+  const { jobs, queues } = source.catalog;
+  const groupName = jobs.find((job) => job.name === name || job.group === name)?.group;
+  const hasMessages = queues.some((queue) => queue.name === name && queue.kind !== 'job');
+  return groupName === undefined && hasMessages
+    ? readMessageGroup(source, { name, key })
+    : readJobGroup(source, { name: groupName ?? name, key });
+}
+
+async function readJobGroup(source: JobSource, { name, key }: LineName): Promise<GroupView> {
   const { store, clock } = source.backend;
   const pk = formatLine('group', name, key);
   const front = await readLineFront(store, pk, { holders: 1, waiting: 25 });
@@ -66,7 +69,37 @@ export async function readGroup(source: JobSource, { name, key }: LineName): Pro
     // The page only draws this job beside the line, so it can do without it after an error.
     readLastEnded(source, pk, holder).catch(() => undefined),
   ]);
-  return { line: describeGroupLine({ ...front, name, key }, clock.now()), lastEnded, causes };
+  const line = describeGroupLine({ ...front, name, key }, clock.now());
+  return { name, key, isBlocked: line.isBlocked, causes, line, lastEnded };
+}
+
+async function readMessageGroup(source: Source, { name, key }: LineName): Promise<GroupView> {
+  const failing = await listFailingMessages(source, { name });
+  if (failing.kind === 'failed') throw new Error(failing.reason);
+  const message = failing.value
+    .filter(({ group }) => group === key || group === toMessageGroupId(key))
+    // The row of an earlier message may have been left behind.
+    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt)[0];
+  if (message === undefined) {
+    const title =
+      failing.kind === 'read'
+        ? say`No failure is recorded for the messages of this group`
+        : say`The queue has too many failing messages to find those of this group`;
+    const detail = say`SQS can't list the messages of a group, so some may still wait in the queue ${link(name, { kind: 'queue', name })}.`;
+    return { name, key, isBlocked: false, causes: [{ kind: 'line', title, detail, offers: [] }] };
+  }
+  const { isBlocking, since } = message;
+  const outlook = isBlocking
+    ? 'until it succeeds or you skip it'
+    : 'until it succeeds or has no attempts left';
+  const cause: Cause = {
+    kind: isBlocking ? 'failed' : 'retry',
+    title: say`Its first message has been failing since ${time(since)}`,
+    detail: say`It ${describeFailingMessage(message, source.backend.clock.now())} The later messages of the group wait ${outlook}.`,
+    offers: [],
+    message,
+  };
+  return { name, key, isBlocked: isBlocking, causes: [cause] };
 }
 
 async function readLastEnded(

@@ -42,7 +42,7 @@ export function readLimits(
 }
 
 /** Reads the line of one key, or the lines in which some jobs wait. */
-export async function readLimit(
+async function readLimit(
   { backend: { store, clock } }: JobSource,
   { name, concurrency, interval, hasKey }: CatalogLimit,
   of: { readonly key: string } | { readonly behind: Section<readonly DueEntry[]> },

@@ -43,7 +43,7 @@ export async function readHolders(store: Store, line: string, most: number): Pro
   const slots = await queryRows(store, { pk: line, prefix: slotPrefix, limit: maxConcurrency });
   const ids = slots.map(({ holder }) => parseHolder(String(holder)));
   const { jobs, unreadable, missing } = await readRows(store, ids.slice(0, most));
-  const reason = 'its row is missing. The timer frees its slot within about two hours';
+  const reason = 'it no longer exists. Within about two hours, the timer lets the next job start';
   return { ids, jobs, unreadable: [...unreadable, ...missing.map((id) => ({ id, reason }))] };
 }
 

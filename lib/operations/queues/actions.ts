@@ -2,6 +2,7 @@ import { assertNever } from '../../core/assert-never.ts';
 import type { Outcome, Preview } from '../action.ts';
 import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';
+import { applyMessageAction, previewMessageAction } from './failing-messages.ts';
 import { applyPauseAction, previewPauseAction } from './pause.ts';
 import { applyDeadLetterAction, previewDeadLetterAction } from './redrive.ts';
 import type { QueueAction } from './views.ts';
@@ -15,6 +16,9 @@ export function previewQueueAction(source: Source, action: QueueAction): Promise
     case 'pause':
     case 'resume':
       return previewPauseAction(source, action);
+    case 'retry-message':
+    case 'skip-message':
+      return previewMessageAction(source, action);
     case 'resend':
       return previewResend(source);
     default:
@@ -31,6 +35,9 @@ export function applyQueueAction(source: Source, action: QueueAction): Promise<O
     case 'pause':
     case 'resume':
       return applyPauseAction(source, action);
+    case 'retry-message':
+    case 'skip-message':
+      return applyMessageAction(source, action);
     case 'resend':
       return applyResend(source);
     default:

@@ -171,7 +171,7 @@ async function bringAttemptForward(
   { nextAttemptAt, receiptHandles }: { nextAttemptAt: Instant; receiptHandles: readonly string[] },
 ): Promise<string> {
   const remaining = elapsed(backend.clock.now(), nextAttemptAt);
-  if (remaining < safetyMargin) return 'at its next attempt, which is due now or has begun';
+  if (remaining < safetyMargin) return 'at its next attempt, which is about to begin or has begun';
   const isVisible = await queues.makeVisible(address, receiptHandles);
   return isVisible
     ? 'now'

@@ -1,10 +1,7 @@
 import type { CatalogQueue } from '../../plan/catalog.ts';
 import type { QueueDescription } from '../../ports/queue-admin.ts';
-import { type Alert, type Findings, reportUnreadable } from '../findings.ts';
-import { formatCount } from '../format.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
-import { say } from '../text.ts';
 import { findQueue } from './find-queue.ts';
 import type { QueueView } from './views.ts';
 
@@ -18,25 +15,8 @@ export async function readQueue(source: Source, name: string): Promise<QueueView
   return readView(source, await findQueue(source, name));
 }
 
-/** Looks for dead letters, and for messages that wait in a paused queue. */
-export async function checkQueues(source: Source): Promise<Findings> {
-  // Only Lambda knows whether a queue is paused, and it allows an account 15 such requests a second (developer guide,
-  // "Lambda quotas"). So we ask only about a queue whose messages wait while none is in flight.
-  const isStalled = ({ waiting, inFlight }: QueueDescription) => waiting > 0 && inFlight === 0;
-  const views = await Promise.all(
-    source.catalog.queues.map((queue) => readView(source, queue, isStalled)),
-  );
-  const alertsByQueue = views.map(listAlerts);
-  const healthy = alertsByQueue.filter((alerts) => alerts.length === 0).length;
-  const name = healthy === views.length ? 'Queues' : 'Other queues';
-  return {
-    alerts: alertsByQueue.flat(),
-    checks: healthy > 0 ? [{ name, detail: `${healthy} without dead letters` }] : [],
-  };
-}
-
 /** @param mayBePaused - if it returns false, the queue counts as active, and Lambda is not asked */
-async function readView(
+export async function readView(
   source: Source,
   queue: CatalogQueue,
   mayBePaused: (description: QueueDescription) => boolean = () => true,
@@ -70,26 +50,4 @@ async function readPauseState({ queues }: Source, arn: string) {
   const mappings = await queues.listMappings(arn);
   if (mappings.length === 0) return 'unmapped';
   return mappings.every(({ state }) => state.startsWith('Disabl')) ? 'paused' : 'active';
-}
-
-function listAlerts(view: QueueView): readonly Alert[] {
-  const { name, messages, deadLetters, reading } = view;
-  const link = { label: 'Open queue', to: { kind: 'queue', name } } as const;
-  const alerts: Alert[] = [];
-  if (deadLetters.kind === 'read' && deadLetters.value) {
-    const title = say`The queue ${name} has about ${formatCount(deadLetters.value, 'dead letter')}`;
-    const detail = say`Nothing processes a dead letter until you redrive it, and SQS deletes it after 14 days at most.`;
-    alerts.push({ kind: 'queue', severity: 'warning', title, detail, link });
-  }
-  if (reading.kind === 'read' && reading.value === 'paused' && messages.kind === 'read') {
-    const detail = say`It holds about ${formatCount(messages.value.waiting, 'message')}, which nothing reads until you resume it.`;
-    const title = say`The queue ${name} is paused`;
-    alerts.push({ kind: 'queue', severity: 'error', title, detail, link });
-  }
-
-  if (deadLetters.kind === 'failed')
-    alerts.push(reportUnreadable(`the dead letters of ${name}`, deadLetters.reason));
-  if (reading.kind === 'failed' && messages.kind !== 'failed')
-    alerts.push(reportUnreadable(`whether ${name} is paused`, reading.reason));
-  return alerts;
 }

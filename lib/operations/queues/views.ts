@@ -3,6 +3,7 @@
 import type { Instant } from '../../core/time.ts';
 import type { CatalogQueue } from '../../plan/catalog.ts';
 import type { Section } from '../section.ts';
+import type { MessageAction } from './failing-messages.ts';
 
 /** A queue with its counts, which SQS only estimates. */
 export interface QueueView extends CatalogQueue {
@@ -12,6 +13,32 @@ export interface QueueView extends CatalogQueue {
   readonly deadLetters: Section<number | null>;
   /** `unmapped` means that no Lambda function reads it, so it can't be paused. */
   readonly reading: Section<'active' | 'paused' | 'unmapped'>;
+}
+
+/** A row of the overview. */
+export interface QueueTotals extends Pick<QueueView, 'name' | 'deadLetters'> {
+  /** Waiting or in flight. */
+  readonly messages: Section<number>;
+  readonly failing: Section<number>;
+}
+
+/** A message whose last attempt has failed, and that is still in its queue. */
+export interface FailingMessageView {
+  readonly queue: string;
+  readonly id: string;
+  readonly group: string;
+  /** Such as `RangeError` or `http-503`. */
+  readonly error: string;
+  /** The first line of the error, if it was asked for. */
+  readonly message?: string | undefined;
+  readonly attempts: number;
+  /** When it first failed. */
+  readonly since: Instant;
+  readonly nextAttemptAt: Instant;
+  /** Whether it has no attempts left, and its group waits until it succeeds or is skipped. */
+  readonly isBlocking: boolean;
+  /** Whether an operator has skipped it, and SQS has yet to deliver it. */
+  readonly isSkipped: boolean;
 }
 
 export interface DeadLetterView {
@@ -27,7 +54,11 @@ export interface DeadLetterView {
 }
 
 /** `previewQueueAction` and `applyQueueAction` take the same request. `queue` is a name from the catalog. */
-export type QueueAction = DeadLetterAction | PauseAction | { readonly kind: 'resend' };
+export type QueueAction =
+  | DeadLetterAction
+  | PauseAction
+  | MessageAction
+  | { readonly kind: 'resend' };
 
 export interface DeadLetterAction {
   readonly kind: 'redrive' | 'purge';

@@ -28,3 +28,26 @@ export function FilterField({ label, value = '', toAddress }: FilterFieldProps) 
     </form>
   );
 }
+
+interface FilterSelectProps extends FilterFieldProps {
+  /** The value `''` removes the filter. */
+  readonly choices: readonly (readonly [value: string, label: string])[];
+}
+
+/** A list that goes to another address when the user chooses from it. */
+export function FilterSelect({ label, value = '', choices, toAddress }: FilterSelectProps) {
+  const { route } = useLocation();
+  return (
+    <select
+      aria-label={label}
+      value={value}
+      onChange={(event) => route(toAddress(event.currentTarget.value || undefined))}
+    >
+      {choices.map(([choice, text]) => (
+        <option key={choice} value={choice}>
+          {text}
+        </option>
+      ))}
+    </select>
+  );
+}

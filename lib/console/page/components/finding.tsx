@@ -7,16 +7,14 @@ interface FindingProps {
   readonly look: Look;
   readonly title: Text;
   readonly detail: Text;
-  /** In a list of causes, a dotted line leads to an item that may or may not be one. */
-  readonly isHint?: boolean;
   readonly buttons?: ComponentChildren;
   readonly children?: ComponentChildren;
 }
 
 /** An item of a list, such as an alert or a dead letter: an icon, a title, a sentence and buttons. */
-export function Finding({ look, title, detail, isHint, buttons, children }: FindingProps) {
+export function Finding({ look, title, detail, buttons, children }: FindingProps) {
   return (
-    <li class={isHint ? 'finding hint' : 'finding'}>
+    <li class="finding">
       <span class={`badge ${look.tone}`}>
         <look.Icon />
       </span>

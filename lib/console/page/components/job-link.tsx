@@ -1,12 +1,18 @@
+import { formatKey } from '../../../operations/format.ts';
 import type { JobSummary } from '../../../operations/jobs/views.ts';
+import type { LinkTarget } from '../../../operations/text.ts';
 import { toAddress } from '../address.ts';
 import { capitalize } from '../format.ts';
 import { getJobLook } from './looks.ts';
 
-export function JobLink({ job }: { job: JobSummary }) {
+export function JobLink({ job: { id, key } }: { job: Pick<JobSummary, 'id' | 'key'> }) {
+  return <NameLink to={{ kind: 'job', id }} text={formatKey({ key })} />;
+}
+
+export function NameLink({ to, text }: { to: LinkTarget; text: string }) {
   return (
-    <a class="name" href={toAddress({ kind: 'job', id: job.id })}>
-      {job.key}
+    <a class="name" href={toAddress(to)} title={text}>
+      {text}
     </a>
   );
 }

@@ -4,6 +4,7 @@ import type { UnreadableJob } from '../../../operations/jobs/views.ts';
 import type { Section } from '../../../operations/section.ts';
 import { formatSectionCount } from '../format.ts';
 import { Banner } from './banner.tsx';
+import type { Tone } from './looks.ts';
 
 interface ListProps<Item> {
   readonly section: Section<readonly Item[]>;
@@ -11,11 +12,13 @@ interface ListProps<Item> {
   readonly subject: string;
   /** Shown only if everything was read, and there is nothing. */
   readonly empty: string;
+  /** Shown if the list is cut off. @default a sentence with its length */
+  readonly more?: string;
   readonly children: (items: readonly Item[]) => ComponentChildren;
 }
 
 /** Shows a list, and says so if it could not be read or has more items. */
-export function ListSection<Item>({ section, subject, empty, children }: ListProps<Item>) {
+export function ListSection<Item>({ section, subject, empty, more, children }: ListProps<Item>) {
   if (section.kind === 'failed') return <Unreadable subject={subject} reason={section.reason} />;
   const { length } = section.value;
   return (
@@ -25,7 +28,7 @@ export function ListSection<Item>({ section, subject, empty, children }: ListPro
       {section.kind === 'cut-off' && (
         <p class="note">
           {length > 0
-            ? `There may be more than these ${formatNumber(length)}.`
+            ? (more ?? `There may be more than these ${formatNumber(length)}.`)
             : `Only a part of ${subject} was read.`}
         </p>
       )}
@@ -51,14 +54,15 @@ export function UnreadableJobs({ jobs }: { jobs: readonly UnreadableJob[] }) {
   );
 }
 
-/** With `isProblem`, any number but 0 is red. */
-export function Count({ section, isProblem }: { section: Section<number>; isProblem?: boolean }) {
+/** Any number but 0 gets the `tone`. The value `null` means that there is nothing to count. */
+export function Count({ section, tone }: { section: Section<number | null>; tone?: Tone }) {
   if (section.kind === 'failed')
     return (
       <span class="amber" title={section.reason}>
         not read
       </span>
     );
+  if (!section.value) return <span class="grey">{section.value ?? '–'}</span>;
   const text = formatSectionCount(section.value, section.kind);
-  return isProblem && section.value > 0 ? <b class="red">{text}</b> : <span>{text}</span>;
+  return tone ? <b class={tone}>{text}</b> : <span>{text}</span>;
 }

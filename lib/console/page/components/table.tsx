@@ -10,6 +10,7 @@ export interface Column<Row> {
 }
 
 interface TableProps<Row> {
+  readonly class?: string;
   readonly rows: readonly Row[];
   readonly columns: readonly Column<Row>[];
   /** Identifies a row, so that it keeps the focus when a read moves it. */
@@ -17,9 +18,9 @@ interface TableProps<Row> {
   isSelected?(row: Row): boolean;
 }
 
-export function Table<Row>({ rows, columns, getKey, isSelected }: TableProps<Row>) {
+export function Table<Row>({ rows, columns, getKey, isSelected, ...table }: TableProps<Row>) {
   return (
-    <table>
+    <table class={table.class}>
       <thead class={columns.every((column) => column.isUntitled) ? 'untitled' : undefined}>
         <tr>
           {columns.map(({ title, isUntitled, class: className }) => (

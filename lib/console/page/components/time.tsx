@@ -15,7 +15,7 @@ const formats = {
   age: (time: number, now: number) => formatAge(Math.max(0, now - time) as Duration),
 };
 
-/** Shows `18:41:07` as `clock`, `5 min ago` as `distance`, and `5 min` as `age`. */
+/** Shows `18:41:07 UTC` as `clock`, `5 min ago` as `distance`, and `5 min` as `age`. */
 export function Time({ time, as = 'clock' }: { time: number; as?: keyof typeof formats }) {
   return <time title={formatFullTime(time)}>{formats[as](time, useNow())}</time>;
 }

@@ -1,8 +1,8 @@
 import type { TargetBacklog, UnpublishedEvent } from '../../../operations/events.ts';
 import { formatCount } from '../../../operations/format.ts';
-import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
+import { JobLink } from '../components/job-link.tsx';
 import { Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
@@ -13,14 +13,7 @@ import { usePoll } from '../use-poll.ts';
 import { PostgresBacklog } from './postgres-backlog.tsx';
 
 const columns: readonly Column<UnpublishedEvent>[] = [
-  {
-    title: 'Job',
-    render: ({ job, key }) => (
-      <a class="name" href={toAddress({ kind: 'job', id: job })}>
-        {key}
-      </a>
-    ),
-  },
+  { title: 'Key', render: ({ job: id, key }) => <JobLink job={{ id, key }} /> },
   { title: 'Event', class: 'wide tight', render: ({ type }) => <code>{type}</code> },
   { title: 'Last error', render: ({ error }) => error ?? '–' },
   {
@@ -40,7 +33,9 @@ export function EventsPage() {
           <QueueButton label="Resend now" request={{ kind: 'resend' }} />
         </div>
       </Title>
-      <p class="intro">An event stays in its job’s row until its target has accepted it.</p>
+      <p class="intro">
+        These events are not published yet. They are kept, and the timer keeps trying.
+      </p>
       <Loaded poll={poll}>
         {(section) => {
           if (section.kind === 'failed')
@@ -70,7 +65,7 @@ export function EventsPage() {
 function Backlog({ backlog: { target, events } }: { backlog: TargetBacklog }) {
   return (
     <Card
-      title={`Target ${target}`}
+      title={target === 'events' ? 'The topic for events' : `The queue or topic ${target}`}
       note={
         events.length === 0
           ? undefined
@@ -78,7 +73,7 @@ function Backlog({ backlog: { target, events } }: { backlog: TargetBacklog }) {
       }
     >
       {events.length === 0 ? (
-        <p class="note">No waiting event was found.</p>
+        <p class="note">No late event was found.</p>
       ) : (
         <Table rows={events} columns={columns} getKey={({ event }) => event} />
       )}

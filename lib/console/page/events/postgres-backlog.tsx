@@ -8,16 +8,16 @@ import { NowContext, Time } from '../components/time.tsx';
 import { usePoll } from '../use-poll.ts';
 
 const columns: readonly Column<WaitingGroup>[] = [
-  { title: 'Target', render: ({ target }) => <span class="name">{target}</span> },
+  { title: 'Queue or topic', render: ({ target }) => <span class="name">{target}</span> },
   { title: 'Group', render: ({ group }) => <span class="name">{group}</span> },
-  { title: 'First row', class: 'wide tight', render: ({ id }) => <code>{id}</code> },
+  { title: 'First message', class: 'wide tight', render: ({ id }) => <code>{id}</code> },
   { title: 'Last error', render: ({ block }) => block?.reason ?? '–' },
   {
     title: 'Next try',
     class: 'wide',
     render: ({ block }) => block && <Time time={block.retryAt} as="distance" />,
   },
-  { title: 'Rows', class: 'number', render: ({ rows }) => formatNumber(rows) },
+  { title: 'Messages', class: 'number', render: ({ rows }) => formatNumber(rows) },
   {
     title: 'Age',
     class: 'number',
@@ -37,11 +37,12 @@ export function PostgresBacklog() {
       <NowContext.Provider value={now}>
         {groups.length > 0 && <Table rows={groups} columns={columns} getKey={({ id }) => id} />}
       </NowContext.Provider>
-      {groups.length === 0 && <p class="note">No row waits for its target.</p>}
-      {section.kind === 'cut-off' && <p class="note">More rows wait than these.</p>}
+      {groups.length === 0 && <p class="note">All messages are sent.</p>}
+      {section.kind === 'cut-off' && <p class="note">More messages wait than these.</p>}
       {groups.some(({ block }) => block) && (
         <p class="note">
-          The relay keeps trying. To give up on a row, run <code>lanekeeper postgres drop ID</code>.
+          The relay keeps trying. To give up on a message, run{' '}
+          <code>lanekeeper outbox drop ID --postgres</code>.
         </p>
       )}
     </Card>

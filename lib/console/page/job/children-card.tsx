@@ -21,7 +21,7 @@ export function ChildrenCard({
           <Heading title="Children" note={`${formatNumber(count)} in ${name}`} />
           {progress === undefined && (
             <p class="note">
-              Counting so many takes many reads.{' '}
+              Counting them takes about one read unit for every 100.{' '}
               <button type="button" class="link" onClick={onCount}>
                 Count them
               </button>
@@ -43,7 +43,7 @@ function Progress({ progress }: { progress: ChildrenProgress }) {
     <>
       <p class="note buttons">
         {failed > 0 && <span class="pill red">{formatNumber(failed)} failed</span>}
-        {open > 0 && <span class="pill blue">{formatNumber(open)} open</span>}
+        {open > 0 && <span class="pill blue">{formatNumber(open)} unfinished</span>}
         <span class="pill green">{formatNumber(succeeded)} succeeded</span>
       </p>
       <UnreadableJobs jobs={unreadable} />
@@ -66,7 +66,7 @@ function Progress({ progress }: { progress: ChildrenProgress }) {
               title: 'Status',
               isUntitled: true,
               render: (job) =>
-                job.status === 'failed' ? <code>{job.code}</code> : <small>{job.label}</small>,
+                job.status === 'failed' ? <code>{job.error}</code> : <small>{job.label}</small>,
             },
           ]}
         />

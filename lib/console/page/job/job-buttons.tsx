@@ -2,7 +2,7 @@ import type { InferRequestType } from 'hono/client';
 import { Plus, RotateCw } from 'lucide-preact';
 import { assertNever } from '../../../core/assert-never.ts';
 import type { JobId } from '../../../core/ids.ts';
-import type { Offer } from '../../../operations/jobs/requests.ts';
+import type { Offer, StepChoice } from '../../../operations/jobs/requests.ts';
 import { type Action, type Field, parseJsonField, type Values } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { api, readBody } from '../api.ts';
@@ -73,12 +73,13 @@ async function acceptOffer(offer: Offer): Promise<Action> {
       return {
         label,
         takesReason: true,
-        fields: [createInputField(await readInput(job.id)), ...listStepFields(offer.steps)],
-        ...send(({ input, from }, reason) => ({
+        fields: [createInputField(await readInput(job.id)), ...listStepFields(offer)],
+        ...send(({ input, from, force }, reason) => ({
           kind: 'correct',
           job,
           input: parseJsonField(input),
           from: from || undefined,
+          force: force === 'yes',
           reason,
         })),
       };
@@ -91,11 +92,12 @@ async function acceptOffer(offer: Offer): Promise<Action> {
   }
 }
 
-function createRetryFromStep({ label, job, steps, force }: Offer & { kind: 'retry-from' }): Action {
-  const { preview, apply } = send(({ from }, reason) => ({
+function createRetryFromStep(offer: Offer & { kind: 'retry-from' }): Action {
+  const { label, job } = offer;
+  const { preview, apply } = send(({ from, force }, reason) => ({
     kind: 'retry',
     job,
-    force,
+    force: offer.force || force === 'yes',
     from,
     reason,
   }));
@@ -104,17 +106,21 @@ function createRetryFromStep({ label, job, steps, force }: Offer & { kind: 'retr
   return {
     label,
     takesReason: true,
-    fields: listStepFields(steps),
+    fields: listStepFields(offer),
     preview: async (values) => (values['from'] ? preview(values) : unchosen),
     apply,
   };
 }
 
 /** No step is chosen at first. One too early would charge twice, and one too late would ship an order that was refunded. */
-function listStepFields(steps: readonly string[]): readonly Field[] {
-  const choices = ['', ...steps];
+function listStepFields({ steps, hasStartedJobs }: StepChoice): readonly Field[] {
   if (steps.length === 0) return [];
-  return [{ kind: 'choice', name: 'from', label: 'Run again from', choices, initial: '' }];
+  const label = 'Force: continue with the jobs that its steps have started';
+  const fields: Field[] = [
+    { kind: 'choice', name: 'from', label: 'Run again from', choices: ['', ...steps], initial: '' },
+    { kind: 'choice', name: 'force', label, choices: ['no', 'yes'], initial: 'no' },
+  ];
+  return hasStartedJobs ? fields : fields.slice(0, 1);
 }
 
 function createNotification({ label, job, names }: Offer & { kind: 'notify' }): Action {

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { formatKey } from '../../../operations/format.ts';
 import type { JobDetails } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
@@ -61,7 +62,7 @@ function JobTitle({ details: { job, sentence, offers } }: { details: JobDetails 
   return (
     <>
       <Title
-        text={job.key}
+        text={formatKey(job)}
         trail={[
           ['Jobs', 'jobs'],
           [job.name, sameName],

@@ -11,7 +11,12 @@ import { getSpanLook } from './span-look.ts';
 import { StackTrace } from './stack-trace.tsx';
 import type { Row } from './waterfall-layout.ts';
 
-const stateLabels = { open: 'Open', done: 'Done', failed: 'Failed', stopped: 'Stopped' } as const;
+const stateLabels = {
+  open: 'Not finished',
+  done: 'Done',
+  failed: 'Failed',
+  stopped: 'Stopped',
+} as const;
 
 /** Shows one row of the waterfall: its failure or its value, and its facts. */
 export function SpanPanel({ row: { span, parent }, access }: { row: Row; access: DataAccess }) {

@@ -58,7 +58,7 @@ function Axis({
 }) {
   return (
     <div class="row axis wide">
-      <small>Long parts are shortened</small>
+      <small>Long waits are not to scale</small>
       <span />
       <span class="track">
         <small>

@@ -38,7 +38,7 @@ export function BulkButtons({ query, selected, onDone }: BulkButtonsProps) {
 }
 
 function selectJobs(
-  { tab = 'all', name, group }: JobsQuery,
+  { tab = 'all', name, group, error }: JobsQuery,
   selected: readonly JobSummary[],
 ): BulkSelection['of'] | undefined {
   if (selected.length > 0)
@@ -46,11 +46,14 @@ function selectJobs(
       kind: 'jobs',
       jobs: selected.map(({ id, generation, status }) => ({ id, generation, status })),
     };
-  return tab === 'all' ? undefined : { kind: 'filters', status: tab, name, group };
+  return tab === 'all' ? undefined : { kind: 'filters', status: tab, name, group, error };
 }
 
 /** The preview is read once, so the action changes exactly the jobs that the user has counted. */
-async function createBulkAction(selection: BulkSelection, onDone: () => void): Promise<Action> {
+export async function createBulkAction(
+  selection: BulkSelection,
+  onDone?: () => void,
+): Promise<Action> {
   const preview = await readBody(api.previews.jobs.$post({ json: selection }));
   const { kind } = selection;
   return {
@@ -61,7 +64,7 @@ async function createBulkAction(selection: BulkSelection, onDone: () => void): P
       const outcome = await readBody(
         api.actions.jobs.$post({ json: { kind, jobs: [...preview.jobs], reason } }),
       );
-      onDone();
+      onDone?.();
       return outcome;
     },
   };

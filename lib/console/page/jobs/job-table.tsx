@@ -45,9 +45,9 @@ export function JobTable({ jobs, selection, onSelect }: JobTableProps) {
 }
 
 const columns: readonly Column<JobSummary>[] = [
-  { title: 'Status', class: 'tight', render: (job) => <Status job={job} /> },
   { title: 'Key', render: (job) => <JobLink job={job} /> },
   { title: 'Job', class: 'wide tight', render: ({ name }) => name },
+  { title: 'Status', class: 'tight', render: (job) => <Status job={job} /> },
   {
     title: 'Group',
     class: 'wide',

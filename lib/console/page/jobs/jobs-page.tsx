@@ -48,8 +48,8 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
       </ListSection>
       {view.skipsJobs && (
         <p class="note">
-          So many jobs are due at the same moment that this tab leaves some out. The tab “All” has
-          each of them.
+          So many jobs have the same time that this tab leaves some out. The tab “All” has each of
+          them.
         </p>
       )}
       <footer>
@@ -59,7 +59,7 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
           onDone={() => select(new Map())}
         />
         <small class="end">
-          {view.order === 'newest' ? 'Newest first' : 'In the order in which they are due'}
+          {view.order === 'newest' ? 'Newest first' : 'Roughly in the order in which they continue'}
         </small>
         {query.after && (
           <a class="button" href={toAddress({ kind: 'jobs', ...query, after: undefined })}>

@@ -6,6 +6,7 @@ import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
 import { Title } from '../components/title.tsx';
 import { OfferButtons } from '../job/job-buttons.tsx';
+import { MessageButtons } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { LargeLane } from './lane.tsx';
@@ -20,18 +21,20 @@ export function GroupPage() {
     <>
       {!poll.answer && <Title text={key} trail={trail} />}
       <Loaded poll={poll}>
-        {(view) => (
+        {({ isBlocked, line, lastEnded, causes }) => (
           <>
             <Title text={key} trail={trail}>
-              {view.line.isBlocked && <span class="pill red">Blocked</span>}
+              {isBlocked && <span class="pill red">Blocked</span>}
             </Title>
             <section class="card" aria-label="Why the group waits">
-              <LargeLane line={view.line} lastEnded={view.lastEnded} />
-              <Chain causes={view.causes} />
+              {line && <LargeLane line={line} lastEnded={lastEnded} />}
+              <Chain causes={causes} />
             </section>
-            <Card title="The line" note="in the order in which the jobs will run" end={allJobs}>
-              <LineTable line={view.line} />
-            </Card>
+            {line && (
+              <Card title="Unfinished jobs" note="in the order in which they run" end={allJobs}>
+                <LineTable line={line} />
+              </Card>
+            )}
           </>
         )}
       </Loaded>
@@ -40,8 +43,6 @@ export function GroupPage() {
 }
 
 function Chain({ causes }: Pick<GroupView, 'causes'>) {
-  if (causes.length === 0)
-    return <p class="note">This group has no open job, so the next one starts at once.</p>;
   return (
     <ol class="chain">
       {causes.map((cause, index) => (
@@ -51,8 +52,12 @@ function Chain({ causes }: Pick<GroupView, 'causes'>) {
           title={cause.title}
           detail={cause.detail}
           buttons={
-            cause.offers.length > 0 && (
-              <OfferButtons offers={cause.offers} hasPrimary={index === causes.length - 1} />
+            cause.message ? (
+              <MessageButtons message={cause.message} />
+            ) : (
+              cause.offers.length > 0 && (
+                <OfferButtons offers={cause.offers} hasPrimary={index === causes.length - 1} />
+              )
             )
           }
         />

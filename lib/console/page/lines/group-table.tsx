@@ -1,5 +1,6 @@
 import type { GroupLine, GroupsView } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
+import { NameLink } from '../components/job-link.tsx';
 import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
@@ -10,16 +11,12 @@ const toGroup = ({ name, key }: GroupLine) => toAddress({ kind: 'group', name, k
 const columns: readonly Column<GroupLine>[] = [
   {
     title: 'Group',
-    render: (line) => (
-      <a class="name" href={toGroup(line)}>
-        {line.key}
-      </a>
-    ),
+    render: ({ name, key }) => <NameLink to={{ kind: 'group', name, key }} text={key} />,
   },
-  { title: 'Line', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
-  { title: 'Cause', render: ({ cause }) => cause },
+  { title: 'Jobs', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
+  { title: 'First job', render: ({ cause }) => cause },
   {
-    title: 'Waiting',
+    title: 'For',
     class: 'number',
     render({ since, isBlocked }) {
       const age = since !== undefined && <Time time={since} as="age" />;
@@ -28,26 +25,10 @@ const columns: readonly Column<GroupLine>[] = [
   },
 ];
 
-export function GroupTable({
-  groups,
-  isUntitled = false,
-}: {
-  groups: GroupsView;
-  isUntitled?: boolean;
-}) {
+export function GroupTable({ groups }: { groups: GroupsView }) {
   return (
-    <ListSection
-      section={groups}
-      subject="the groups"
-      empty="No job waits for its turn in a group."
-    >
-      {(lines) => (
-        <Table
-          rows={lines}
-          columns={columns.map((column) => ({ ...column, isUntitled }))}
-          getKey={toGroup}
-        />
-      )}
+    <ListSection section={groups} subject="the groups" empty="No job waits behind another.">
+      {(lines) => <Table rows={lines} columns={columns} getKey={toGroup} />}
     </ListSection>
   );
 }

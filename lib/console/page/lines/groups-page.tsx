@@ -2,6 +2,7 @@ import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { FilterField } from '../components/filter-field.tsx';
 import { Title } from '../components/title.tsx';
+import { FailingMessagesIfAny, useFailingMessages } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { GroupTable } from './group-table.tsx';
@@ -19,8 +20,8 @@ export function GroupsPage() {
         </div>
       </Title>
       <p class="intro">
-        The jobs of a group run one at a time. These are the blocked groups, and those that have
-        waited longest.
+        The jobs or messages of a group run one at a time. These are the blocked groups, and those
+        that have waited longest.
       </p>
       <Loaded poll={poll}>
         {(groups) => (
@@ -29,6 +30,7 @@ export function GroupsPage() {
           </section>
         )}
       </Loaded>
+      <FailingMessagesIfAny poll={useFailingMessages()} />
     </>
   );
 }

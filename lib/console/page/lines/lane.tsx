@@ -1,3 +1,4 @@
+import { formatKey } from '../../../operations/format.ts';
 import type { GroupLine, JobSummary } from '../../../operations/jobs/views.ts';
 import { listItems } from '../../../operations/section.ts';
 import { toAddress } from '../address.ts';
@@ -17,7 +18,7 @@ export function SmallLane({ line }: { line: GroupLine }) {
         return (
           <a key={job.id} class={`holder ${getHolderTone(line, job)}`} href={toJob(job)}>
             <Icon />
-            <span>{job.key}</span>
+            <span>{formatKey(job)}</span>
           </a>
         );
       })}
@@ -25,7 +26,7 @@ export function SmallLane({ line }: { line: GroupLine }) {
         .slice(0, 2)
         .map((job) => (
           <a key={job.id} href={toJob(job)}>
-            <span>{job.key}</span>
+            <span>{formatKey(job)}</span>
           </a>
         ))}
       <Rest line={line} shown={2} />
@@ -46,14 +47,14 @@ export function LargeLane({
         {line.holders.map((job) => (
           <a key={job.id} class={`holder ${getHolderTone(line, job)}`} href={toJob(job)}>
             <KeyWithIcon job={job} />
-            <small>has the turn</small>
+            <small>first in the group</small>
           </a>
         ))}
         {listItems(line.waiting)
           .slice(0, 6)
           .map((job) => (
             <a key={job.id} href={toJob(job)}>
-              <b>{job.key}</b>
+              <b>{formatKey(job)}</b>
               <small>
                 <Time time={job.changedAt} as="age" />
               </small>
@@ -78,13 +79,13 @@ function KeyWithIcon({ job }: { job: JobSummary }) {
   return (
     <b>
       <Icon />
-      {job.key}
+      {formatKey(job)}
     </b>
   );
 }
 
 function Rest({ line: { waiting }, shown }: { line: GroupLine; shown: number }) {
-  if (waiting.kind === 'failed') return <small title={waiting.reason}>line not read</small>;
+  if (waiting.kind === 'failed') return <small title={waiting.reason}>not read</small>;
   const count = Math.max(0, waiting.value.length - shown);
   if (count === 0) return waiting.kind === 'cut-off' ? <small>more</small> : null;
   return <small>{waiting.kind === 'read' ? `+${count}` : `${count}+ more`}</small>;

@@ -47,7 +47,7 @@ function LimitCard({ limit, searched }: { limit: LimitView; searched: string | u
       <ListSection
         section={lines}
         subject={`the slots of ${name}`}
-        empty="No job waits for a slot. To see who has the slots of a key, search for it."
+        empty="No job waits for a slot. To see which jobs of a key are running, search for that key."
       >
         {(found) =>
           found.map((line) => (

@@ -7,9 +7,9 @@ import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 
 const columns: readonly Column<JobSummary>[] = [
-  { title: 'Status', class: 'wide tight', render: (job) => <Status job={job} /> },
   { title: 'Key', render: (job) => <JobLink job={job} /> },
   { title: 'Job', class: 'wide tight', render: ({ name }) => name },
+  { title: 'Status', class: 'wide tight', render: (job) => <Status job={job} /> },
   { title: 'What is happening', render: ({ activity }) => <Sentence text={activity} /> },
   { title: 'Submitted', class: 'wide', render: (job) => <Time time={job.submittedAt} /> },
   {

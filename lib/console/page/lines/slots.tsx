@@ -23,7 +23,7 @@ export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps)
     <div class="limit">
       {label && <a href={toAddress({ kind: 'limit', name, key })}>{label}</a>}
       <small>
-        {formatNumber(used)} of {formatNumber(concurrency)} slots · {describeLine(line)}
+        {formatNumber(used)} of {formatNumber(concurrency)} slots taken · {describeLine(line)}
       </small>
       <div class="slots" style={style} />
     </div>
@@ -31,7 +31,7 @@ export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps)
 }
 
 function describeLine({ waiting }: LimitLine): string {
-  if (waiting.kind === 'failed') return 'line not read';
-  if (waiting.kind === 'read' && waiting.value.length === 0) return 'no line';
-  return `${formatSectionCount(waiting.value.length, waiting.kind)} in line`;
+  if (waiting.kind === 'failed') return 'could not read which jobs wait';
+  if (waiting.kind === 'read' && waiting.value.length === 0) return 'none waiting';
+  return `${formatSectionCount(waiting.value.length, waiting.kind)} waiting`;
 }

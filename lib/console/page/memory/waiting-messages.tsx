@@ -1,4 +1,6 @@
-import { Play } from 'lucide-preact';
+import { Play, RotateCw } from 'lucide-preact';
+import type { FailingMessageView } from '../../../operations/queues/views.ts';
+import { listItems, type Section } from '../../../operations/section.ts';
 import type { listWaitingMessages } from '../../memory.ts';
 import { api, readBody } from '../api.ts';
 import { ErrorBanner } from '../components/banner.tsx';
@@ -9,8 +11,13 @@ import { usePoll } from '../use-poll.ts';
 
 type Group = ReturnType<typeof listWaitingMessages>[number]['groups'][number];
 
+interface WaitingMessagesProps {
+  readonly name: string;
+  readonly failing: Section<readonly FailingMessageView[]> | undefined;
+}
+
 /** Draws the messages of a queue in memory, one lane for each group. SQS can't list them, so a deployment has none of this. */
-export function WaitingMessages({ name }: { name: string }) {
+export function WaitingMessages({ name, failing }: WaitingMessagesProps) {
   const { isInMemory, catalog } = useSource();
   const { answer, error } = usePoll(isInMemory ? 'messages' : undefined, () =>
     readBody(api.messages.$get()),
@@ -18,12 +25,17 @@ export function WaitingMessages({ name }: { name: string }) {
   const queue = catalog.queues.find((other) => other.name === name);
   if (!isInMemory || queue === undefined) return null;
   const waiting = answer?.data.find((other) => other.addresses.includes(queue.address));
+  const failingIds = failing ? listItems(failing).map(({ id }) => id) : [];
   return (
     <Card title="Messages in the queue">
       <ErrorBanner error={error} />
       {waiting?.groupCount === 0 && <p class="note">The queue is empty.</p>}
       {waiting && waiting.groupCount > 0 && (
-        <Table rows={waiting.groups} columns={columns} getKey={({ group }) => group} />
+        <Table
+          rows={waiting.groups}
+          columns={listColumns(failingIds)}
+          getKey={({ group }) => group}
+        />
       )}
       {waiting && waiting.groupCount > waiting.groups.length && (
         <p class="note">These are the first of {waiting.groupCount} groups.</p>
@@ -32,25 +44,31 @@ export function WaitingMessages({ name }: { name: string }) {
   );
 }
 
-const columns: readonly Column<Group>[] = [
+const listColumns = (failingIds: readonly string[]): readonly Column<Group>[] => [
   { title: 'Group', isUntitled: true, render: ({ group }) => <b class="name">{group}</b> },
   {
     title: 'Messages',
     isUntitled: true,
     class: 'messages',
-    render: (group) => <Lane {...group} />,
+    render: (group) => <Lane {...group} failingIds={failingIds} />,
   },
 ];
 
-function Lane({ messages, count }: Group) {
+function Lane({ messages, count, failingIds }: Group & { failingIds: readonly string[] }) {
   return (
     <div class="lane">
-      {messages.map(({ id, label, isInFlight }) => (
-        <div key={id} class={isInFlight ? 'holder blue' : undefined}>
-          {isInFlight && <Play role="img" aria-label="In flight" />}
-          <span>{label}</span>
-        </div>
-      ))}
+      {messages.map(({ id, label, isInFlight }, index) => {
+        const isFailing = failingIds.includes(id);
+        // SQS also hides the messages behind the first one of a batch, but they aren't running.
+        const isRunning = isInFlight && index === 0 && !isFailing;
+        return (
+          <div key={id} class={(isFailing && 'holder red') || (isRunning ? 'holder blue' : '')}>
+            {isFailing && <RotateCw role="img" aria-label="Failing" />}
+            {isRunning && <Play role="img" aria-label="In flight" />}
+            <span>{label}</span>
+          </div>
+        );
+      })}
       {count > messages.length && <small>+{count - messages.length}</small>}
     </div>
   );

@@ -1,20 +1,25 @@
-import { Calendar, Inbox, Send } from 'lucide-preact';
+import { BellRing, Calendar, Inbox, Send } from 'lucide-preact';
 import type { Alert } from '../../../operations/findings.ts';
 import { toAddress } from '../address.ts';
 import { Finding } from '../components/finding.tsx';
-import { looks } from '../components/looks.ts';
+import { type Look, looks } from '../components/looks.ts';
+import { OfferButtons } from '../job/job-buttons.tsx';
+import { MessageButtons } from '../queues/failing-messages.tsx';
 
-const icons = {
-  group: looks.turn.Icon,
-  failed: looks.failed.Icon,
-  overdue: looks.time.Icon,
-  queue: Inbox,
-  events: Send,
-  schedule: Calendar,
-  unreadable: looks.unreadable.Icon,
-} as const;
-
-const tones = { error: 'red', warning: 'amber', unknown: 'grey' } as const;
+/** Red means that work doesn't continue until somebody acts. */
+const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
+  failed: looks.failed,
+  retrying: looks.retry,
+  blocked: { ...looks.turn, tone: 'red' },
+  'dead-letters': { Icon: Inbox, tone: 'amber' },
+  waiting: { ...looks.time, tone: 'red' },
+  schedule: { Icon: Calendar, tone: 'red' },
+  events: looks.event,
+  relay: { Icon: Send, tone: 'amber' },
+  timer: { ...looks.time, tone: 'red' },
+  alarm: { Icon: BellRing, tone: 'red' },
+  unreadable: looks.unreadable,
+};
 
 export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
   // If an alert's key changes, Preact replaces its button, which loses the focus. A title has counts and ages that change
@@ -22,21 +27,28 @@ export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
   const subjects = alerts.map(({ kind, link }) => `${kind} ${link ? toAddress(link.to) : ''}`);
   return (
     <ul class="card findings">
-      {alerts.map(({ kind, severity, title, detail, link }, index) => (
+      {alerts.map((alert, index) => (
         <Finding
           key={`${subjects[index]} ${index - subjects.indexOf(subjects[index] ?? '')}`}
-          look={{ Icon: icons[kind], tone: tones[severity] }}
-          title={title}
-          detail={detail}
-          buttons={
-            link && (
-              <a class="button" href={toAddress(link.to)}>
-                {link.label}
-              </a>
-            )
-          }
+          look={alertLooks[alert.kind]}
+          title={alert.title}
+          detail={alert.detail}
+          buttons={(alert.link ?? alert.command) && <Buttons alert={alert} />}
         />
       ))}
     </ul>
+  );
+}
+
+function Buttons({ alert: { link, command, offers = [], message } }: { alert: Alert }) {
+  if (link === undefined) return <code>{command}</code>;
+  return (
+    <>
+      <OfferButtons offers={offers} />
+      {message && <MessageButtons message={message} />}
+      <a class="button" href={toAddress(link.to)}>
+        {link.label}
+      </a>
+    </>
   );
 }

@@ -12,14 +12,15 @@ interface QueueButtonProps {
   onDone?(): void;
 }
 
-/** A button for an action on a queue, its dead letters or the events. */
+/** A button for an action on a queue, its messages, its dead letters or the events. */
 export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonProps) {
   const createAction = (): Action => ({
     label,
-    fields: [],
+    takesReason: request.kind === 'skip-message',
     preview: () => readBody(api.previews.queue.$post({ json: request })),
-    async apply() {
-      const outcome = await readBody(api.actions.queue.$post({ json: request }));
+    async apply(_, reason) {
+      const json = request.kind === 'skip-message' ? { ...request, reason } : request;
+      const outcome = await readBody(api.actions.queue.$post({ json }));
       onDone?.();
       return outcome;
     },
@@ -28,7 +29,7 @@ export function QueueButton({ label, request, isPrimary, onDone }: QueueButtonPr
     <ActionButton
       label={label}
       isPrimary={isPrimary}
-      alwaysOpensDialog={request.kind === 'purge'}
+      alwaysOpensDialog={request.kind === 'purge' || request.kind === 'skip-message'}
       createAction={createAction}
     />
   );

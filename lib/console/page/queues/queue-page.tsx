@@ -8,11 +8,13 @@ import { WaitingMessages } from '../memory/waiting-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { DeadLetters } from './dead-letters.tsx';
+import { FailingMessagesIfAny, useFailingMessages } from './failing-messages.tsx';
 import { QueueButton } from './queue-button.tsx';
 
 export function QueuePage() {
   const { name = '' } = useQuery<'name'>();
   const poll = usePoll(name, () => readBody(api.queue.$get({ query: { name } })));
+  const failing = useFailingMessages(name);
   const reading = poll.answer?.data.reading;
   const state = reading?.kind === 'failed' ? undefined : reading?.value;
   return (
@@ -35,7 +37,8 @@ export function QueuePage() {
             {queue.reading.kind === 'failed' && (
               <Unreadable subject="whether it is paused" reason={queue.reading.reason} />
             )}
-            <WaitingMessages name={name} />
+            <FailingMessagesIfAny poll={failing} />
+            <WaitingMessages name={name} failing={failing.answer?.data} />
             <DeadLetters queue={name} count={queue.deadLetters} />
           </>
         )}

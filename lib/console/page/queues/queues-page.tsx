@@ -1,7 +1,7 @@
 import type { QueueView } from '../../../operations/queues/views.ts';
 import { mapSection } from '../../../operations/section.ts';
-import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
+import { NameLink } from '../components/job-link.tsx';
 import { Count, Unreadable } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
@@ -9,11 +9,11 @@ import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 
 const contents = {
-  job: 'Commands of jobs',
+  job: 'One message for each queued job',
   queue: 'Your messages',
-  consumer: 'Events',
-  postgres: 'Signals for the relay of PostgreSQL',
-  outside: 'Your messages for a target outside the config',
+  consumer: 'Events of jobs',
+  postgres: 'Messages that wake the relay of PostgreSQL',
+  outside: 'Your messages from PostgreSQL, which another service reads',
 } as const;
 
 const columns: readonly Column<QueueView>[] = [
@@ -21,9 +21,7 @@ const columns: readonly Column<QueueView>[] = [
     title: 'Queue',
     render: ({ name, reading }) => (
       <>
-        <a class="name" href={toAddress({ kind: 'queue', name })}>
-          {name}
-        </a>{' '}
+        <NameLink to={{ kind: 'queue', name }} text={name} />{' '}
         {reading.kind !== 'failed' && reading.value === 'paused' && (
           <span class="pill amber">Paused</span>
         )}
@@ -44,12 +42,7 @@ const columns: readonly Column<QueueView>[] = [
   {
     title: 'Dead letters',
     class: 'number',
-    render: ({ deadLetters }) =>
-      deadLetters.kind !== 'failed' && deadLetters.value === null ? (
-        '–'
-      ) : (
-        <Count section={mapSection(deadLetters, Number)} isProblem />
-      ),
+    render: ({ deadLetters }) => <Count section={deadLetters} tone="red" />,
   },
 ];
 
@@ -85,7 +78,5 @@ function UnreadableParts({
     section.kind === 'failed' ? section.reason : [],
   );
   if (reasons.length === 0) return null;
-  return (
-    <Unreadable subject={`everything about ${name}`} reason={[...new Set(reasons)].join(' ')} />
-  );
+  return <Unreadable subject={`the queue ${name}`} reason={[...new Set(reasons)].join(' ')} />;
 }

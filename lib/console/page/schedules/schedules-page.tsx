@@ -1,6 +1,7 @@
 import type { ScheduleView } from '../../../operations/schedules.ts';
 import { toAddress } from '../address.ts';
 import { api, readBody } from '../api.ts';
+import { NameLink } from '../components/job-link.tsx';
 import { looks } from '../components/looks.ts';
 import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
@@ -12,17 +13,13 @@ import { usePoll } from '../use-poll.ts';
 const columns: readonly Column<ScheduleView>[] = [
   {
     title: 'Schedule',
-    render: ({ id, job }) => (
-      <a class="name" href={toAddress({ kind: 'jobs', name: job })}>
-        {id}
-      </a>
-    ),
+    render: ({ id, job }) => <NameLink to={{ kind: 'jobs', name: job }} text={id} />,
   },
   { title: 'Cron', class: 'wide tight', render: ({ cron }) => <code>{cron}</code> },
   { title: 'Time zone', class: 'wide', render: ({ timeZone }) => timeZone },
-  { title: 'Next tick', render: (schedule) => <NextTick schedule={schedule} /> },
+  { title: 'Next run', render: (schedule) => <NextTick schedule={schedule} /> },
   { title: 'Last job', render: (schedule) => <LastJob schedule={schedule} /> },
-  { title: 'Skipped ticks', class: 'wide number', render: ({ skippedTicks }) => skippedTicks },
+  { title: 'Skipped runs', class: 'wide number', render: ({ skippedTicks }) => skippedTicks },
 ];
 
 export function SchedulesPage() {

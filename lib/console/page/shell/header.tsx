@@ -36,7 +36,7 @@ export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
             </a>
           ))}
           <Freshness lastRead={lastRead} />
-          <StopButton />
+          <UpdateButton lastRead={lastRead} />
         </>
       )}
     </header>
@@ -67,7 +67,8 @@ function Freshness({ lastRead }: { lastRead: LastRead | undefined }) {
       {state === 'idle' && ' · stopped after 15 min without input'}
       {isLive && lastRead.readUnits !== undefined && (
         <span class="wide">
-          {` · ${formatCount(lastRead.readUnits, 'read unit')} · every ${formatAge(lastRead.pollAfter)}`}
+          {` · ${formatCount(lastRead.readUnits, 'read unit')}`}
+          {lastRead.pollAfter && ` · every ${formatAge(lastRead.pollAfter)}`}
         </span>
       )}
     </small>
@@ -82,8 +83,14 @@ function useRenderEverySecond(): void {
   }, []);
 }
 
-function StopButton() {
-  const { state, setStopped } = useUpdates();
+function UpdateButton({ lastRead }: { lastRead: LastRead | undefined }) {
+  const { state, setStopped, refresh } = useUpdates();
+  if (lastRead && lastRead.pollAfter === undefined)
+    return (
+      <button type="button" onClick={refresh}>
+        Read again
+      </button>
+    );
   return (
     <button type="button" onClick={() => setStopped(state !== 'stopped')}>
       {state === 'stopped' ? 'Resume updating' : 'Stop updating'}

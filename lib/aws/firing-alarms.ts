@@ -1,0 +1,23 @@
+// This file imports an optional SDK client, so load it with `importOptional`.
+
+import { CloudWatchClient, paginateDescribeAlarms } from '@aws-sdk/client-cloudwatch';
+import type { Instant } from '../core/time.ts';
+import { createClientConfig } from './clients.ts';
+
+/** Lists the alarms below a construct's path that are firing now. It needs `cloudwatch:DescribeAlarms`. */
+export async function listFiringAlarms(construct: string) {
+  const client = new CloudWatchClient(createClientConfig());
+  const filter = { AlarmNamePrefix: `${construct}/`, StateValue: 'ALARM' } as const;
+  const alarms = [];
+  try {
+    for await (const { MetricAlarms = [] } of paginateDescribeAlarms({ client }, filter))
+      alarms.push(...MetricAlarms);
+  } finally {
+    client.destroy();
+  }
+  return alarms.map(({ AlarmName = '', AlarmDescription = '', StateUpdatedTimestamp }) => ({
+    name: AlarmName,
+    description: AlarmDescription,
+    since: Number(StateUpdatedTimestamp) as Instant,
+  }));
+}

@@ -1,0 +1,18 @@
+interface ErrorCellProps {
+  readonly error: string;
+  readonly message?: string | undefined;
+  readonly isExpected?: boolean;
+  /** What waits behind it, such as `1 group`. */
+  readonly blocks: string | false;
+}
+
+export function ErrorCell({ error, message, isExpected, blocks }: ErrorCellProps) {
+  return (
+    <div class="error">
+      <code class={isExpected ? undefined : 'red'}>{error}</code>
+      {isExpected && <span class="pill grey">expected</span>}
+      {blocks && <span class="pill red">blocks {blocks}</span>}
+      {message && <small>{message}</small>}
+    </div>
+  );
+}

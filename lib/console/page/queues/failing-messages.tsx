@@ -1,0 +1,79 @@
+import type { FailingMessageView } from '../../../operations/queues/views.ts';
+import type { Section } from '../../../operations/section.ts';
+import { api, readBody } from '../api.ts';
+import { ErrorBanner } from '../components/banner.tsx';
+import { Card } from '../components/card.tsx';
+import { NameLink } from '../components/job-link.tsx';
+import { ListSection } from '../components/section.tsx';
+import { type Column, Table } from '../components/table.tsx';
+import { Time, useNow } from '../components/time.tsx';
+import { ErrorCell } from '../failures/error-cell.tsx';
+import { type Poll, usePoll } from '../use-poll.ts';
+import { QueueButton } from './queue-button.tsx';
+
+type Messages = Section<readonly FailingMessageView[]>;
+
+/** @param name - of a queue. @default all */
+export function useFailingMessages(name?: string): Poll<Messages> {
+  const query = name === undefined ? {} : { name };
+  return usePoll('failing', () => readBody(api['failing-messages'].$get({ query })));
+}
+
+/** For a page that is about something else. It shows nothing while no message fails. */
+export function FailingMessagesIfAny({ poll: { answer, error } }: { poll: Poll<Messages> }) {
+  if (error || !answer) return <ErrorBanner error={answer ? undefined : error} />;
+  const { data } = answer;
+  return data.kind === 'read' && !data.value.length ? null : <FailingMessages messages={data} />;
+}
+
+export function FailingMessages({ messages }: { messages: Messages }) {
+  return (
+    <Card title="Failing messages" note="In a FIFO queue, the rest of a group waits behind each.">
+      <ListSection section={messages} subject="the failing messages" empty="No message is failing.">
+        {(rows) => <Table class="errors" rows={rows} columns={columns} getKey={({ id }) => id} />}
+      </ListSection>
+    </Card>
+  );
+}
+
+const columns: readonly Column<FailingMessageView>[] = [
+  {
+    title: 'Group',
+    render: ({ queue: name, group: key }) => (
+      <>
+        <NameLink to={{ kind: 'group', name, key }} text={key} /> <small>of {name}</small>
+      </>
+    ),
+  },
+  {
+    title: 'Error',
+    render: (row) => <ErrorCell {...row} blocks={row.isBlocking && 'its group'} />,
+  },
+  { title: 'Attempts', class: 'number', render: ({ attempts }) => attempts },
+  { title: 'First', class: 'wide', render: ({ since }) => <Time time={since} /> },
+  { title: 'Next', class: 'wide', render: (message) => <NextAttempt {...message} /> },
+  {
+    title: 'Actions',
+    isUntitled: true,
+    render: (message) => (
+      <div class="buttons">
+        <MessageButtons message={message} />
+      </div>
+    ),
+  },
+];
+
+function NextAttempt({ nextAttemptAt }: FailingMessageView) {
+  return nextAttemptAt > useNow() ? <Time time={nextAttemptAt} as="distance" /> : <>now</>;
+}
+
+export function MessageButtons({ message }: { message: FailingMessageView }) {
+  const { queue, group, id: messageId, isSkipped } = message;
+  if (isSkipped) return <span class="pill grey">Skipped</span>;
+  return (
+    <>
+      <QueueButton label="Retry now" request={{ kind: 'retry-message', queue, group, messageId }} />
+      <QueueButton label="Skip" request={{ kind: 'skip-message', queue, group, messageId }} />
+    </>
+  );
+}

@@ -1,0 +1,57 @@
+import { formatCommand } from './action.ts';
+import { narrowCatalog } from './catalog.ts';
+import { type Alert, reportUnreadable } from './findings.ts';
+import { found, readSection } from './section.ts';
+import type { FiringAlarm, Source } from './source.ts';
+import { say, time } from './text.ts';
+
+/** The alerts that say why an alarm of each kind fires. */
+const explanations: Readonly<Record<string, readonly Alert['kind'][]>> = {
+  Failing: ['failed', 'retrying', 'schedule'],
+  Waiting: ['waiting', 'blocked'],
+  Blocked: ['blocked'],
+  DeadLetters: ['dead-letters'],
+  EventsLate: ['events'],
+  EngineLate: ['relay', 'timer'],
+};
+
+/**
+ * Reports each firing alarm that none of the `alerts` explains, so that the overview is never calm while somebody is paged.
+ *
+ * @param name - leaves out the alarms of other jobs and queues
+ */
+export async function checkAlarms(
+  source: Source,
+  alerts: readonly Alert[],
+  name: string | undefined,
+): Promise<readonly Alert[]> {
+  const firing = await readSection(async () => found((await source.readAlarms?.()) ?? []));
+  if (firing.kind === 'failed') return [reportUnreadable('the alarms', firing.reason)];
+  return firing.value.flatMap((alarm) => {
+    // An alarm's name ends in what it watches and its kind, as in `shop/Lanekeeper/invoice/Failing`.
+    const [kind = '', subject = ''] = alarm.name.split('/').reverse();
+    const { jobs, queues } = narrowCatalog(source.catalog, subject);
+    const names = [...jobs, ...queues].map((each) => each.name);
+    const isAbout = (other: string | undefined) =>
+      other === undefined || names.length === 0 || names.includes(other);
+    const isTimer = kind === 'Stopped' && /^timer$/i.test(subject);
+    const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
+    if (!isAbout(name) || alerts.some((each) => causes.includes(each.kind) && isAbout(each.name)))
+      return [];
+    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(alarm);
+  });
+}
+
+function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert {
+  return {
+    kind: 'timer',
+    title: say`The timer has stopped`,
+    detail: say`The alarm ${name} began to fire at ${time(since)}. Without the timer, jobs that sleep or wait for a retry may not continue.`,
+    command: formatCommand(source, 'doctor'),
+  };
+}
+
+function reportAlarm({ name, since, description }: FiringAlarm): Alert {
+  const title = say`The alarm ${name} is firing`;
+  return { kind: 'alarm', title, detail: say`It began at ${time(since)}. ${description}` };
+}

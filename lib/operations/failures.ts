@@ -1,0 +1,121 @@
+// Counts failures by their error. The index `errors` has each job's error, so only the errors' messages need a job's row.
+
+import { parseErrorName } from '../core/error-names.ts';
+import type { JobId } from '../core/ids.ts';
+import { days, type Instant, subtractDuration } from '../core/time.ts';
+import type { ErrorPartition } from '../jobs/errors.ts';
+import { narrowCatalog } from './catalog.ts';
+import { shortenMessage } from './format.ts';
+import {
+  type DueEntry,
+  type ErrorEntry,
+  errorsPerShard,
+  readDue,
+  readErrors,
+} from './jobs/indexes.ts';
+import { getJobName, readRows } from './jobs/rows.ts';
+import { listFailingMessages } from './queues/alerts.ts';
+import type { FailingMessageView } from './queues/views.ts';
+import { found, joinSections, listItems, type Section } from './section.ts';
+import type { Source } from './source.ts';
+
+export interface FailuresQuery {
+  /** A job or a queue. @default all */
+  readonly name?: string | undefined;
+  /** Leaves out the jobs that failed earlier. In milliseconds since 1970. @default 24 hours ago */
+  readonly since?: number | undefined;
+  /** Adds the errors' messages, which may be personal. @default false */
+  readonly hasMessages?: boolean | undefined;
+}
+
+/** The lists of errors begin with the most frequent one. If one is cut off, there are more errors, or more jobs than it counts. */
+export interface Failures {
+  readonly since: number;
+  readonly failed: Section<readonly ErrorCount[]>;
+  readonly retrying: Section<readonly ErrorCount[]>;
+  readonly messages: Section<readonly FailingMessageView[]>;
+}
+
+/** The jobs of one name that have the same error. */
+export interface ErrorCount {
+  readonly name: string;
+  /** Such as `TypeError` or `http-503`. */
+  readonly error: string;
+  /** Selects exactly these jobs in a filter. Such as `TypeError.56f223`. */
+  readonly errorId: string;
+  readonly isExpected: boolean;
+  readonly count: number;
+  /** When the first and the last of them failed, or began to retry. */
+  readonly first: Instant;
+  readonly last: Instant;
+  readonly blockedGroups: number;
+  /** The newest job. */
+  readonly example: JobId;
+  /** The first line of that job's error. */
+  readonly message?: string | undefined;
+}
+
+const maxErrors = 20;
+
+export async function readFailures(source: Source, query: FailuresQuery = {}): Promise<Failures> {
+  const { store, clock } = source.backend;
+  const { name, hasMessages = false, since = subtractDuration(clock.now(), days(1)) } = query;
+  const { jobs } = narrowCatalog(source.catalog, name);
+  const hasGroups = jobs.some(({ group }) => group !== undefined);
+  const blocked = hasGroups ? listItems(await readDue(store, 'blocked', errorsPerShard)) : [];
+
+  async function readPartition(partition: ErrorPartition, from?: number) {
+    const range = { perShard: errorsPerShard, since: from };
+    const entries = joinSections(
+      await Promise.all(jobs.map((job) => readErrors(store, job.name, partition, range))),
+    );
+    if (entries.kind === 'failed') return entries;
+    const all = countByError(entries.value, blocked);
+    const shown = all.slice(0, maxErrors);
+    const isCutOff = entries.kind === 'cut-off' || all.length > maxErrors;
+    return found(hasMessages ? await addMessages(source, shown) : shown, isCutOff);
+  }
+  const [failed, retrying, messages] = await Promise.all([
+    readPartition('failed', since),
+    readPartition('retrying'),
+    listFailingMessages(source, { name, hasMessages }),
+  ]);
+  return { since, failed, retrying, messages };
+}
+
+/** @param entries - those of each name must be in the order of their times */
+export function countByError(
+  entries: readonly ErrorEntry[],
+  blocked: readonly DueEntry[] = [],
+): readonly ErrorCount[] {
+  const blockers = new Set(blocked.map(({ id }) => id));
+  const counts = new Map<string, ErrorCount>();
+  for (const { id, errorId, errorAt, isExpected } of entries) {
+    const name = getJobName(id);
+    const key = `${name} ${errorId}`;
+    const before = counts.get(key);
+    counts.set(key, {
+      name,
+      error: parseErrorName(errorId),
+      errorId,
+      isExpected: isExpected && before?.isExpected !== false,
+      count: (before?.count ?? 0) + 1,
+      first: before?.first ?? errorAt,
+      last: errorAt,
+      blockedGroups: (before?.blockedGroups ?? 0) + Number(blockers.has(id)),
+      example: id,
+    });
+  }
+  return [...counts.values()].sort((a, b) => b.count - a.count);
+}
+
+async function addMessages({ backend }: Source, errors: readonly ErrorCount[]) {
+  const { jobs } = await readRows(
+    backend.store,
+    errors.map(({ example }) => example),
+  );
+  return errors.map((each) => {
+    const job = jobs.find(({ id, error }) => id === each.example && error?.id === each.errorId);
+    return { ...each, message: job?.failure && shortenMessage(job.failure, each.error) };
+  });
+}

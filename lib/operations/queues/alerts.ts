@@ -1,0 +1,169 @@
+// Finds the queues and messages that need attention, for the overview.
+
+import { tables } from '../../core/resources.ts';
+import { elapsed, type Instant } from '../../core/time.ts';
+import type { CatalogQueue } from '../../plan/catalog.ts';
+import type { QueueDescription } from '../../ports/queue-admin.ts';
+import { formatCommand } from '../action.ts';
+import { narrowCatalog } from '../catalog.ts';
+import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';
+import { formatAge, formatCount, formatDistance, pickVerb, shortenMessage } from '../format.ts';
+import { failingAfter } from '../jobs/state.ts';
+import { countItems, found, joinSections, mapSection, type Section } from '../section.ts';
+import type { Source } from '../source.ts';
+import { code, say, type Text } from '../text.ts';
+import { readFailingMessages } from './failing-messages.ts';
+import { readView } from './queues.ts';
+import type { FailingMessageView, QueueTotals, QueueView } from './views.ts';
+
+/** Counts the messages of each queue, and looks for a pause, dead letters and failing messages. */
+export async function checkQueues(source: Source) {
+  // Only Lambda knows whether a queue is paused, and it allows an account 15 such requests a second (developer guide,
+  // "Lambda quotas"). So we ask only about a queue whose messages wait while none is in flight.
+  const isStalled = ({ waiting, inFlight }: QueueDescription) => waiting > 0 && inFlight === 0;
+  const queues = await Promise.all(
+    source.catalog.queues.map(async (queue) => {
+      const [view, failing] = await Promise.all([
+        readView(source, queue, isStalled),
+        readFailingOf(source, queue, false),
+      ]);
+      return { ...view, failing };
+    }),
+  );
+  const totals = queues
+    .filter(({ kind }) => kind !== 'job')
+    .map(
+      ({ name, messages, failing, deadLetters }): QueueTotals => ({
+        name,
+        messages: mapSection(messages, ({ waiting, inFlight }) => waiting + inFlight),
+        failing: countItems(failing),
+        deadLetters,
+      }),
+    );
+  const alerts = queues.flatMap((queue) => [
+    ...checkQueue(source, queue),
+    ...checkMessages(source, queue.name, queue.failing),
+  ]);
+  return { alerts, totals };
+}
+
+/** Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal. */
+export async function listFailingMessages(
+  source: Source,
+  query: { readonly name?: string | undefined; readonly hasMessages?: boolean | undefined },
+): Promise<Section<readonly FailingMessageView[]>> {
+  const { queues } = narrowCatalog(source.catalog, query.name);
+  const read = (queue: CatalogQueue) => readFailingOf(source, queue, query.hasMessages ?? false);
+  return joinSections(await Promise.all(queues.map(read)));
+}
+
+async function readFailingOf(source: Source, queue: CatalogQueue, hasMessages: boolean) {
+  // A `fifoHandler` has no table, and records no failures.
+  if (!source.backend.store.knows(tables.messages)) return found([]);
+  return mapSection(await readFailingMessages(source, queue), (messages) =>
+    messages.map(
+      ({ failure, groupId: group, blocksGroup: isBlocking, ...rest }): FailingMessageView => ({
+        ...rest,
+        queue: queue.name,
+        group,
+        isBlocking,
+        message: hasMessages ? shortenMessage(failure, rest.error) : undefined,
+      }),
+    ),
+  );
+}
+
+function checkQueue(source: Source, view: QueueView): readonly Alert[] {
+  const { name, kind, messages, deadLetters, reading } = view;
+  const link = { label: 'Open queue', to: { kind: 'queue', name } } as const;
+  const alerts: Alert[] = [];
+  if (deadLetters.kind === 'read' && deadLetters.value)
+    alerts.push({
+      kind: 'dead-letters',
+      name,
+      title: say`The queue ${name} has ${formatCount(deadLetters.value, 'dead letter')}`,
+      detail: say`Nothing processes a dead letter until you redrive it, and SQS deletes it after 14 days at most.`,
+      link,
+      command: formatCommand(source, 'dead-letters list', [name]),
+    });
+  if (reading.kind === 'read' && reading.value === 'paused' && messages.kind === 'read') {
+    const { waiting } = messages.value;
+    alerts.push({
+      kind: 'waiting',
+      name,
+      title: say`The queue ${name} is paused`,
+      detail: say`About ${formatCount(waiting, kind === 'job' ? 'job' : 'message')} ${pickVerb(waiting, 'waits', 'wait')} until you resume it.`,
+      link,
+      command: formatCommand(source, 'queues resume', [name]),
+    });
+  }
+  if (messages.kind === 'failed') return [reportUnreadable(`the queue ${name}`, messages.reason)];
+  if (deadLetters.kind === 'failed')
+    alerts.push(reportUnreadable(`the dead letters of ${name}`, deadLetters.reason));
+  if (reading.kind === 'failed')
+    alerts.push(reportUnreadable(`whether ${name} is paused`, reading.reason));
+  return alerts;
+}
+
+/** @param failing - oldest first */
+function checkMessages(
+  source: Source,
+  name: string,
+  failing: Section<readonly FailingMessageView[]>,
+): readonly Alert[] {
+  if (failing.kind === 'failed')
+    return [reportUnreadable(`the failing messages of ${name}`, failing.reason)];
+  const now = source.backend.clock.now();
+  const common = {
+    name,
+    link: { label: 'Show failures', to: { kind: 'failures', name } },
+    command: formatCommand(source, 'status', [name]),
+  } as const;
+  const select = (messages: readonly FailingMessageView[]) =>
+    found(messages, failing.kind === 'cut-off');
+  const blocking = failing.value.filter(({ isBlocking }) => isBlocking);
+  const alerts = blocking.slice(0, maxBlockedGroups).map((each) => reportBlocker(source, each));
+  const more = select(blocking.slice(maxBlockedGroups));
+  if (more.value.length > 0)
+    alerts.push({
+      ...common,
+      kind: 'blocked',
+      title: say`${formatCount(more, 'more group')} of ${name} ${pickVerb(more, 'is', 'are')} blocked`,
+      detail: say`A blocked group waits until its first message succeeds, or you skip it.`,
+    });
+  const others = select(failing.value.filter(({ isBlocking }) => !isBlocking));
+  const [oldest] = others.value;
+  if (oldest !== undefined && elapsed(oldest.since, now) >= failingAfter) {
+    const isOne = others.value.length === 1;
+    alerts.push({
+      ...common,
+      kind: 'retrying',
+      title: say`${formatCount(others, 'message')} of ${name} ${pickVerb(others, 'has', 'have')} been failing for ${!isOne && 'up to '}${formatAge(elapsed(oldest.since, now))}`,
+      detail: say`${isOne ? 'It' : 'The oldest'} ${describeFailingMessage(oldest, now)}`,
+    });
+  }
+  return alerts;
+}
+
+function reportBlocker(source: Source, message: FailingMessageView): Alert {
+  const { queue: name, group: key, since } = message;
+  const now = source.backend.clock.now();
+  return {
+    kind: 'blocked',
+    name,
+    title: say`Group ${key} of ${name} has been blocked for ${formatAge(elapsed(since, now))}`,
+    detail: say`Its first message ${describeFailingMessage(message, now)}`,
+    link: { label: 'Open group', to: { kind: 'group', name, key } },
+    command: formatCommand(source, 'groups show', [name, key]),
+    message,
+  };
+}
+
+/** For example "has failed 6 times with RangeError. The next attempt is in 9 min." */
+export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
+  const { attempts, error, nextAttemptAt, isSkipped } = message;
+  const when = nextAttemptAt > now ? formatDistance(nextAttemptAt, now) : 'about now';
+  const next = isSkipped ? 'It was skipped, and becomes a dead letter' : 'The next attempt is';
+  const times = attempts === 1 ? 'once' : `${attempts} times`;
+  return say`has failed ${times} with ${code(error)}. ${next} ${when}.`;
+}
