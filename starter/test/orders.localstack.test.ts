@@ -32,7 +32,7 @@ it('writes the receipt of an order that is sent to the deployed queue', async ()
 
   lanekeeper('queues', 'send', 'orders', JSON.stringify(order), '--group', order.customerId);
 
-  const readJob = () => JSON.parse(lanekeeper('jobs', 'show', 'receipt', order.id, '--json')).job;
+  const readJob = () => JSON.parse(lanekeeper('jobs', 'show', 'receipt', order.id, '--json'));
   await expect
     .poll(readJob, { timeout: 120_000, interval: 2_000 })
     .toMatchObject({ status: 'succeeded' });
