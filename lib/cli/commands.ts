@@ -38,6 +38,11 @@ const sections: Readonly<Record<string, readonly CommandEntry[]>> = {
   ],
   Looking: [
     {
+      name: 'status',
+      summary: 'Say which work is failing or late, and why',
+      load: async () => (await import('./status.ts')).status,
+    },
+    {
       name: 'console',
       summary: 'Open a web page that shows and changes jobs and queues',
       load: async () => (await import('./console.ts')).consoleCommand,
@@ -85,7 +90,23 @@ const sections: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import('./jobs-erase.ts')).jobsErase,
     },
   ],
-  'Groups of jobs or messages': [],
+  'Groups of jobs or messages': [
+    {
+      name: 'groups show',
+      summary: 'Say what a group waits for',
+      load: async () => (await import('./groups.ts')).groupsShow,
+    },
+    {
+      name: 'groups retry',
+      summary: 'Retry the job or message that blocks a group',
+      load: async () => (await import('./groups.ts')).groupsRetry,
+    },
+    {
+      name: 'groups skip',
+      summary: 'Give up on that job or message, so that the group continues',
+      load: async () => (await import('./groups.ts')).groupsSkip,
+    },
+  ],
   Queues: [
     {
       name: 'queues send',
@@ -206,7 +227,10 @@ function listCommands(argv: readonly string[], shell: Shell, wantsHelp: boolean)
   const subcommands = commands.filter(({ name }) => name.split(' ')[0] === words[0]);
   const isAsked =
     words.length === 0 || words[0] === 'help' || (subcommands.length > 0 && wantsHelp);
-  const problem = `there is no command "${words.slice(0, 2).join(' ')}"`;
+  const isIncomplete = subcommands.length > 0 && words.length === 1;
+  const problem = isIncomplete
+    ? `"${words[0]}" needs a second word`
+    : `there is no command "${words.slice(0, 2).join(' ')}"`;
   if (!isAsked && argv.includes('--json')) {
     shell.log(JSON.stringify({ error: 'usage-wrong', message: problem }));
     return 2;

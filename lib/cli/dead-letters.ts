@@ -1,3 +1,4 @@
+import { nameError } from '../core/error-names.ts';
 import { type Instant, milliseconds } from '../core/time.ts';
 import { formatCount, formatDistance } from '../operations/format.ts';
 import {
@@ -95,7 +96,7 @@ async function select(shell: Shell, options: FilterOptions, queue: string) {
   const { id, group, error } = options;
   const since = parseTime('--since', options.since, now);
   const until = parseTime('--until', options.until, now);
-  return { deployment, now, selection: { queue, limit, id, group, code: error, since, until } };
+  return { deployment, now, selection: { queue, limit, id, group, error, since, until } };
 }
 
 const verbs = { redrive: ['send back', 'sent back'], purge: ['delete', 'deleted'] } as const;
@@ -150,7 +151,8 @@ async function printDeadLetters(deployment: Deployment, selection: DeadLetterSel
 type DeadLetterJson = ReturnType<typeof toJson>;
 
 function toJson(name: string, letter: DeadLetterView, hasBody = false) {
-  const { id, groupId: group, code: error, reason: message, attempt, failedAt, body } = letter;
+  const { id, groupId: group, code, reason: message, attempt, failedAt, body } = letter;
+  const error = nameError({ code, message });
   return { name, group, error, message, attempt, failedAt, id, body: hasBody ? body : undefined };
 }
 
@@ -176,7 +178,7 @@ function formatDeadLetters(letters: readonly DeadLetterJson[], now: Instant): re
     failed: formatDistance(failedAt, now),
     attempts: attempt,
     error,
-    message,
+    message: message.replace(`${error}: `, ''),
   }));
   return joinParagraphs([formatTable(rows), letters[0]?.body?.split('\n') ?? []]);
 }

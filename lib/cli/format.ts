@@ -1,6 +1,7 @@
 import { escapeControlCharacters } from '../core/control-characters.ts';
 import { formatIsoTime, type Instant } from '../core/time.ts';
 import { formatDistance } from '../operations/format.ts';
+import type { Section } from '../operations/section.ts';
 
 type Cell = string | number | undefined;
 
@@ -41,4 +42,14 @@ export function splitAndIndent(text: string): readonly string[] {
 /** For example `2026-12-01T09:56:02.363Z (5 min ago)`. */
 export function formatTime(time: Instant, now: Instant): string {
   return `${formatIsoTime(time)} (${formatDistance(time, now)})`;
+}
+
+/** Says which of these lists could not be read, or only in part. */
+export function formatGaps(
+  sections: Readonly<Record<string, Section<unknown> | undefined>>,
+): readonly string[] {
+  return Object.entries(sections).flatMap(([name, section]) => {
+    if (section?.kind === 'failed') return `could not read ${name}: ${section.reason}`;
+    return section?.kind === 'cut-off' ? `there are more ${name}` : [];
+  });
 }

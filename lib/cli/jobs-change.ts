@@ -143,7 +143,10 @@ async function changeMany(
   const summary = [`${name}: ${formatCount(jobs.length, 'job')} to ${kind}`, ...effects];
   if (dryRun || jobs.length === 0) {
     const result = { name, selected: jobs.length, errors, done: 0, left: preview.left };
-    printResult({ ...result, message: effects.join(' '), dryRun }, summary);
+    printResult(
+      { ...result, message: effects.join(' '), dryRun },
+      jobs.length > 0 ? summary : effects,
+    );
     return preview.left === 0 ? 'succeeded' : 'failed';
   }
   for (const line of summary) shell.log(line);

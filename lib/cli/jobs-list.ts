@@ -1,5 +1,5 @@
 import type { JobRow } from '../jobs/job-row.ts';
-import { formatDistance } from '../operations/format.ts';
+import { formatDistance, formatKey } from '../operations/format.ts';
 import { selectJobs } from '../operations/jobs/select.ts';
 import { summarizeJob } from '../operations/jobs/state.ts';
 import type { JobSummary } from '../operations/jobs/views.ts';
@@ -39,8 +39,10 @@ At --limit it has the newest jobs, unless you ask for a status of unfinished job
 
 export function formatJobs(jobs: readonly JobSummary[], now: number): readonly string[] {
   return formatTable(
-    jobs.map(({ key, group, status, changedAt, activity }) => ({
-      key,
+    jobs.map(({ id, key, group, status, changedAt, activity }) => ({
+      key: formatKey({ key }),
+      // A child without a key of its own is easier to name by its id.
+      id: formatKey({ key }) === key ? undefined : id,
       group: group?.key,
       status,
       'last change': formatDistance(changedAt, now),

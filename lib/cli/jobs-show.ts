@@ -1,19 +1,27 @@
 import { identifyError, nameError } from '../core/error-names.ts';
+import { entryPrefix } from '../core/table-keys.ts';
 import { elapsed, formatIsoTime } from '../core/time.ts';
 import { listNeededKeys, parseCandidateKey } from '../jobs/attempt/result-objects.ts';
 import type { JobRow } from '../jobs/job-row.ts';
 import { getIncarnationPrefix } from '../jobs/row-format.ts';
-import { formatAge, formatCount } from '../operations/format.ts';
+import {
+  isKeyGenerationField,
+  keyGenerationField,
+  listSavedCalls,
+} from '../jobs/steps/forget-steps.ts';
+import { formatAge, formatCount, formatNumber } from '../operations/format.ts';
 import { readJobData } from '../operations/jobs/data.ts';
 import { describeJob } from '../operations/jobs/details.ts';
 import { type AttemptFailure, readAttemptFailures } from '../operations/jobs/history.ts';
+import { queryRows } from '../operations/jobs/indexes.ts';
 import type { ChildrenView, JobData, JobDetails, Span } from '../operations/jobs/views.ts';
-import { listItems, type Section } from '../operations/section.ts';
+import { listItems } from '../operations/section.ts';
 import { formatText } from '../operations/text.ts';
 import type { Bucket } from '../ports/bucket.ts';
+import type { Store } from '../ports/store.ts';
 import { defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { alignColumns, formatTable, joinParagraphs, splitAndIndent } from './format.ts';
+import { alignColumns, formatGaps, formatTable, joinParagraphs, splitAndIndent } from './format.ts';
 import { findJob, jobArguments } from './job-arguments.ts';
 import { toJobJson } from './jobs-list.ts';
 
@@ -46,6 +54,9 @@ and an interruption is one that stopped at its abort signal. All three count fro
 
 /** The console's page of a job, and what only this command shows. */
 interface Report extends JobDetails {
+  /** Its place among the jobs that wait for the same group or limit. */
+  readonly position: string | undefined;
+  readonly forgottenSteps: string | undefined;
   readonly errors: readonly DistinctError[];
   readonly files: readonly UploadedFile[];
   readonly data: JobData | undefined;
@@ -59,6 +70,8 @@ interface DistinctError {
   readonly attempts: readonly number[];
 }
 
+const maxPosition = 1_000;
+
 type UploadedFile = { readonly file: string; readonly bytes: number; readonly state: string };
 
 export async function readReport(
@@ -69,13 +82,35 @@ export async function readReport(
   const { store, bucket } = source.backend;
   const onProgress = (count: number) =>
     progress.setDetail(() => `counted ${formatCount(count, 'child', 'children')}`);
-  const [details, failures, files, data] = await Promise.all([
+  const [details, failures, position, files, data] = await Promise.all([
     describeJob(source, job, { countsAllChildren: true, onProgress }),
     readAttemptFailures(store, job),
+    readPosition(store, job),
     listFiles(bucket, job),
     hasData ? readJobData(source, job.id) : undefined,
   ]);
-  return { ...details, errors: mergeErrors(job, failures), files, data };
+  const forgottenSteps = describeForgottenSteps(job);
+  return { ...details, position, forgottenSteps, errors: mergeErrors(job, failures), files, data };
+}
+
+async function readPosition(store: Store, { entry }: JobRow): Promise<string | undefined> {
+  if (entry === undefined) return undefined;
+  const query = { pk: entry.pk, startAt: entryPrefix, endAt: entry.sk, limit: maxPosition + 1 };
+  const { length } = await queryRows(store, query);
+  return length > maxPosition ? `${formatNumber(maxPosition)}+` : formatNumber(length);
+}
+
+/** The row keeps only a hash of a forgotten step's name, so we know the name once the step has run again. */
+function describeForgottenSteps(job: JobRow): string | undefined {
+  const count = Object.keys(job).filter(isKeyGenerationField).length;
+  const steps = [
+    ...listSavedCalls(job).map(({ name }) => name),
+    ...(job.attempts ?? []).flatMap(({ step }) => step ?? []),
+  ];
+  const names = [...new Set(steps)].filter((name) => keyGenerationField(name) in job);
+  const rest =
+    count > names.length ? [`${formatCount(count - names.length, 'step')} not run since`] : [];
+  return [...names, ...rest].join(', ') || undefined;
 }
 
 /** The records of attempts expire, and a job can fail without an attempt. So the row's own failure is added. */
@@ -136,13 +171,18 @@ export function formatReport(report: Report): readonly string[] {
   ]);
 }
 
-function formatFields({ job, parent, facts, data }: Report): readonly string[] {
+function formatFields(report: Report): readonly string[] {
+  const { job, parent, position, forgottenSteps, facts, data } = report;
   const fields = {
     job: `${job.name} ${job.key}`,
     group: job.group?.key,
     status: job.isErased ? `${job.status}, erased` : job.status,
+    position:
+      position &&
+      `${position} among the jobs that wait for its ${job.reason === 'slot' ? 'limit' : 'group'}`,
     id: job.id,
     parent,
+    'forgotten by a retry': forgottenSteps,
     ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
     ...(data && formatData(data)),
   };
@@ -203,13 +243,4 @@ function formatDistinctError({ error, message, stack, attempts }: DistinctError)
   const when = attempts.length === 1 ? 'attempt' : 'attempts';
   const title = attempts.length === 0 ? text : `${when} ${attempts.join(', ')} failed with ${text}`;
   return splitAndIndent(stack ? `${title}\n${stack}` : title);
-}
-
-function formatGaps(
-  sections: Readonly<Record<string, Section<unknown> | undefined>>,
-): readonly string[] {
-  return Object.entries(sections).flatMap(([name, section]) => {
-    if (section?.kind === 'failed') return `could not read ${name}: ${section.reason}`;
-    return section?.kind === 'cut-off' ? `there are more ${name}` : [];
-  });
 }

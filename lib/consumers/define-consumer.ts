@@ -72,7 +72,7 @@ export function defineConsumer(settings: AnySettings): Consumer {
   });
 }
 
-/** Options of {@link defineConsumer}. The `name` also identifies its inbox, and selects it in `replay --for`. */
+/** Options of {@link defineConsumer}. The `name` also identifies its inbox, and selects it in `outbox replay --for`. */
 export type ConsumerSettings<S, Used = never> = DefinitionSettings &
   BatchSettings &
   Pick<DeliverySettings, 'retry' | 'poison'> & {

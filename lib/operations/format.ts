@@ -77,3 +77,13 @@ interface SdkError extends Error {
 function getHttpStatus({ $metadata, $response }: SdkError): number | string {
   return $metadata?.httpStatusCode ?? $response?.statusCode ?? '(no status)';
 }
+
+/** The first line of the overview. */
+export function summarizeAlerts({
+  alerts: { length },
+}: {
+  readonly alerts: readonly unknown[];
+}): string {
+  if (length === 0) return 'Nothing needs attention';
+  return length === 1 ? '1 thing needs attention' : `${length} things need attention`;
+}

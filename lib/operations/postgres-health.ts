@@ -65,7 +65,7 @@ function findErrors({
 function findWarnings(facts: DatabaseFacts): Problems {
   const { backlog, synchronousCommit, deadRows, transaction } = facts;
   const { oldest, blocks } = backlog;
-  const showBacklog = 'Run "lanekeeper postgres backlog"';
+  const showBacklog = 'Run "lanekeeper outbox list --postgres"';
   return {
     'postgres-outbox-late':
       oldest >= thresholds.outboxAge &&

@@ -73,7 +73,7 @@ export async function checkPostgres(source: Source): Promise<readonly Alert[]> {
       title: say`Messages wait in the outbox in PostgreSQL`,
       detail: say`Group ${late.group} has ${formatCount(late.rows, 'message')} for ${late.target}, and the first has waited ${age}. ${cause}`,
       link: { label: 'Open events', to: { kind: 'events' } },
-      command: formatCommand(source, 'outbox list', [], { postgres: true }),
+      command: formatCommand({ commandOptions: [] }, 'outbox list', [], { postgres: true }),
     },
   ];
 }

@@ -4,7 +4,7 @@ import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
 import { formatText } from '../../lib/operations/text.ts';
-import { runCli, splitLines } from '../support/cli.ts';
+import { runCli } from '../support/cli.ts';
 import { startRunningStack } from './support/running-stack.ts';
 
 const greet = defineJob({
@@ -20,7 +20,7 @@ const mails = defineQueue({
   handle: () => Promise.reject(permanent('bounced', 'no such address')),
 });
 
-it('shows the dead letter of a standard queue in the overview and in "queues list", and redrives it', async () => {
+it('shows the dead letter of a standard queue in the overview and in "status", and redrives it', async () => {
   await using stack = await startRunningStack({ jobs: [greet], queues: [mails] });
   const { source, env } = stack;
   const patience = { timeout: 100_000 };
@@ -34,13 +34,9 @@ it('shows the dead letter of a standard queue in the overview and in "queues lis
     .poll(() => stack.jobs.get(greet, 'b'), patience)
     .toMatchObject({ status: 'succeeded' });
   await expect.poll(readAlerts, patience).toEqual(['The queue mails has about 1 dead letter']);
-  const list = await runCli(['queues', 'list'], { env });
+  const list = await runCli(['status'], { env });
   const redrive = await runCli(['dead-letters', 'redrive', 'mails'], { env });
 
-  expect(splitLines(list.stdout)).toEqual([
-    expect.stringMatching(/^QUEUE +KIND +WAITING +IN FLIGHT +DEAD LETTERS +STATE$/),
-    expect.stringMatching(/^greet +job +\d +\d +0 +no mapping$/),
-    expect.stringMatching(/^mails +queue +0 +\d +1 +no mapping$/),
-  ]);
+  expect(list).toMatchObject({ code: 1, stdout: expect.stringMatching(/\nmails +\d +0 +1\n/) });
   expect(redrive.stderr).toBe('sent back 1 dead letter\n');
 });

@@ -42,7 +42,7 @@ describe('a command', () => {
       const usages = text.match(new RegExp(`(lanekeeper |\`)${name}\\b[^\`\\n#&|]*`, 'g')) ?? [];
       const flags = usages.flatMap((usage) => usage.match(/(?<= --)[a-z-]+/g) ?? []);
 
-      expect(readFileSync('docs/reference/cli.md', 'utf8')).toContain(`\`${name}\``);
+      expect(readFileSync('docs/reference/cli.md', 'utf8')).toContain(`lanekeeper ${name}`);
       expect(flags.filter((flag) => !known.includes(flag))).toEqual([]);
     },
   );

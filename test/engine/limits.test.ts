@@ -135,7 +135,7 @@ describe('a limit', () => {
   it.each<[unknown, string]>([
     [
       { rate: { count: 0, per: 1_000 } },
-      'limit.rate.count of job "call" must be an integer of at least 1 (to stop jobs, use "lanekeeper pause"), got 0',
+      'limit.rate.count of job "call" must be an integer of at least 1 (to stop jobs, use "lanekeeper queues pause"), got 0',
     ],
     [
       { rate: { count: 1, per: 0 } },

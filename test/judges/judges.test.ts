@@ -136,6 +136,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     const looks = await record(
       'jobs list label',
       'jobs show label of-api',
+      'groups show returns b',
       'dead-letters list chores',
       'outbox list',
     );

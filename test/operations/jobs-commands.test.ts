@@ -136,6 +136,9 @@ describe('a job that has saved an error', () => {
     await local.runUntilIdle();
 
     expect(plain.stderr).toMatch(/^retry-needs-step: .* with --from and .* use --force\n$/);
+    expect((await lanekeeper('jobs show invoice ada-refund')).stdout).toMatch(
+      /\nforgotten by a retry +charge, refund\n/,
+    );
     expect(listing.stdout).toContain('"charge", "ship", "refund"');
     expect([plain.code, listing.code, retry.code, ran]).toEqual([1, 1, 0, ['charge', 'charge']]);
   });
@@ -172,13 +175,16 @@ it('cancels all jobs of a group, and starts none of them', async () => {
   expect(await see('other')).toMatchObject({ status: 'waiting' });
 });
 
-it('says why a retry can’t start a job that waits for a limit', async () => {
+it('shows the position of a job that waits for a limit, and says why a retry can’t start it', async () => {
   const { source, submit } = startProject();
   await submit('first', 'work', { job: transfer });
   await submit('second', 'succeed', { job: transfer, seller: 'bob' });
+  await submit('third', 'succeed', { job: transfer, seller: 'cy' });
 
+  const shown = await createCli(source)('jobs show transfer third');
   const { code, stdout } = await createCli(source)('jobs retry transfer second');
 
+  expect(shown.stdout).toMatch(/\nposition +2 among the jobs that wait for its limit\n/);
   expect([code, stdout]).toEqual([1, expect.stringMatching(/waits for .* the limit bank/)]);
 });
 

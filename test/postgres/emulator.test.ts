@@ -183,7 +183,7 @@ describe('lanekeeper dev', () => {
     expect(JSON.stringify((await read('overview')).alerts)).toContain(
       'Messages wait in the outbox',
     );
-    const { stdout } = await shop.start(['queues', 'list']).result;
+    const { stdout } = await shop.start(['status']).result;
     expect(stdout).toMatch(/outbox-warehouse .*\b3\b/);
     expect(await dev.interrupt()).toMatchObject({ code: 0 });
   });

@@ -46,7 +46,7 @@ export async function checkSubscriptions(
         ...(await checkDelivery(context, TopicArn, queue, findDeadLetterArn(Attributes))),
       );
     } else {
-      const problem = `is not subscribed to ${TopicArn}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper replay"`;
+      const problem = `is not subscribed to ${TopicArn}, so it gets no events. Subscribe it, then send what it missed with "lanekeeper outbox replay"`;
       findings.push(toFinding('error', resourceFailure(queue, 'subscription-missing', problem)));
     }
   }

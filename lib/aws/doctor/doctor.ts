@@ -8,8 +8,8 @@ import {
   resolveTargets,
 } from '../settings.ts';
 import { clientSetupCodes } from './access-errors.ts';
-import { checkEncryption } from './check-encryption.ts';
 import { checkClock } from './check-clock.ts';
+import { checkEncryption } from './check-encryption.ts';
 import { checkLifecycle } from './check-lifecycle.ts';
 import { checkResources } from './check-resources.ts';
 import { checkTimeToLive } from './check-time-to-live.ts';
@@ -34,7 +34,7 @@ const emulatorCodes: Readonly<Record<Emulator, readonly string[]>> = {
  * Checks a deployment without changing it: its resources, its event source mappings, its alarms and the
  * clock of this machine. What the user's work is doing is left to `lanekeeper status`.
  *
- * docs/reference/cli.md lists the permissions that it needs.
+ * docs/reference/operator-policy.md lists the permissions that it needs.
  */
 export async function runDoctor(options: DoctorSettings = {}): Promise<DoctorReport> {
   const findings = (await checkResources(options)).map((failure) => toFinding('error', failure));

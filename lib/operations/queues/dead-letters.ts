@@ -1,4 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
+import { nameError } from '../../core/error-names.ts';
 import { permanent } from '../../core/failure.ts';
 import { toMessageGroupId } from '../../core/ids.ts';
 import type { Instant } from '../../core/time.ts';
@@ -15,7 +16,8 @@ export interface DeadLetterSelection {
   readonly limit: number;
   readonly id?: string | undefined;
   readonly group?: string | undefined;
-  readonly code?: string | undefined;
+  /** The failure's code, or the name of its error. */
+  readonly error?: string | undefined;
   readonly since?: number | undefined;
   readonly until?: number | undefined;
 }
@@ -144,11 +146,11 @@ function toView(record: SQSRecord): DeadLetterView {
 }
 
 function isSelected(letter: DeadLetterView, selection: DeadLetterSelection): boolean {
-  const { id, group, code, since = 0, until = Infinity } = selection;
+  const { id, group, error, since = 0, until = Infinity } = selection;
   return (
     (id === undefined || id === letter.id) &&
     (group === undefined || toMessageGroupId(group) === letter.groupId) &&
-    (code === undefined || code === letter.code) &&
+    (error === undefined || error === nameError({ code: letter.code, message: letter.reason })) &&
     letter.failedAt >= since &&
     letter.failedAt <= until
   );

@@ -1,5 +1,5 @@
+import { summarizeAlerts } from '../../../operations/format.ts';
 import type { JobTotals } from '../../../operations/jobs/views.ts';
-import type { Overview } from '../../../operations/overview.ts';
 import type { QueueTotals } from '../../../operations/queues/views.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
@@ -16,7 +16,7 @@ export function OverviewPage() {
   const poll = usePoll('overview', () => readBody(api.overview.$get()));
   return (
     <>
-      <Title text={poll.answer && !poll.error ? summarize(poll.answer.data) : 'Overview'} />
+      <Title text={poll.answer && !poll.error ? summarizeAlerts(poll.answer.data) : 'Overview'} />
       <Loaded poll={poll}>
         {({ alerts, jobs, queues }) => (
           <>
@@ -38,11 +38,6 @@ export function OverviewPage() {
       </Loaded>
     </>
   );
-}
-
-function summarize({ alerts: { length } }: Overview): string {
-  if (length === 0) return 'Nothing needs attention';
-  return length === 1 ? '1 thing needs attention' : `${length} things need attention`;
 }
 
 const jobColumns: readonly Column<JobTotals>[] = [

@@ -1,0 +1,158 @@
+import { elapsed, type Instant } from '../core/time.ts';
+import { hasPostgres } from '../operations/catalog.ts';
+import {
+  formatAge,
+  formatDistance,
+  formatError,
+  formatNumber,
+  summarizeAlerts,
+} from '../operations/format.ts';
+import { type Overview, readOverview, readStatus, type Status } from '../operations/overview.ts';
+import { countItems, listItems, mapSection, type Section } from '../operations/section.ts';
+import { formatText } from '../operations/text.ts';
+import { defineCommand } from './command.ts';
+import { connect, type Deployment, deploymentOptions } from './deployment.ts';
+import { unknownNameError } from './errors.ts';
+import { formatGaps, formatTable, formatTime, joinParagraphs } from './format.ts';
+import { addChecks, configOption } from './jobs-submit.ts';
+
+export const status = defineCommand({
+  arguments: {
+    usage: '[NAME]',
+    help: 'adds the errors, groups and schedules of this job or queue',
+    min: 0,
+    max: 1,
+  },
+  options: { config: configOption, ...deploymentOptions },
+  notes:
+    'The exit code is 1 if something needs attention. The config is needed only for PostgreSQL.',
+  examples: ['--stack shop', 'invoice --stack shop'],
+  async run(shell, options, [name]) {
+    const { source, printResult } = await addDatabase(
+      await connect(shell, options),
+      options.config,
+    );
+    const known = new Set(
+      [...source.catalog.jobs, ...source.catalog.queues].map((each) => each.name),
+    );
+    if (name !== undefined && !known.has(name))
+      throw unknownNameError('job or queue', name, [...known]);
+    const details = name === undefined ? undefined : await readStatus(source, name);
+    const overview = details ?? (await readOverview(source));
+    const alerts = overview.alerts.map(({ kind, name, title, detail, command }) => {
+      return { kind, name, title: formatText(title), detail: formatText(detail), command };
+    });
+    const now = source.backend.clock.now();
+    printResult(
+      { ...overview, ...(details && renameFields(details)), alerts },
+      joinParagraphs([
+        [summarizeAlerts(overview)],
+        ...alerts.map(({ title, detail, command }) => [
+          title,
+          `  ${detail}`,
+          ...(command ? [`  $ ${command}`] : []),
+        ]),
+        ...formatTotals(overview, now),
+        ...(details ? formatDetails(details, now) : []),
+      ]),
+    );
+    return alerts.length === 0 ? 'succeeded' : 'failed';
+  },
+});
+
+/** Without the config, the overview still shows everything else, and says that it could not read PostgreSQL. */
+async function addDatabase(deployment: Deployment, config: string | undefined) {
+  if (!hasPostgres(deployment.source.catalog)) return deployment;
+  return addChecks(deployment, config).catch((error: unknown) => {
+    deployment.log(formatError(error));
+    return deployment;
+  });
+}
+
+/** In the JSON of all commands, `name` is a job or a queue, `key` a job's key, and `group` a group's. */
+function renameFields({ failures, groups, schedules }: Status) {
+  const mapItems = <From, To>(section: Section<readonly From[]>, map: (item: From) => To) =>
+    mapSection(section, (items) => items.map(map));
+  return {
+    failures: {
+      ...failures,
+      messages: mapItems(failures.messages, ({ queue, ...rest }) => ({ name: queue, ...rest })),
+    },
+    groups: mapItems(groups, ({ name, key, isBlocked, cause }) => ({
+      name,
+      group: key,
+      isBlocked,
+      message: cause,
+    })),
+    schedules: mapItems(schedules, ({ job, ...rest }) => ({ name: job, ...rest })),
+  };
+}
+
+function formatTotals({ jobs, queues }: Overview, now: Instant) {
+  const jobRows = jobs.map(({ name, running, retrying, waiting, waitingSince, failed }) => ({
+    job: name,
+    running: formatTotal(running),
+    retrying: formatTotal(retrying),
+    waiting: formatTotal(waiting),
+    'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
+    'failed in 24 h': formatTotal(failed),
+  }));
+  const queueRows = queues.map(({ name, messages, failing, deadLetters }) => ({
+    queue: name,
+    messages: formatTotal(messages),
+    failing: formatTotal(failing),
+    'dead letters': formatTotal(deadLetters),
+  }));
+  return [formatTable(jobRows), formatTable(queueRows)];
+}
+
+function formatTotal(section: Section<number | null>): string {
+  if (section.kind === 'failed') return '?';
+  if (section.value === null) return '';
+  return formatNumber(section.value) + (section.kind === 'cut-off' ? '+' : '');
+}
+
+function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
+  const { failed, retrying, messages } = failures;
+  const errorRows = Object.entries({ failed, retrying }).flatMap(([status, errors]) =>
+    listItems(errors).map(({ errorId, count, isExpected, first, last, message }) => ({
+      error: errorId,
+      jobs: `${formatNumber(count)} ${status}${isExpected ? ', expected' : ''}`,
+      first: formatDistance(first, now),
+      last: formatDistance(last, now),
+      message,
+    })),
+  );
+  const messageRows = listItems(messages).map((each) => ({
+    group: each.group,
+    error: each.error,
+    attempts: `${each.attempts}${each.isBlocking ? ', blocks its group' : ''}`,
+    first: formatDistance(each.since, now),
+    next: formatDistance(each.nextAttemptAt, now),
+    message: each.message,
+  }));
+  const groupRows = listItems(groups).map(({ key, holders, waiting, cause }) => ({
+    group: key,
+    'first job': holders[0]?.key,
+    waiting: formatTotal(countItems(waiting)),
+    why: cause,
+  }));
+  const scheduleRows = listItems(schedules).map((each) => ({
+    schedule: each.id,
+    cron: `${each.cron} (${each.timeZone})`,
+    'last run': each.lastTick && formatDistance(each.lastTick, now),
+    'its job': each.lastJob?.status,
+    'next run': formatTime(each.nextTick, now),
+    skipped: each.skippedTicks,
+  }));
+  return [
+    ...[errorRows, messageRows, groupRows, scheduleRows].map(formatTable),
+    formatGaps({
+      'failed jobs': failed,
+      'retrying jobs': retrying,
+      'failing messages': messages,
+      groups,
+      schedules,
+    }),
+  ];
+}
