@@ -33,10 +33,10 @@ describe('the output of "jobs show"', () => {
     await settle();
 
     expect(output).toMatch(
-      /^It waits for its turn in the group ada, behind payout first, which waits for the notification "confirmation"\./,
+      /^It waits in the group ada, behind payout first, which waits for the notification "confirmation"\./,
     );
     expect(output).toMatch(new RegExp(`\nwaits behind +${holder}\n`));
-    expect((await show(source, id)).output).toMatch(/Z +2 s +Its turn +done\n/);
+    expect((await show(source, id)).output).toMatch(/Z +2 s +Earlier jobs of its group +done\n/);
   });
 
   it('has each distinct error once, with its stack trace', async () => {
@@ -63,7 +63,7 @@ describe('the output of "jobs show"', () => {
 
     const { output } = await show(source, id, true);
 
-    expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet\n/);
+    expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet$/);
     expect(output).toMatch(/\nretry reason +fixed\n/);
     expect(output).toMatch(new RegExp(` reserve .*"${secret}"\n`));
   });

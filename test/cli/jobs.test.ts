@@ -33,10 +33,10 @@ describe('lanekeeper jobs show', () => {
       'job            count zombie',
       'status         succeeded',
       `id             ${id}`,
-      'version        6, generation 2',
+      'generation     2',
       'last change    <time> (<age> ago)',
       'attempts used  failures 0, crashes 1, interruptions 0',
-      'stored input   7 bytes in the row',
+      'stored input   7 bytes in DynamoDB',
       `file           results/${id}/<1>/0000000002/<2>/n.txt, 1 byte, text/plain`,
       '',
       'START  TOOK  NAME  STATE  DETAILS',
@@ -47,7 +47,7 @@ describe('lanekeeper jobs show', () => {
       '<time>  Submitted',
       '<time>  Worker crashed  in attempt 1',
       '<time>  Event           count.succeeded, not published yet',
-      '<time>  Write refused   "complete" of attempt 1: attempt-ended in generation 2',
+      '<time>  Write refused   Attempt 1 tried "complete" after it had lost the job',
       '',
       'FILE  BYTES  STATE',
       `results/${id}/<1>/0000000001/<3>/n.txt  5      unused`,
@@ -91,7 +91,7 @@ describe('lanekeeper jobs show', () => {
 
 describe('lanekeeper jobs cancel, retry and erase', () => {
   it.each([
-    ['cancel', createQueuedJob, '(dry run): The job ends as cancelled'],
+    ['cancel', createQueuedJob, '(dry run): The job is cancelled, and'],
     ['retry', createFailedJob, '(dry run): It runs again with the same input'],
     ['erase', createSucceededJob, 'would be erased'],
   ])(
@@ -147,7 +147,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const force = await lanekeeper('jobs', 'cancel', id, '--force');
 
     expect(request.stdout).toBe(
-      `count force: Its worker is asked to stop. Only a cancel by force ends the job without its worker.\n`,
+      `count force: Its worker is asked to stop. Only a cancel by force stops the job without its worker.\n`,
     );
     expect([request.code, force.code, force.stdout]).toEqual([
       0,

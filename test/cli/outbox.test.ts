@@ -122,7 +122,7 @@ describe('lanekeeper outbox drop', () => {
     expect(await lanekeeper(...command.split(' '))).toMatchObject({ code: 0 });
     await followUpJob(backend, first.id, { kind: 'refused', reason: 'too large' });
 
-    expect(stdout).toMatch(/^It waits for its turn .* behind count first.* "too large"/);
+    expect(stdout).toMatch(/^It waits in the group G, behind count first.* "too large"/);
     expect(await jobs.get(job, 'second')).toMatchObject({ status: 'queued' });
   });
 });

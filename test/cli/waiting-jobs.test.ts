@@ -27,7 +27,7 @@ describe('a waiting job', () => {
 
     const { stdout } = await lanekeeper('jobs', 'list', 'order', '--status', 'waiting');
 
-    expect(stdout).toMatch(/order-1 .* For the notification "approval", 2 days left/);
+    expect(stdout).toMatch(/order-1 .* Waits for the notification "approval", 2 days left/);
     expect(await show()).toMatch(
       /charge +done +step, saved by attempt 1\n.*approval +open +notification, times out \d/,
     );
@@ -93,6 +93,6 @@ describe('lanekeeper jobs notify', () => {
       code: 1,
       stdout: expect.stringMatching(/^order order-1: The job has already/),
     });
-    expect(await show()).toContain('still open when the job ended');
+    expect(await show()).toContain('still open when the job finished');
   });
 });

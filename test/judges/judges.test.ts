@@ -134,6 +134,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
     const { toLook, toAct, toCheck } = readOperatorPolicies({ stack: 'Shop' });
     const principal = toRoleArn('Operator');
     const looks = await record(
+      'status label',
       'jobs list label',
       'jobs show label of-api',
       'groups show returns b',

@@ -20,7 +20,7 @@ describe('a long visit of a dead-letter queue', () => {
     } as unknown as QueueAdmin;
     const { stop } = await visitDeadLetters(
       { queues, catalog: { jobs: [], queues: [] } },
-      { queue: 'orders', limit: 100, code },
+      { queue: 'orders', limit: 100, error: code },
       {
         async visit({ id }) {
           listed.push(id);
