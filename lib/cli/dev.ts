@@ -1,13 +1,16 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { extname, relative, resolve } from 'node:path';
-import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import { permanent } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
-import { type DevEvent, formatDevEvent } from '../dev/events.ts';
+import { seconds } from '../core/time.ts';
+import type { DevEvent } from '../dev/events.ts';
+import { formatJobCounts } from '../dev/job-counts.ts';
 import { findConfigFile, findTsx } from '../dev/load-config.ts';
 import type { Services, Variables } from '../dev/services.ts';
-import { quoteForShell } from '../operations/format.ts';
+import { Terminal } from '../dev/terminal.ts';
+import { systemClock } from '../invocation/system-clock.ts';
+import { formatCount, quoteForShell } from '../operations/format.ts';
 import { isInstalled } from '../plan/own-files.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import {
@@ -19,7 +22,6 @@ import {
 import { type RunningDev, startDevWithConsole } from './dev-console.ts';
 import { envFile, findRunningDev, readLastServer, saveServer, saveVariables } from './dev-files.ts';
 import { usageError } from './errors.ts';
-import { splitAndIndent } from './format.ts';
 
 const devOptions = {
   config: {
@@ -48,13 +50,20 @@ const devOptions = {
 } as const;
 
 type DevOptions = OptionValues<typeof devOptions>;
+type Emit = (event: DevEvent) => void;
 
 export const dev = defineCommand({
   options: devOptions,
   async run(shell, options) {
-    const settings = await parseSettings(shell, options);
+    using terminal = openTerminal(shell);
+    const emit = (event: DevEvent) => {
+      // The file is written first, so it is up to date when a user or a script sees the event.
+      if (event.kind === 'reloaded') writeEnvFile(shell, options, event.environment);
+      if (options.json) shell.print(JSON.stringify(event));
+      else terminal.show(event);
+    };
+    const settings = await parseSettings(shell, options, emit);
     await refuseSecondStart(shell);
-    const emit = (event: DevEvent) => reportEvent(shell, options, event);
 
     const shutdown = new AbortController();
     const { signal } = shutdown;
@@ -73,16 +82,17 @@ export const dev = defineCommand({
     saveServer(shell.cwd, { url, pid: process.pid });
     const runHint = formatRunHint(shell, settings.config);
     if (options.json) shell.print(JSON.stringify({ kind: 'ready', url, environment }));
-    else for (const line of formatBanner(running, options, runHint)) shell.print(line);
+    else terminal.showStart(formatBanner(running, options, runHint));
     shell.progress.end();
 
+    if (isLive(shell) && !options.json) await updateLastLine(terminal, running, signal);
     await interrupt;
     saveServer(shell.cwd, { url });
     return 'succeeded';
   },
 });
 
-async function parseSettings(shell: Shell, options: DevOptions) {
+async function parseSettings(shell: Shell, options: DevOptions, emit: Emit) {
   const { env, cwd } = shell;
   const { endpoint, prefix } = options;
   if (endpoint === undefined && prefix !== undefined)
@@ -102,14 +112,20 @@ async function parseSettings(shell: Shell, options: DevOptions) {
     port,
     // If another program has taken the old port, apps and browser tabs have sent it the old token.
     token: port === last?.port ? last?.token : undefined,
-    emulator: endpoint === undefined ? undefined : await openEmulator(shell, endpoint, prefix),
+    emulator:
+      endpoint === undefined ? undefined : await openEmulator(shell, emit, endpoint, prefix),
   };
 }
 
 /** These are optional peer dependencies, because only an emulator needs them. */
 const emulatorPackages = ['@aws-sdk/client-dynamodb-streams', '@aws-sdk/client-sns'] as const;
 
-async function openEmulator({ env }: Shell, url: string, prefix = 'dev'): Promise<Services> {
+async function openEmulator(
+  { env }: Shell,
+  emit: Emit,
+  url: string,
+  prefix = 'dev',
+): Promise<Services> {
   if (!/^[a-z0-9][a-z0-9-]{0,19}$/.test(prefix))
     throw permanent(
       'setting-malformed',
@@ -124,7 +140,7 @@ async function openEmulator({ env }: Shell, url: string, prefix = 'dev'): Promis
     );
   setEmulatorDefaults(env);
   const { createEmulatorServices } = await import('../dev/emulator/emulator-services.ts');
-  return createEmulatorServices({ endpoint, prefix, env });
+  return createEmulatorServices({ endpoint, prefix, env, emit });
 }
 
 /** Even on another port, a second `dev` would replace the files through which apps and commands find the first. */
@@ -148,11 +164,41 @@ function isListening({ hostname, port }: URL): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
-function reportEvent(shell: Shell, options: DevOptions, event: DevEvent): void {
-  // The file is written first, so it is up to date when a user or a script sees the event.
-  if (event.kind === 'reloaded') writeEnvFile(shell, options, event.environment);
-  const text = options.json ? JSON.stringify(event) : formatDevEvent(event);
-  for (const line of splitAndIndent(text)) shell.print(line);
+const isLive = ({ env }: Shell): boolean => process.stdout.isTTY === true && env['TERM'] !== 'dumb';
+
+/** It writes to the streams itself, because the shell would escape its colours. */
+function openTerminal(shell: Shell): Terminal {
+  return new Terminal({
+    clock: systemClock,
+    cwd: shell.cwd,
+    hasColor: isLive(shell) && !shell.env['NO_COLOR'],
+    // Some terminals report a width of 0.
+    getColumns: () => process.stdout.columns || 80,
+    write(stream, text) {
+      shell.progress.end();
+      process[stream].write(text);
+    },
+  });
+}
+
+async function updateLastLine(
+  terminal: Terminal,
+  { server, url }: RunningDev,
+  signal: AbortSignal,
+) {
+  while (!signal.aborted) {
+    const { plan, deployment } = server.loaded;
+    const names = plan.jobs.map(({ name }) => name);
+    const counts =
+      names.length > 0 &&
+      (await formatJobCounts(deployment.backend.store, names).catch(
+        () => "the jobs can't be read",
+      ));
+    // A link that is cut off would lead nowhere.
+    const line = [counts, url].filter(Boolean).join(' | ');
+    terminal.setLastLine(line.length < process.stdout.columns ? line : counts || '');
+    await systemClock.sleep(seconds(2), signal);
+  }
 }
 
 /** Saves the variables that `onAws()` reads, for the user's own processes. Real credentials are never written. */
@@ -168,26 +214,26 @@ function writeEnvFile({ cwd, env }: Shell, { endpoint }: DevOptions, environment
 function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: string): string[] {
   const { plan, deployment } = running.server.loaded;
   const { tables, bucket, targets, queues } = deployment.resources;
-  const storage =
-    endpoint === undefined
-      ? ['data      in memory, until you stop with Ctrl-C']
-      : [
-          `endpoint  ${endpoint}`,
-          `tables    ${Object.values(tables).join(', ')}`,
-          `bucket    ${bucket}`,
-          `topic     ${targets['events'] ?? 'none'}`,
-        ];
-  // Only the user's own queues get messages from the user's code. The URLs of the others matter only in an emulator.
-  const shownQueues = plan.queues
-    .filter(({ kind }) => kind === 'queue' || kind === 'outside' || endpoint !== undefined)
-    .flatMap(({ localName }) => queues[localName] ?? []);
   const jobs = plan.jobs.map(({ name }) => name);
-  const consumers = plan.queues.filter(({ kind }) => kind === 'consumer');
+  const listQueues = (kind: string) => plan.queues.filter((queue) => queue.kind === kind);
+  const counts = Object.entries({
+    job: jobs,
+    queue: listQueues('queue'),
+    consumer: listQueues('consumer'),
+  }).flatMap(([noun, { length }]) => (length > 0 ? formatCount(length, noun) : []));
+  const storage = [
+    `tables    ${Object.values(tables).join(', ')}`,
+    `bucket    ${bucket}`,
+    `topic     ${targets['events'] ?? 'none'}`,
+  ];
   return [
-    ...storage,
-    `jobs      ${jobs.join(', ') || 'none'}`,
-    ...consumers.map(({ name }) => `consumer  ${name}`),
-    ...shownQueues.map(({ arn, url }) => `queue     ${queueNameFromArn(arn)}  ${url}`),
+    `lanekeeper dev: ${new Intl.ListFormat('en-GB').format(counts)}, ${endpoint ? `on ${endpoint}` : 'in memory'}`,
+    ...(endpoint ? storage : []),
+    ...(jobs.length > 0 ? [`jobs      ${jobs.join(', ')}`] : []),
+    // The user's code sends to these queues.
+    ...[...listQueues('queue'), ...listQueues('outside')].map(
+      ({ name, localName }) => `queue     ${name}  ${queues[localName]?.url}`,
+    ),
     ...jobs
       .slice(0, 1)
       .map((name) => `submit    npx lanekeeper jobs submit ${name} KEY --input JSON`),

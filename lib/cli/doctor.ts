@@ -18,27 +18,22 @@ import {
   namesDeployment,
   readStack,
 } from './deployment.ts';
+import { connectToDev, selectDev } from './dev-source.ts';
 import { databaseOptions, loadPostgres } from './postgres.ts';
 
 const doctorOptions = {
   config: databaseOptions.config,
   ...deploymentOptions,
-  stack: {
-    ...deploymentOptions.stack,
-    help: 'the CloudFormation stack (default: the LANEKEEPER_* variables)',
-  },
 } as const;
 
 export const doctor = defineCommand({
   options: doctorOptions,
-  notes: `Without --stack, it checks the resources in LANEKEEPER_TABLES, _BUCKET, _TARGETS and _MAPPINGS.
+  notes: `Without --stack, it checks the resources in LANEKEEPER_TABLES, _BUCKET, _TARGETS and _MAPPINGS, or a running dev.
 If the deployment has a relay for PostgreSQL, it also checks the database to which the config connects on this machine.
 With --config and no deployment, it checks only that database.
 The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usage.`,
   async run(shell, options) {
-    const reports = namesDeployment(shell.env, options)
-      ? await checkDeployment(shell, options)
-      : [await checkOnlyDatabase(shell, options.config)];
+    const reports = await check(shell, options);
     const report = {
       findings: reports.flatMap(({ findings }) => findings),
       checked: reports.flatMap(({ checked }) => checked),
@@ -48,6 +43,32 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
     return countFindings('error', report.findings) === 0 ? 'succeeded' : 'failed';
   },
 });
+
+async function check(
+  shell: Shell,
+  options: OptionValues<typeof doctorOptions>,
+): Promise<readonly DoctorReport[]> {
+  const devUrl = selectDev(shell, options);
+  if (devUrl !== undefined) return checkDev(shell, devUrl, options.config);
+  if (namesDeployment(shell.env, options)) return checkDeployment(shell, options);
+  return [await checkOnlyDatabase(shell, options.config)];
+}
+
+/** Services in memory have no settings that could be wrong, but the database is a real one. */
+async function checkDev(
+  shell: Shell,
+  url: string,
+  config: string | undefined,
+): Promise<readonly DoctorReport[]> {
+  const { catalog } = await connectToDev(url);
+  const checked = [
+    'lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "lanekeeper status" shows failing work',
+  ];
+  const hasDatabase =
+    config !== undefined || catalog.queues.some(({ kind }) => kind === 'postgres');
+  const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];
+  return [{ findings: [], checked }, ...database];
+}
 
 async function checkDeployment(
   shell: Shell,
@@ -69,7 +90,7 @@ async function checkDeployment(
 function checkOnlyDatabase(shell: Shell, config: string | undefined): Promise<DoctorReport> {
   if (config !== undefined) return checkDatabase(shell, config, 'error');
   throw createUnnamedFailure(
-    'To check only your PostgreSQL database, pass --config lanekeeper.config.ts',
+    'Or start "lanekeeper dev" in this folder. To check only your PostgreSQL database, pass --config lanekeeper.config.ts',
   );
 }
 

@@ -19,6 +19,8 @@ if (statSync('.env', { throwIfNoEntry: false })?.isDirectory() === false)
   process.loadEnvFile('.env');
 
 const { env, stdin, stdout, stderr } = process;
+// The SDK would announce the end of its support for an older Node in the middle of a command's result.
+env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
 process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (progress) => {
   const writeLine = (stream: NodeJS.WriteStream, line: string) => {
     progress.clear();

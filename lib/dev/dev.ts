@@ -1,7 +1,6 @@
-import { setMaxListeners } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import pLimit from 'p-limit';
-import { queueNameFromArn } from '../batch/sqs-messages.ts';
 import { unavailable } from '../core/failure.ts';
 import { environmentVariables } from '../core/resources.ts';
 import type { Instant } from '../core/time.ts';
@@ -42,6 +41,8 @@ interface LoadedCode {
 export class DevServer implements AsyncDisposable {
   readonly #settings: DevSettings;
   readonly #shutdown = new AbortController();
+  /** Fires when code runs for the first time, or at the shutdown. */
+  readonly #startEnded = new AbortController();
   readonly #killSwitch = new AbortController();
   readonly #killAllProcesses = (): void => this.#killSwitch.abort();
   readonly #enqueueLoad = pLimit(1);
@@ -88,9 +89,10 @@ export class DevServer implements AsyncDisposable {
   }
 
   /**
-   * Starts watching before it loads the code, so an edit during the start causes a reload after it.
+   * Starts watching before it loads the code, so an edit during the start causes a reload after it. If it watches
+   * and the code is broken, it waits for an edit that mends it.
    *
-   * @throws Error if the config can't be loaded or is invalid, AggregateError with all problems of the resources
+   * @throws Error if the config can't be loaded and `watch` is off, AggregateError with all problems of the resources
    */
   async start(): Promise<void> {
     const { config, watch, emit, signal } = this.#settings;
@@ -105,7 +107,13 @@ export class DevServer implements AsyncDisposable {
           (error) => emit({ kind: 'source-failed', name: 'watch', reason: formatError(error) }),
         );
       signal?.throwIfAborted();
-      await this.#enqueueLoad(() => this.#load());
+      await this.#enqueueLoad(() => this.#load()).catch(async (error: unknown) => {
+        if (!watch || !this.#hasLoadFailed) throw error;
+        this.#reportLoadFailure(error);
+        const ended = this.#startEnded.signal;
+        if (!ended.aborted) await once(ended, 'abort');
+        this.#shutdown.signal.throwIfAborted();
+      });
     } finally {
       signal?.removeEventListener('abort', stop);
     }
@@ -116,24 +124,28 @@ export class DevServer implements AsyncDisposable {
     const { emit } = this.#settings;
     this.#changedFiles.push(...changedFiles);
     return this.#enqueueLoad(async () => {
-      if (!this.#changedFiles.splice(0).some((file) => this.#mayBeImported(file))) return;
+      const files = [...new Set(this.#changedFiles.splice(0))].filter((file) =>
+        this.#mayBeImported(file),
+      );
+      if (files.length === 0) return;
+      const oldPlan = this.#loaded?.plan;
       try {
-        const oldNames = this.#listQueueNames();
         await this.#load();
-        const newNames = this.#listQueueNames();
-        const added = newNames.filter((name) => !oldNames.includes(name));
-        const removed = oldNames.filter((name) => !newNames.includes(name));
-        emit({ kind: 'reloaded', added, removed, environment: this.loaded.deployment.environment });
       } catch (error) {
-        this.#hasLoadFailed = true;
-        if (!this.#shutdown.signal.aborted)
-          emit({ kind: 'load-failed', name: 'config', reason: formatError(error) });
+        return this.#reportLoadFailure(error);
       }
+      if (oldPlan === undefined) return;
+      const { plan, deployment } = this.loaded;
+      const [oldNames, newNames] = [listNames(oldPlan), listNames(plan)];
+      const added = newNames.filter((name) => !oldNames.includes(name));
+      const removed = oldNames.filter((name) => !newNames.includes(name));
+      emit({ kind: 'reloaded', files, added, removed, environment: deployment.environment });
     });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#shutdown.abort();
+    this.#startEnded.abort();
     await this.#watcher?.[Symbol.asyncDispose]();
     await Promise.all([this.#stopWorkers(), this.#builtInFunctions]);
     // A process may still be reading the plan.
@@ -149,9 +161,10 @@ export class DevServer implements AsyncDisposable {
     return this.#importedFiles.has(file) || this.#hasLoadFailed || this.#importedFiles.size === 0;
   }
 
-  #listQueueNames(): readonly string[] {
-    const { queues } = this.loaded.deployment.resources;
-    return Object.values(queues).map(({ arn }) => queueNameFromArn(arn));
+  #reportLoadFailure(error: unknown): void {
+    this.#hasLoadFailed = true;
+    if (!this.#shutdown.signal.aborted)
+      this.#settings.emit({ kind: 'load-failed', name: 'config', reason: formatError(error) });
   }
 
   /** Leaves the old workers alone until the new code has loaded and its resources exist. */
@@ -161,7 +174,12 @@ export class DevServer implements AsyncDisposable {
     this.#importedFiles.clear();
     this.#hasLoadFailed = false;
     this.#loadErrors.clear();
-    const plan = await readPlan(this.#buildProcessSettings(services.environment));
+    const plan = await readPlan(this.#buildProcessSettings(services.environment)).catch(
+      (error: unknown) => {
+        this.#hasLoadFailed = true;
+        throw error;
+      },
+    );
     const deployment = await services.deploy(plan);
     signal.throwIfAborted();
     this.#newestDeployment = deployment;
@@ -171,6 +189,7 @@ export class DevServer implements AsyncDisposable {
       this.#builtInFunctions ??= runBuiltInFunctions({ getDeployment, signal, emit });
     await this.#replaceWorkers(plan, deployment);
     signal.throwIfAborted();
+    this.#startEnded.abort();
   }
 
   /** The new workers can fail although the plan was read, because the user may have saved again since then. */
@@ -197,6 +216,7 @@ export class DevServer implements AsyncDisposable {
     await this.#stopWorkers(workers);
     // The old code keeps running, so it needs the queues back that the new plan has removed.
     if (this.#loaded) this.#newestDeployment = await services.deploy(this.#loaded.plan);
+    this.#hasLoadFailed = true;
     throw new Error('a new worker did not start, for the reason above');
   }
 
@@ -219,4 +239,10 @@ export class DevServer implements AsyncDisposable {
       onImport,
     };
   }
+}
+
+/** Lists the names of the jobs, queues and consumers. */
+function listNames({ jobs, queues }: Topology): readonly string[] {
+  const handlers = queues.filter(({ kind }) => kind === 'queue' || kind === 'consumer');
+  return [...jobs, ...handlers].map(({ name }) => name);
 }

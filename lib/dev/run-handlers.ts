@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { onAws } from '../aws/on-aws.ts';
 import type { QueueAddress } from '../aws/queues.ts';
-import { queueNameFromArn } from '../batch/sqs-messages.ts';
+import type { NameMap } from '../aws/settings.ts';
 import type { Config } from '../config/config.ts';
 import { onAbort } from '../core/on-abort.ts';
 import { sqsMaximum } from '../core/queue-limits.ts';
@@ -14,14 +14,16 @@ import { callDatabase } from '../operations/postgres.ts';
 import { findDefinition } from '../plan/describe-config.ts';
 import { hasWorker, type PlannedQueue, type Topology } from '../plan/topology.ts';
 import type { Receiver } from '../ports/receiver.ts';
+import type { Store } from '../ports/store.ts';
 import { type Claim, requireOwnDatabase } from '../postgres/database.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
 import { Waker } from '../postgres/waker.ts';
 import { listSchedules } from '../timer/schedule.ts';
 import { Worker, type WorkerQueue } from '../worker/worker.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
-import { type DevEvent, toStack } from './events.ts';
-import { QueueReporter } from './queue-reporter.ts';
+import { formatThrown } from './error-text.ts';
+import type { DevEvent } from './events.ts';
+import { Reporter } from './reporter.ts';
 import type { WorkerTask } from './worker-process.ts';
 import { workerTimes } from './worker-times.ts';
 
@@ -48,17 +50,16 @@ export async function prepareHandlers(settings: HandlerSettings): Promise<() => 
     const address = resources.queues[queue.localName];
     // The config has changed since its resources were created, so a reload follows.
     if (address === undefined) continue;
-    const name = queueNameFromArn(address.arn);
     const receiver = await openQueue(address);
     try {
       queues.push({ receiver, ...prepareHandler(settings, queue, address) });
     } catch (error) {
-      emit({ kind: 'load-failed', name, reason: toStack(error) });
+      emit({ kind: 'load-failed', name: queue.name, reason: formatThrown(error) });
     }
   }
 
   const { jobs = [], postgres } = config;
-  const backend = onAws();
+  const { backend } = openBackend(settings, 'worker');
   const worker = new Worker(backend, workerTimes);
   onAbort(signal, () => worker.stop());
   return () =>
@@ -90,23 +91,27 @@ async function chooseReceivers(
 
 /** Each handler gets a backend with its own dead-letter queue. A job gets its own `timeout`, plus a margin. */
 function prepareHandler(
-  { config, resources, emit }: HandlerSettings,
+  settings: HandlerSettings,
   queue: PlannedQueue,
-  { arn, deadLetters }: QueueAddress,
+  { deadLetters }: QueueAddress,
 ): Omit<WorkerQueue, 'receiver'> {
-  const reporter = new QueueReporter(queueNameFromArn(arn), emit);
-  if (queue.kind === 'postgres' && config.postgres) {
-    const backend = onAws({ observe: (event) => reporter.observeRelay(event) });
-    // This handler is not wrapped, because a line for each wake-up would only be in the way.
-    return { handler: postgresRelayHandler(config.postgres, backend) };
-  }
+  const { config } = settings;
   const ownTargets = deadLetters === undefined ? {} : { [targets.deadLetters]: deadLetters };
-  const backend = onAws({
-    targets: { ...resources.targets, ...ownTargets },
-    observe: (event) => reporter.observe(event),
-  });
+  const { backend, reporter } = openBackend(settings, queue.name, ownTargets);
+  // This handler is not wrapped, because a line for each wake-up would only be in the way.
+  if (queue.kind === 'postgres' && config.postgres)
+    return { handler: postgresRelayHandler(config.postgres, backend) };
   return {
-    handler: reporter.wrap(createHandler(findDefinition(config, queue), backend)),
+    handler: reporter.wrap(createHandler(findDefinition(config, queue), backend), queue.kind),
     timeout: queue.kind === 'job' ? add(queue.timeout, seconds(5)) : queue.timeout,
   };
+}
+
+function openBackend(settings: HandlerSettings, name: string, ownTargets: NameMap = {}) {
+  const { config, resources, signal: shutdown, emit } = settings;
+  const getStore = (): Store => backend.store;
+  const reporter = new Reporter({ name, getStore, jobs: config.jobs, shutdown, emit });
+  const { observe } = reporter;
+  const backend = onAws({ targets: { ...resources.targets, ...ownTargets }, observe });
+  return { backend, reporter };
 }

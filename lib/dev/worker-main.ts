@@ -9,7 +9,8 @@ import { decode, encodeAnswer } from '../dev-client/encoding.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
 import { describeConfig } from '../plan/describe-config.ts';
 import { createTopology } from '../plan/topology.ts';
-import { type DevEvent, toStack } from './events.ts';
+import { formatThrown } from './error-text.ts';
+import type { DevEvent } from './events.ts';
 import { loadConfig } from './load-config.ts';
 import type { ProjectCalls, ServerMessage, WorkerMessage } from './worker-process.ts';
 
@@ -26,7 +27,7 @@ process.on('disconnect', () => process.exit());
 module.enableCompileCache?.();
 exitWithParent();
 
-const run = await load().catch((error) => send({ kind: 'failed', reason: toStack(error) }));
+const run = await load().catch((error) => send({ kind: 'failed', reason: formatThrown(error) }));
 if (run) {
   await run();
   // The project's code may hold connections open. The callback runs once all earlier messages are sent.

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Readable, Writable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Resources } from '../aws/emulator/create-resources.ts';
 import { escapeControlCharacters } from '../core/control-characters.ts';
@@ -111,7 +111,7 @@ function skipRepeatedLoadErrors(emit: ProcessSettings['emit']): ProcessSettings[
   let previous: DevEvent | undefined;
   return (event) => {
     if (event.kind !== 'load-failed' || !isDeepStrictEqual(event, previous)) emit(event);
-    previous = event;
+    if (event.kind !== 'output') previous = event;
   };
 }
 
@@ -181,16 +181,15 @@ async function requestCheck<Result>(
 function startProcess(settings: ProcessSettings, task?: WorkerTask) {
   const { config, env, signal, emit, onImport, loadTimeout = seconds(60) } = settings;
   const child = fork(entryPoint, [config], {
-    // The dev server prints the SDK's warning about an old Node once, so workers needn't repeat it at each reload.
-    env: { ...env, AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
+    env,
     stdio: ['pipe', 'pipe', 'pipe', 'ipc'],
     signal,
     killSignal: 'SIGKILL',
   });
   // The task has the token, so it can't be an argument, which every user of the machine can read.
   child.stdin?.on('error', () => {}).end(task && JSON.stringify(task));
-  forwardOutput(child.stdout, process.stdout);
-  forwardOutput(child.stderr, process.stderr);
+  for (const stream of ['stdout', 'stderr'] as const)
+    forwardOutput(child[stream], (line) => emit({ kind: 'output', stream, line }));
   const exitReason = new Promise<string>((resolve) => {
     child.once('exit', (code, exitSignal) => resolve(exitSignal ?? `code ${code}`));
     child.on('error', (error) => {
@@ -230,11 +229,11 @@ function onMessage<Kind extends WorkerMessage['kind']>(
 }
 
 /** Shows control characters other than tabs as text, because logs and uncaught errors can quote a message's body. */
-function forwardOutput(input: Readable | null, output: Writable): void {
+function forwardOutput(input: Readable | null, print: (line: string) => void): void {
   if (!(input instanceof Socket)) return;
   // A process that the worker has started may hold the pipe open, which must not keep the dev server alive.
   input.unref();
   createInterface({ input }).on('line', (line) => {
-    output.write(`${line.split('\t').map(escapeControlCharacters).join('\t')}\n`);
+    print(line.split('\t').map(escapeControlCharacters).join('\t'));
   });
 }

@@ -1,10 +1,11 @@
 import {
   DeleteEventSourceMappingCommand,
+  GetFunctionConfigurationCommand,
   LambdaClient,
   PutFunctionRecursionConfigCommand,
 } from '@aws-sdk/client-lambda';
 import { SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
 import type { DoctorSettings } from '../../lib/aws/settings.ts';
 import {
@@ -12,6 +13,7 @@ import {
   createDeployment,
   createFunction,
   createMapping,
+  putRule,
   queueMappingSettings,
   readStreamArn,
   streamMappingSettings,
@@ -61,12 +63,13 @@ describe('the doctor', () => {
 
     const operations = new Set(proxy.requests.map(({ operation }) => operation));
     expect([...operations].toSorted()).toEqual([
+      'DescribeRule',
       'DescribeTable',
       'DescribeTimeToLive',
       'GetObject',
       'GetQueueAttributes',
       'GetQueueUrl',
-      'Query',
+      'ListRuleNamesByTarget',
       'event-source-mappings',
       'functions',
     ]);
@@ -105,6 +108,34 @@ describe('the doctor', () => {
     ]);
   });
 
+  it('names the rule if the timer is dead', async () => {
+    const { name, settings } = deployment;
+    await putRule(name, 'DISABLED');
+    const { findings } = await runDoctor(settings).finally(() => putRule(name, 'ENABLED'));
+
+    expect(findings).toMatchObject([
+      { code: 'rule-disabled', message: expect.stringContaining(`enable-rule --name ${name}`) },
+    ]);
+  });
+
+  it('says that it can’t decrypt a function’s variables, instead of missing them', async () => {
+    const send = LambdaClient.prototype.send;
+    const Environment = { Error: { ErrorCode: 'AccessDeniedException' } };
+    using _ = vi.spyOn(LambdaClient.prototype, 'send').mockImplementation(function (
+      this: LambdaClient,
+      command,
+    ) {
+      if (!(command instanceof GetFunctionConfigurationCommand))
+        return Reflect.apply(send, this, [command]);
+      return Promise.resolve({ Environment, KMSKeyArn: 'our-key' });
+    });
+
+    const { findings } = await runDoctor(deployment.settings);
+
+    expect(findings.map(({ code }) => code)).toEqual(Array(3).fill('variables-unreadable'));
+    expect(findings[0]?.message).toContain('Allow kms:Decrypt on our-key');
+  });
+
   it('reports a mapping that reads the stream of another table', async () => {
     const { settings } = await createTestResources();
     const other = await readStreamArn(settings.tables?.['jobs']);
@@ -113,9 +144,12 @@ describe('the doctor', () => {
       Enabled: false,
     });
 
-    expect(await findCodes(withMapping('relay', id))).toEqual([
-      'error mapping-disabled',
-      'error stream-changed',
+    expect((await runDoctor(withMapping('relay', id))).findings).toMatchObject([
+      {
+        code: 'mapping-disabled',
+        message: expect.stringMatching(`the relay does not run.* --uuid ${id} --enabled`),
+      },
+      { code: 'stream-changed' },
     ]);
   });
 
@@ -196,15 +230,13 @@ describe('the doctor', () => {
   it('reports denied reads, and draws no conclusions about those resources', async () => {
     await using proxy = await startProxy();
     proxy.deny('event-source-mappings');
-    proxy.deny('Query');
 
     const { findings } = await runDoctor({ ...deployment.settings, endpoint: proxy.url });
 
-    expect(findings.map(({ code }) => code)).toEqual(Array(4).fill('access-denied'));
+    expect(findings.map(({ code }) => code)).toEqual(Array(3).fill('access-denied'));
     expect(findings[0]?.message).toContain(
       'Allow lambda:GetEventSourceMapping for the user or role',
     );
-    expect(findings[3]?.message).toContain('Allow dynamodb:Query for the user or role');
   });
 
   it.each([

@@ -53,7 +53,7 @@ describe('lanekeeper dev refuses to start', () => {
     const file = join(createFolder(), 'lanekeeper.config.tsx');
     writeFileSync(file, 'export default {};');
 
-    const { code, stderr } = await runCli([...args, '--config', file]);
+    const { code, stderr } = await runCli([...args, '--config', file, '--no-watch']);
 
     expect(stderr).toMatch(
       /^config-invalid: Node v\d+\.\S+ can't load .*\.tsx: .*--save-dev tsx\n$/,
@@ -119,22 +119,24 @@ describe('lanekeeper dev --endpoint', () => {
     );
 
   it('lists its resources, notices edits during and right after its start, and leaves no process behind', async () => {
-    const cwd = createFolder(configWithIdleQueues('first'));
+    const configWith = (...names: string[]) =>
+      `console.log('loading in', process.pid); ${configWithIdleQueues(...names)}`;
+    const cwd = createFolder(configWith('first'));
     await using cli = spawnDev(cwd, 'watch');
 
-    await cli.waitForOutput(/worker \d+ started/);
-    writeConfig(cwd, configWithIdleQueues('first', 'second'));
+    await cli.waitForOutput(/loading in \d+/);
+    writeConfig(cwd, configWith('first', 'second'));
     await cli.waitForOutput(/^settings /m);
-    writeConfig(cwd, configWithIdleQueues('first', 'second', 'third'));
-    await cli.waitForOutput(/reloaded.*third\.fifo/);
+    writeConfig(cwd, configWith('first', 'second', 'third'));
+    await cli.waitForOutput(/reloaded.*third/);
     const { code, stdout, stderr } = await cli.interrupt();
 
     expect([code, stderr]).toEqual([0, '']);
-    expect(stdout).toContain(`endpoint  ${emulatorEndpoint}`);
-    expect(stdout).toContain(`queue     watch-${process.pid}-first.fifo`);
-    expect(stdout).toMatch(/reloaded, added: .*second\.fifo/);
+    expect(stdout).toContain(`, on ${emulatorEndpoint}`);
+    expect(stdout).toMatch(new RegExp(`queue     first  .*watch-${process.pid}-first.fifo`));
+    expect(stdout).toMatch(/reloaded .*added second/);
     expect(stdout).not.toMatch(/ended|SIGKILL/);
-    const pids = [...stdout.matchAll(/worker (\d+) started/g)].map(([, pid]) => Number(pid));
+    const pids = [...stdout.matchAll(/loading in (\d+)/g)].map(([, pid]) => Number(pid));
     await waitUntil(() => !pids.some(isAlive));
   });
 
@@ -147,7 +149,7 @@ describe('lanekeeper dev --endpoint', () => {
     const listed = await runCli(['dead-letters', 'list', name], { cwd });
 
     expect([sent.code, listed.code]).toEqual([0, 0]);
-    await cli.waitForOutput(new RegExp(`^${name}  1 done`, 'm'));
+    await cli.waitForOutput(new RegExp(`${name} +message \\S+ succeeded`, 'm'));
   });
 
   it('prints a command for the user’s scripts, and updates their variables before it reports a reload', async () => {
@@ -166,7 +168,7 @@ describe('lanekeeper dev --endpoint', () => {
     expect(readTargets()).toEqual(['commands-first', 'events', 'wake-ups']);
 
     writeConfig(cwd, configWithJobs('first', 'second'));
-    await cli.waitForOutput(/reloaded, added: \S+-commands-second/);
+    await cli.waitForOutput(/reloaded .*added second/);
 
     expect(readTargets()).toEqual(['commands-first', 'commands-second', 'events', 'wake-ups']);
     expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });

@@ -167,7 +167,7 @@ describe('lanekeeper doctor for a stack', () => {
         kind: 'doctor-finding',
         level: 'error',
         code: 'mapping-disabled',
-        message: expect.stringMatching(`^the mapping "${id}" .* is Disabled .*\\. Enable it$`),
+        message: expect.stringMatching(`^the mapping "${id}" .* is Disabled .*\\. Enable it: aws `),
       },
       expect.objectContaining({ kind: 'doctor-ran', errors: 1, warnings: 0 }),
     ]);

@@ -14,9 +14,9 @@ describe('npm start', () => {
     await vi.waitFor(
       () => {
         for (const key of ['cars', 'strong-cars', 'movies'])
-          expect(output.stdout, output.stderr).toContain(`job export "${key}" succeeded`);
-        expect(output.stdout).toContain('job payout "bob-1" succeeded');
-        expect(output.stdout).toContain('job export "fails-on-purpose" failed');
+          expect(output.stdout, output.stderr).toContain(`export    ${key} succeeded`);
+        expect(output.stdout).toContain('payout    bob-1 succeeded');
+        expect(output.stdout).toContain('export    fails-on-purpose failed');
       },
       { timeout: 110_000 },
     );

@@ -23,21 +23,24 @@ const readVariables = (cwd: string) =>
   parseEnv(readFileSync(join(cwd, '.lanekeeper/dev.env'), 'utf8'));
 
 describe('lanekeeper dev', () => {
-  it('serves the other commands in its folder, and a console that shows load errors', async () => {
-    const cwd = createFolder(configWithJobs('greet'));
+  it('waits for a broken config to be mended, and serves the other commands and a console that shows load errors', async () => {
+    const cwd = createFolder(`throw new Error('not yet');`);
     await using cli = spawnDev(cwd);
+    await cli.waitForOutput(/dev waits for you to save a fix\n +Error: not yet/);
+    writeConfig(cwd, configWithJobs('greet'));
     const [, url] = await cli.waitForOutput(consoleLine);
 
     const submitted = await runCli(['jobs', 'submit', 'greet', 'ada'], { cwd });
-    await cli.waitForOutput(/job greet "ada" succeeded/);
+    await cli.waitForOutput(/greet +ada succeeded/);
     const shown = await runCli(['jobs', 'show', 'greet', 'ada'], { cwd });
-    const listed = await runCli(['dead-letters', 'list', 'greet'], { cwd });
+    const checked = await runCli(['doctor'], { cwd });
     const page = await runCli(['console', '--no-open'], { cwd });
     writeConfig(cwd, `throw new Error('half written');`);
-    await cli.waitForOutput(/can't be loaded: Error: half written/);
+    await cli.waitForOutput(/the last good code keeps running\n +Error: half written/);
 
-    expect([submitted.code, shown.code, listed.code]).toEqual([0, 0, 0]);
+    expect([submitted.code, shown.code, checked.code]).toEqual([0, 0, 0]);
     expect(shown.stdout).toContain('succeeded');
+    expect(checked.stdout).toContain('lanekeeper dev answers');
     expect(page.stdout).toBe(`${url}\n`);
     expect(await (await fetch(`${url}api/source`)).text()).toContain('half written');
     expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
@@ -116,7 +119,7 @@ describe('lanekeeper dev', () => {
     const cwd = createFolder(`${configWithJobs('first')}\n${editItself}`);
     await using cli = spawnDev(cwd);
 
-    await cli.waitForOutput(/reloaded, added: commands-second/);
+    await cli.waitForOutput(/reloaded .*added second/);
 
     expect(await cli.interrupt()).toMatchObject({ code: 0 });
   });

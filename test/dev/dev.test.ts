@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { type Project, startProject, waitUntil } from './project.ts';
@@ -167,17 +167,6 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
     expect(readGroup('B')).toEqual(['B1', 'B2']);
   });
 
-  it('shows the line at which a job has thrown', async () => {
-    const job = copyJobSource.replace('const result', `throw new TypeError('a bug'); const result`);
-    await using project = await startProject(`${job} export default { jobs: [copy] };`);
-
-    await submit(project, 'one');
-
-    await waitUntil(() => project.getEvents('outcome').length > 0);
-    const [event] = project.getEvents('outcome');
-    expect(event?.reason).toMatch(/^TypeError: a bug\n.*lanekeeper\.config\.mjs:\d+/);
-  });
-
   it('reports a handler that can’t be created, and runs the others', async () => {
     const bad = 'concurrency: 0, async handle() {}';
     await using project = await startProject(configWithQueues({ good: loggingHandler(), bad }));
@@ -187,7 +176,7 @@ describe.concurrent('a dev server with failing handlers', { timeout: 180_000 }, 
     await waitUntil(() => project.readLog().includes('A1'));
     expect(project.getEvents('load-failed')).toContainEqual({
       kind: 'load-failed',
-      name: 'bad.fifo',
+      name: 'bad',
       reason: expect.stringMatching(/concurrency.*got 0/),
     });
   });
@@ -213,8 +202,9 @@ describe('a reload', () => {
     expect(project.getEvents('reloaded')).toEqual([
       {
         kind: 'reloaded',
-        added: ['more.fifo'],
-        removed: ['gone.fifo'],
+        files: [expect.stringContaining('lanekeeper.config.mjs')],
+        added: ['more'],
+        removed: ['gone'],
         environment: { LANEKEEPER_DEV: project.url },
       },
     ]);
@@ -226,7 +216,6 @@ describe('a reload', () => {
     );
     await Promise.all([submit(project, 'slow'), project.send('own.fifo', 'A1')]);
     await waitUntil(() => project.readLog().length === 2);
-    using write = vi.spyOn(process.stdout, 'write');
 
     await project.reload();
 
@@ -236,8 +225,9 @@ describe('a reload', () => {
     expect(readAttempts()).toEqual(['A1 attempt 1', 'A1 attempt 1']);
     const row = await project.backend.store.read('jobs', jobRowKey(createJobId('copy', 'slow')));
     expect(row).toMatchObject({ generation: 2, crashes: 0, failures: 0 });
-    expect(write.mock.calls.join()).not.toContain('shutdown');
-    expect(project.getEvents('handed-back')).toHaveLength(2);
+    expect(project.getEvents('outcome').filter(({ outcome }) => outcome !== 'succeeded')).toEqual(
+      [],
+    );
     expect(project.getEvents('worker-crashed')).toEqual([]);
   });
 
@@ -246,7 +236,7 @@ describe('a reload', () => {
     await using project = await startProject(configWithQueues({ lazy }));
     await project.save('text.mjs', `export default 'old';`);
     await project.send('lazy.fifo', 'A1');
-    await waitUntil(() => project.getEvents('responded').length === 1);
+    await waitUntil(() => project.getEvents('outcome').length === 1);
     expect(project.getEvents('reloaded')).toEqual([]);
 
     await project.save('text.mjs', `export default 'new';`);
@@ -315,7 +305,7 @@ describe('a reload', () => {
     project.writeConfig(configWithQueues({ own, more: own }));
     await Promise.all([project.reload(), project.reload()]);
 
-    expect(project.getEvents('reloaded').map(({ added }) => added)).toEqual([['more.fifo']]);
+    expect(project.getEvents('reloaded').map(({ added }) => added)).toEqual([['more']]);
   });
 });
 

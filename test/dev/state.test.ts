@@ -38,7 +38,9 @@ describe('a dev server in memory', () => {
     await jobs.submit(approve, { key: 'waits', input: { cents: 1 } });
     await waitUntil(() => project.getEvents('outcome').length === 2);
     expect(project.getEvents('outcome')).toContainEqual(
-      expect.objectContaining({ reason: expect.stringMatching(/^not-in-uses: .*"notes"/) }),
+      expect.objectContaining({
+        error: expect.objectContaining({ text: expect.stringMatching(/^not-in-uses: .*"notes"/) }),
+      }),
     );
 
     project.writeConfig(defineConfigWith('new', 'notes'));
@@ -91,11 +93,12 @@ describe('the services in memory', () => {
     await served.deploy({});
     for (const key of ['a', 'b']) await jobs.submit(approve, { key, input: { cents: 1 } });
 
-    const name = 'commands-approve.fifo';
     await served.deploy({ queues: [planQueue({ kind: 'job', name: 'approve' })] });
 
     expect(served.services.listQueues()[0]?.messages()).toHaveLength(2);
-    expect(served.events).toEqual([{ kind: 'job-unlisted', name, job: 'approve' }]);
+    expect(served.events).toEqual([
+      { kind: 'warning', name: 'approve', reason: expect.stringContaining('not in the config') },
+    ]);
   });
 
   it('change the keys of a table only while it is empty', async () => {

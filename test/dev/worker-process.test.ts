@@ -1,20 +1,21 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type Duration, seconds } from '../../lib/core/time.ts';
+import type { DevEvent } from '../../lib/dev/events.ts';
 import { readPlan } from '../../lib/dev/worker-process.ts';
 import { compileCacheEnv } from '../support/cli.ts';
 import { configWithIdleQueues, startProject, waitUntil } from './project.ts';
 
 /** Reads the plan of a config that runs `code` while it loads. */
-function load(code: string, loadTimeout?: Duration) {
+function load(code: string, loadTimeout?: Duration, emit = (_: DevEvent) => {}) {
   // The spaces in the path are part of the test.
   const folder = mkdtempSync(join(tmpdir(), 'lanekeeper worker '));
   const config = join(folder, 'a config.mjs');
   writeFileSync(config, `${code}\n${configWithIdleQueues('own')}`);
   const env = { ...process.env, ...compileCacheEnv };
-  return readPlan({ config, env, loadTimeout, emit() {}, onImport() {} }).finally(() =>
+  return readPlan({ config, env, loadTimeout, emit, onImport() {} }).finally(() =>
     rmSync(folder, { recursive: true }),
   );
 }
@@ -31,13 +32,17 @@ describe('a process with the project’s code', () => {
     ['log', 'stdout'],
     ['error', 'stderr'],
   ] as const)('shows control characters in console.%s as text', async (method, stream) => {
-    using write = vi.spyOn(process[stream], 'write').mockReturnValue(true);
+    const events: DevEvent[] = [];
 
-    await load(`console.${method}(${JSON.stringify('é\tb\u001b[2K\u009b\nc')});`);
+    await load(
+      `console.${method}(${JSON.stringify('é\tb\u001b[2K\u009b\nc')});`,
+      undefined,
+      (event) => events.push(event),
+    );
 
     await expect
-      .poll(() => write.mock.calls.map(([text]) => text).join(''), { timeout: 5_000 })
-      .toBe('é\tb\\u001b[2K\\u009b\nc\n');
+      .poll(() => events, { timeout: 5_000 })
+      .toEqual(['é\tb\\u001b[2K\\u009b', 'c'].map((line) => ({ kind: 'output', stream, line })));
   });
 
   it('starts although the config calls process.send', async () => {

@@ -80,7 +80,7 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
           'functions/download.ts',
           `${project.readFile('functions/download.ts')}\n`,
         );
-        await dev.waitForOutput(/^reloaded/m);
+        await dev.waitForOutput(/ reloaded /);
 
         await project.shell(`npx lanekeeper jobs submit download a --input '"data:,hello"'`);
 

@@ -151,7 +151,7 @@ describe('lanekeeper dev', () => {
     onTestFinished(async () => void (await dev.interrupt()));
     const [, url] = await dev.waitForOutput(/console +(\S+)/);
     await shop.placeOrder();
-    await dev.waitForOutput(/job invoice "order-1" succeeded/);
+    await dev.waitForOutput(/invoice +order-1 succeeded/);
     await waitUntil(async () => (await count(shop.pool, '"Booking"')) > 0);
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.outbox')) === 0);
     const read = async (path: string) =>

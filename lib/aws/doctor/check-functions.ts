@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-lambda';
 import { tryParseJson } from '../../core/json.ts';
 import { environmentVariables, targets } from '../../core/resources.ts';
-import { isNameMap, resolveMappings, resolveTargets } from '../settings.ts';
+import { isNameMap, type NameMap, resolveMappings, resolveTargets } from '../settings.ts';
 import { type DoctorContext, listJobNames, loadAllNames } from './context.ts';
 import {
   type Finding,
@@ -17,17 +17,35 @@ import {
   toFinding,
 } from './finding.ts';
 
+/** @throws Failure `variables-unreadable` if Lambda leaves them out, so that they don't look missing */
+export async function readFunction(
+  { access }: DoctorContext,
+  lambda: LambdaClient,
+  handler: Resource,
+): Promise<{ readonly timeout: number; readonly variables: NameMap }> {
+  const {
+    Timeout = 0,
+    Environment,
+    KMSKeyArn = 'their key',
+  } = await access(handler, 'lambda:GetFunctionConfiguration', () =>
+    lambda.send(new GetFunctionConfigurationCommand({ FunctionName: handler.id })),
+  );
+  // The request succeeds even if the caller may not use the key (API reference, "EnvironmentResponse").
+  if (Environment?.Error === undefined)
+    return { timeout: Timeout, variables: Environment?.Variables ?? {} };
+  const problem = `has variables that can't be decrypted (${Environment.Error.ErrorCode}), so they were not checked. Allow kms:Decrypt on ${KMSKeyArn} for the user or role that runs this check`;
+  throw resourceFailure(handler, 'variables-unreadable', problem);
+}
+
 /** The relay and the timer load no definitions, so this checks that their environment lists every job that has a queue. */
 export async function checkDeployedJobs(
   context: DoctorContext,
   lambda: LambdaClient,
   handler: Resource,
 ): Promise<readonly Finding[]> {
-  const { Environment } = await context.access(handler, 'lambda:GetFunctionConfiguration', () =>
-    lambda.send(new GetFunctionConfigurationCommand({ FunctionName: handler.id })),
-  );
+  const { variables } = await readFunction(context, lambda, handler);
   const variable = environmentVariables.jobs;
-  const entries = tryParseJson(Environment?.Variables?.[variable] ?? '');
+  const entries = tryParseJson(variables[variable] ?? '');
   const listed = isNameMap(entries) ? await loadAllNames(context, entries) : {};
   const missing = listJobNames(context).filter(
     (name) => !Object.hasOwn(listed, name) && !isSharedQueue(context, name),

@@ -4,7 +4,6 @@ import { DescribeTableCommand } from '@aws-sdk/client-dynamodb';
 import {
   type EventSourceMappingConfiguration,
   GetEventSourceMappingCommand,
-  GetFunctionConfigurationCommand,
   LambdaClient,
 } from '@aws-sdk/client-lambda';
 import { type Failure, permanent } from '../../core/failure.ts';
@@ -23,7 +22,7 @@ import {
   resolveTargets,
 } from '../settings.ts';
 import { checkConcurrency } from './check-concurrency.ts';
-import { checkDeployedJobs, checkRecursion } from './check-functions.ts';
+import { checkDeployedJobs, checkRecursion, readFunction } from './check-functions.ts';
 import { queuePermissions } from './check-resources.ts';
 import type { DoctorContext } from './context.ts';
 import {
@@ -57,6 +56,7 @@ export async function checkMappings(context: DoctorContext): Promise<DoctorRepor
       sources.set(name, mapping.EventSourceArn ?? '');
       queueConcurrency += mapping.ScalingConfig?.MaximumConcurrency ?? 0;
       findings.push(...checkMappingSettings(mapping, resource, streamArn));
+      if (name === targets.wakeUps) findings.push(...(await loadAndCheckRule(context, mapping)));
       findings.push(...(await checkReader(context, lambda, mapping, name)));
     } catch (error) {
       findings.push(...catchAsFindings(error));
@@ -94,6 +94,16 @@ async function checkReader(
   return [...findings, ...(await checkRecursion(context, lambda, handler).catch(catchAsWarnings))];
 }
 
+/** The SDK client of EventBridge is optional, and an operator may lack its permissions, so either is only a warning. */
+function loadAndCheckRule(
+  context: DoctorContext,
+  { FunctionArn = '' }: EventSourceMappingConfiguration,
+): Promise<readonly Finding[]> {
+  return importOptional('@aws-sdk/client-eventbridge', () => import('./check-rule.ts'))
+    .then(({ checkTimerRule }) => checkTimerRule(context, FunctionArn))
+    .catch(catchAsWarnings);
+}
+
 /** Ignores errors, because `checkResources` has already reported them. */
 async function findJobsStreamArn({ dynamo, settings }: DoctorContext): Promise<string | undefined> {
   const command = new DescribeTableCommand({ TableName: resolveTables(settings)[tables.jobs] });
@@ -109,17 +119,14 @@ async function readAndCheckSourceQueue(
 ): Promise<readonly Finding[]> {
   const queue: Resource = { kind: 'queue', id: EventSourceArn, names: [name] };
   const lambdaFunction: Resource = { kind: 'function', id: FunctionArn, names: [name] };
-  const [{ Timeout = 0, Environment }, attributes] = await Promise.all([
-    context.access(lambdaFunction, 'lambda:GetFunctionConfiguration', () =>
-      lambda.send(new GetFunctionConfigurationCommand({ FunctionName: FunctionArn })),
-    ),
+  const [{ timeout: functionTimeout, variables: env }, attributes] = await Promise.all([
+    readFunction(context, lambda, lambdaFunction),
     context.access(queue, queuePermissions, () => context.readQueue(queue.id)),
   ]);
-  const env = Environment?.Variables ?? {};
   const ownTargets = env[environmentVariables.targets] ? resolveTargets({}, env) : {};
   const deadLetters = ownTargets[targets.deadLetters];
   // The relay of `postgres` has a short visibility timeout on purpose, so that a crash doesn't hold up its one group.
-  const timeout = name === targets.postgres ? 0 : Timeout;
+  const timeout = name === targets.postgres ? 0 : functionTimeout;
   // The function's timeout may have been changed by hand, so the visibility timeout in its limits can be outdated.
   const visibility = seconds(visibilityTimeoutFactor * timeout);
   // Only the function of a definition is told its limits.

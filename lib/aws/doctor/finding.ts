@@ -24,6 +24,7 @@ export interface Resource {
     | 'function'
     | 'stack'
     | 'alarm'
+    | 'rule'
     | 'quota';
   /** Its name, URL, ARN or UUID on AWS. */
   readonly id: string;

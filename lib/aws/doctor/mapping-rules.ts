@@ -21,7 +21,7 @@ export function checkMappingSettings(
   const sourceRules = isQueueMapping(mapping)
     ? buildQueueRules(mapping, resource)
     : buildStreamRules(mapping, jobsStreamArn);
-  return [...buildCommonRules(mapping), ...sourceRules]
+  return [...buildCommonRules(mapping, resource), ...sourceRules]
     .filter(({ holds }) => !holds)
     .map(({ level = 'error', code, problem }) =>
       toFinding(level, resourceFailure(resource, code, problem)),
@@ -32,15 +32,19 @@ export function isQueueMapping({ EventSourceArn = '' }: MappingSettings): boolea
   return EventSourceArn.split(':')[2] === 'sqs';
 }
 
-function buildCommonRules(mapping: MappingSettings): MappingRule[] {
+function buildCommonRules(mapping: MappingSettings, { id }: Resource): MappingRule[] {
   const { State = '', LastProcessingResult = '' } = mapping;
   const isChanging = ['Creating', 'Enabling', 'Updating'].includes(State);
   const reason = mapping.StateTransitionReason ? ` (${mapping.StateTransitionReason})` : '';
+  const consequence = isQueueMapping(mapping)
+    ? "Lambda doesn't poll its queue"
+    : 'the relay does not run, and events and jobs wait minutes for the timer';
+  const enable = `aws lambda update-event-source-mapping --uuid ${id} --enabled`;
   return [
     {
       code: 'mapping-disabled',
       holds: State === 'Enabled' || isChanging,
-      problem: `is ${State}${reason}, so Lambda doesn't poll its source. Enable it`,
+      problem: `is ${State}${reason}, so ${consequence}. Enable it: ${enable}`,
     },
     {
       code: 'mapping-changing',

@@ -8,13 +8,21 @@ import { systemClock } from '../../invocation/system-clock.ts';
 import { needsRelay } from '../../outbox/relay.ts';
 import { formatCatalogJobs } from '../../plan/deployed-catalog.ts';
 import type { Topology } from '../../plan/topology.ts';
+import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
+import type { DevEvent } from '../events.ts';
+import { Reporter } from '../reporter.ts';
 import type { Deployment, Services } from '../services.ts';
 import { prepareResources, type ResourceSettings } from './resources.ts';
 import { pollStream } from './stream-poller.ts';
 
+interface EmulatorSettings extends ResourceSettings {
+  /** Receives what the built-in functions report. @default nobody does */
+  readonly emit?: (event: DevEvent) => void;
+}
+
 /** The services of `lanekeeper dev --endpoint`. Their data outlives `dev`. */
-export function createEmulatorServices(settings: ResourceSettings): Services {
+export function createEmulatorServices(settings: EmulatorSettings): Services {
   const admin = new SqsQueueAdmin({ endpoint: settings.endpoint });
   return {
     environment: { AWS_ENDPOINT_URL: settings.endpoint },
@@ -24,14 +32,16 @@ export function createEmulatorServices(settings: ResourceSettings): Services {
 
 /** @throws AggregateError with one Failure for each problem of the resources */
 async function deploy(
-  settings: ResourceSettings,
+  settings: EmulatorSettings,
   admin: QueueAdmin,
   plan: Topology,
 ): Promise<Deployment> {
-  const { endpoint } = settings;
+  const { endpoint, emit = () => {} } = settings;
   const resources = await prepareResources(plan, settings);
   const { queues, ...names } = resources;
   const jobs = formatDeployedJobs(plan.deployedJobs);
+  const { observe } = new Reporter({ name: 'timer', getStore: () => backend.store, emit });
+  const backend: Backend = onAws({ ...names, jobs, endpoint, observe });
   return {
     resources,
     environment: {
@@ -42,7 +52,7 @@ async function deploy(
       [environmentVariables.jobs]: JSON.stringify(jobs),
       [environmentVariables.catalog]: formatCatalogJobs(plan.catalog),
     },
-    backend: onAws({ ...names, jobs, endpoint }),
+    backend,
     queues: admin,
     readStream(reader) {
       const source = new StreamSource(endpoint, names.tables[tables.jobs] ?? '');

@@ -1,7 +1,7 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
 import type { StreamShard, StreamSource } from '../../aws/emulator/stream-source.ts';
 import { getErrorName } from '../../aws/errors.ts';
-import { elapsed, milliseconds, min, multiply, seconds } from '../../core/time.ts';
+import { milliseconds, min, multiply, seconds } from '../../core/time.ts';
 import { findCheckpoint } from '../../local/compute/stream-mapping.ts';
 import { formatError } from '../../operations/format.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -107,15 +107,10 @@ async function deliver(poller: StreamPoller, records: readonly DynamoDBRecord[])
 
 /** Returns the index of the first record that failed, if any. */
 async function invoke(poller: StreamPoller, records: readonly DynamoDBRecord[]) {
-  const { name, clock, emit } = poller;
-  const startedAt = clock.now();
+  const { name, emit } = poller;
   try {
     const response = await poller.invoke({ Records: [...records] });
-    const duration = elapsed(startedAt, clock.now());
-    const checkpoint = findCheckpoint(response, records);
-    const failed = checkpoint === undefined ? 0 : records.length - checkpoint;
-    emit({ kind: 'responded', name, count: records.length, failed, duration });
-    return checkpoint;
+    return findCheckpoint(response, records);
   } catch (error) {
     emit({ kind: 'invocation-failed', name, reason: formatError(error) });
     return 0;

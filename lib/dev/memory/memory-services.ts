@@ -19,8 +19,8 @@ import { planQueue, planWakeUpQueue, type Topology } from '../../plan/topology.t
 import type { Backend } from '../../ports/backend.ts';
 import type { QueueAdmin } from '../../ports/queue-admin.ts';
 import { type ResolvedTable, resolveTable } from '../../ports/table.ts';
-import { consoleObserver } from '../../telemetry/log-lines.ts';
 import type { DevEvent } from '../events.ts';
+import { Reporter } from '../reporter.ts';
 import type { Deployment, Services, StreamReader, Variables } from '../services.ts';
 import { DownloadBucket } from './downloads.ts';
 import { createWaitingReceiver } from './waiting-receiver.ts';
@@ -68,7 +68,7 @@ export class MemoryServices implements Services, Disposable {
         },
       },
       visibility: createMemoryVisibility(this.#sqs.all),
-      observe: consoleObserver,
+      observe: new Reporter({ name: 'timer', getStore: () => this.store, emit }).observe,
       readDeployedJobs: async () => this.#plan?.deployedJobs ?? {},
     };
     void this.#deleteExpired();
@@ -137,7 +137,8 @@ export class MemoryServices implements Services, Disposable {
     const job = target.slice(prefix.length);
     const queue = this.#sqs.open(planQueue({ kind: 'job', name: job }));
     this.#sqs.sendTargets.set(target, queue);
-    this.#emit({ kind: 'job-unlisted', name: queue.name, job });
+    const reason = 'is not in the config, so its jobs wait. Add it to "jobs"';
+    this.#emit({ kind: 'warning', name: job, reason });
   }
 
   #listPairs() {

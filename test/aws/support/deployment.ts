@@ -1,9 +1,11 @@
 import { CloudFormationClient, CreateStackCommand } from '@aws-sdk/client-cloudformation';
 import { DescribeTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { EventBridgeClient, PutRuleCommand, PutTargetsCommand } from '@aws-sdk/client-eventbridge';
 import {
   CreateEventSourceMappingCommand,
   type CreateEventSourceMappingCommandInput,
   CreateFunctionCommand,
+  GetFunctionConfigurationCommand,
   LambdaClient,
   PutFunctionRecursionConfigCommand,
 } from '@aws-sdk/client-lambda';
@@ -32,6 +34,7 @@ export async function createDeployment(): Promise<TestDeployment> {
     new CreateQueueCommand({ QueueName: uniqueName(), Attributes: { VisibilityTimeout: '90' } }),
   );
   await createFunction(name, { LANEKEEPER_JOBS: '{"count":"defaults"}' });
+  await putRule(name, 'ENABLED');
   const mappings = {
     'commands-count': await createMapping(name, await readQueueArn(queue), queueMappingSettings),
     'wake-ups': await createMapping(name, await readQueueArn(wakeUps), { BatchSize: 10 }),
@@ -43,6 +46,18 @@ export async function createDeployment(): Promise<TestDeployment> {
   };
   const targets = { ...settings.targets, 'commands-count': queue, 'wake-ups': wakeUps };
   return { ...resources, name, settings: { ...settings, targets, mappings } };
+}
+
+/** Creates or changes the rule that starts a function, under the function's name. Its next run is a day away. */
+export async function putRule(Name: string, State: 'ENABLED' | 'DISABLED'): Promise<void> {
+  const events = new EventBridgeClient({});
+  const { FunctionArn } = await lambda.send(
+    new GetFunctionConfigurationCommand({ FunctionName: Name }),
+  );
+  await events.send(new PutRuleCommand({ Name, State, ScheduleExpression: 'rate(1 day)' }));
+  await events.send(
+    new PutTargetsCommand({ Rule: Name, Targets: [{ Id: 'timer', Arn: FunctionArn }] }),
+  );
 }
 
 /** Creates a FIFO queue with a dead-letter queue, and a visibility timeout of six function timeouts. */

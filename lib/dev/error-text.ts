@@ -1,0 +1,51 @@
+// A developer's own terminal needs no redaction, so these texts have the messages that logs leave out.
+
+import { dirname, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
+import { listErrors } from '../core/error-chain.ts';
+import { identifyError, nameError } from '../core/error-names.ts';
+import { type Failure, isFailure } from '../core/failure.ts';
+import { createFailureText } from '../core/failure-text.ts';
+import { getOwnFile } from '../plan/own-files.ts';
+import type { ErrorReport } from './events.ts';
+
+const maxCauses = 3;
+
+export function reportFailure(failure: Failure): ErrorReport {
+  const stored = createFailureText(failure);
+  const name = nameError(stored);
+  // If lanekeeper has only wrapped an error, that error says more.
+  const thrown = name === failure.code ? failure : (failure.cause ?? failure);
+  return { id: identifyError(stored), name, text: formatThrown(thrown) };
+}
+
+/** Formats any value that the project's code throws, with its causes. */
+export function formatThrown(thrown: unknown): string {
+  if (!(thrown instanceof Error)) return typeof thrown === 'string' ? thrown : inspect(thrown);
+  const errors = listErrors(thrown).filter((error) => error instanceof Error);
+  const text = errors
+    .slice(0, 1 + maxCauses)
+    .map(formatError)
+    .join('\nCaused by: ');
+  const cwd = `${process.cwd()}${sep}`;
+  return text.replaceAll(pathToFileURL(cwd).href, '').replaceAll(cwd, '');
+}
+
+/** A Failure explains itself. Any other error needs the frames of the user's code. */
+function formatError(error: Error): string {
+  if (isFailure(error)) return `${error.code}: ${error.message}`;
+  return String(error.stack ?? error)
+    .split('\n')
+    .filter((line) => !isForeignFrame(line))
+    .map((line) => line.replace(/^ +at /, '  at '))
+    .join('\n');
+}
+
+function isForeignFrame(line: string): boolean {
+  if (!/^ +at /.test(line)) return false;
+  // A linked package is not in node_modules.
+  const library = `${dirname(getOwnFile('index'))}${sep}`;
+  const isInLibrary = line.includes(library) || line.includes(pathToFileURL(library).href);
+  return isInLibrary || /node:|node_modules/.test(line) || !/:\d+:\d+/.test(line);
+}

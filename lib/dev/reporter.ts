@@ -1,0 +1,239 @@
+import type { SQSRecord } from 'aws-lambda';
+import type { JobId } from '../core/ids.ts';
+import { tryParseJson } from '../core/json.ts';
+import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { type Duration, elapsed } from '../core/time.ts';
+import type { Job } from '../jobs/define/define-job.ts';
+import { getDefinition } from '../jobs/define/get-definition.ts';
+import { type JobRow, readJobRow } from '../jobs/job-row.ts';
+import { formatAge, formatCount, quoteForShell } from '../operations/format.ts';
+import type { Store } from '../ports/store.ts';
+import type { QueueHandler } from '../worker/worker.ts';
+import { formatThrown, reportFailure } from './error-text.ts';
+import type { DevEvent, ErrorReport, Outcome } from './events.ts';
+
+type Event<Kind extends TelemetryEvent['kind']> = Extract<TelemetryEvent, { kind: Kind }>;
+type JobEnding = Event<'job-succeeded' | 'job-waiting' | 'job-cancelled' | 'job-failed'>;
+type MessageEnding = Event<
+  'message-done' | 'message-duplicate' | 'message-failed' | 'message-dead-lettered'
+>;
+type Description = Omit<Outcome, 'kind' | 'name'>;
+
+interface ReporterSettings {
+  /** The queue, consumer or built-in function. A job is reported under its own name. */
+  readonly name: string;
+  /** Has the names and keys of jobs, which telemetry leaves out. */
+  getStore(): Store;
+  /** The definitions that this process has loaded. @default none */
+  readonly jobs?: readonly Job[] | undefined;
+  /** Fires at a reload or Ctrl-C. The work that this interrupts starts again, and is not shown. */
+  readonly shutdown?: AbortSignal;
+  emit(event: DevEvent): void;
+}
+
+/** What an attempt has reported before its end. */
+interface AttemptNotes {
+  failed?: Event<'attempt-failed'>;
+  readonly failedSteps: Event<'step-failed'>[];
+}
+
+const waitPhrases: Readonly<Record<string, string>> = {
+  notification: 'waits for a notification',
+  children: 'waits for its children',
+  turn: 'waits for its group',
+  slot: 'waits for its limit',
+  rate: 'waits for its limit',
+};
+
+/** Turns telemetry into the events that `dev` prints. It leaves out all that only concerns a deployment. */
+export class Reporter {
+  readonly #settings: ReporterSettings;
+  readonly #attempts = new Map<JobId, AttemptNotes>();
+  /** The running messages that get a line, by their ids. */
+  readonly #messages = new Map<string, { readonly subject: string; readonly event?: string }>();
+  /** Jobs are reported in turn, because each needs a read first. */
+  #reported: Promise<void> = Promise.resolve();
+
+  constructor(settings: ReporterSettings) {
+    this.#settings = settings;
+  }
+
+  /** Reports the handler's messages too. That of a job gets no line, unless it fails before it reaches the job. */
+  wrap(handler: QueueHandler, kind: string): QueueHandler {
+    const { name, emit } = this.#settings;
+    return async (event, context) => {
+      if (kind !== 'job')
+        for (const record of event.Records)
+          this.#messages.set(record.messageId, describeRecord(record, kind));
+      try {
+        return await handler(event, context);
+      } catch (error) {
+        emit({ kind: 'invocation-failed', name, reason: formatThrown(error) });
+        throw error;
+      } finally {
+        for (const { messageId } of event.Records) this.#messages.delete(messageId);
+        await this.#reported;
+      }
+    };
+  }
+
+  readonly observe = (event: TelemetryEvent): void => {
+    const { name, emit } = this.#settings;
+    switch (event.kind) {
+      case 'attempt-failed':
+        this.#getNotes(event.job).failed = event;
+        return;
+      case 'step-failed':
+        this.#getNotes(event.job).failedSteps.push(event);
+        return;
+      case 'job-succeeded':
+      case 'job-waiting':
+      case 'job-cancelled':
+      case 'job-failed': {
+        const notes = this.#getNotes(event.job);
+        this.#attempts.delete(event.job);
+        this.#reported = this.#reported.then(() => this.#reportJob(event, notes));
+        return;
+      }
+      case 'event-ignored':
+        for (const [id, message] of this.#messages)
+          if (message.event === event.event) this.#messages.delete(id);
+        return;
+      case 'message-done':
+      case 'message-duplicate':
+      case 'message-failed':
+      case 'message-dead-lettered':
+        this.#reportMessage(event);
+        return;
+      default: {
+        const reason = describeWarning(event);
+        if (reason !== undefined) emit({ kind: 'warning', name, reason });
+      }
+    }
+  };
+
+  #getNotes(job: JobId): AttemptNotes {
+    const notes = this.#attempts.get(job) ?? { failedSteps: [] };
+    this.#attempts.set(job, notes);
+    return notes;
+  }
+
+  async #reportJob(ending: JobEnding, { failed, failedSteps }: AttemptNotes): Promise<void> {
+    const { getStore, jobs = [], shutdown, emit } = this.#settings;
+    const isInterrupted = ending.kind === 'job-waiting' && ending.reason === 'retry' && !failed;
+    if (isInterrupted && shutdown?.aborted) return;
+    const job = await readJobRow(getStore(), ending.job).catch(() => undefined);
+    if (job === undefined) return;
+    const report = (description: Description) =>
+      emit({ kind: 'outcome', name: job.name, ...description });
+
+    const failure = ending.kind === 'job-failed' ? ending.failure : failed?.failure;
+    let error = failure && reportFailure(failure);
+    for (const { step, failure: ofStep } of failedSteps) {
+      const stepError = reportFailure(ofStep);
+      // The job's code gets only the text of a step's error, so the step's own has the frames.
+      if (stepError.id === error?.id) error = stepError;
+      else
+        report({
+          outcome: 'caught',
+          text: `${job.key} continues after its step ${step} has failed`,
+          error: stepError,
+        });
+    }
+
+    const definition = jobs.map(getDefinition).find(({ name }) => name === job.name);
+    // An outage uses up no attempt.
+    const isCounted = definition !== undefined && failure?.action === 'retry' && job.failures > 0;
+    const count = isCounted ? ` (attempt ${job.failures} of ${definition.retry.maxAttempts})` : '';
+    report(describeEnding(ending, job, error, count));
+  }
+
+  #reportMessage(event: MessageEnding): void {
+    const { name, emit } = this.#settings;
+    const subject = this.#messages.get(event.messageId)?.subject;
+    if ('failure' in event ? event.failure.code === 'shutdown' : subject === undefined) return;
+    const description = describeMessage(event, name, subject ?? `message ${event.messageId}`);
+    emit({ kind: 'outcome', name, ...description });
+  }
+}
+
+function describeEnding(
+  ending: JobEnding,
+  job: JobRow,
+  error: ErrorReport | undefined,
+  count: string,
+): Description {
+  const { key, name, groupId, startedAt = ending.at } = job;
+  if (ending.kind === 'job-succeeded') {
+    const time = formatTime(elapsed(startedAt, ending.at));
+    return { outcome: 'succeeded', text: `${key} succeeded in ${time}` };
+  }
+  if (ending.kind === 'job-cancelled')
+    return { outcome: 'cancelled', text: `${key} was cancelled` };
+  if (ending.kind === 'job-waiting') {
+    const delay = formatTime(elapsed(ending.at, ending.wakeAt ?? ending.at));
+    if (error) return { outcome: 'retrying', text: `${key} will retry in ${delay}${count}`, error };
+    const phrase = waitPhrases[ending.reason] ?? `continues in ${delay}`;
+    return { outcome: 'waiting', text: `${key} ${phrase}` };
+  }
+  const failed = { text: `${key} failed with ${error?.name}`, ...(error && { error }) };
+  if (job.onFailure !== 'block') return { ...failed, outcome: 'failed' };
+  return {
+    ...failed,
+    outcome: 'blocked',
+    text: `${failed.text}, and blocks group ${groupId}`,
+    command: formatGroupRetry(name, groupId),
+  };
+}
+
+const formatGroupRetry = (name: string, groupId: string): string =>
+  `npx lanekeeper groups retry ${name} ${quoteForShell(groupId)}`;
+
+function describeMessage(event: MessageEnding, name: string, subject: string): Description {
+  if (event.kind === 'message-done')
+    return { outcome: 'succeeded', text: `${subject} succeeded in ${formatTime(event.duration)}` };
+  if (event.kind === 'message-duplicate')
+    return { outcome: 'skipped', text: `${subject} is a duplicate, and was skipped` };
+  const error = reportFailure(event.failure);
+  if (event.kind === 'message-dead-lettered')
+    return { outcome: 'dead-lettered', text: `${subject} became a dead letter`, error };
+  if (event.blocksGroup) {
+    const text = `${subject} failed with ${error.name}, and blocks group ${event.groupId}`;
+    return { outcome: 'blocked', text, error, command: formatGroupRetry(name, event.groupId) };
+  }
+  const count = event.attempt === undefined ? '' : ` (attempt ${event.attempt})`;
+  return { outcome: 'retrying', text: `${subject} will retry${count}`, error };
+}
+
+/** A consumer's message is an event, which has the job's key. */
+function describeRecord({ messageId, body }: SQSRecord, kind: string) {
+  const { id, type, key } = kind === 'consumer' ? Object(tryParseJson(body)) : ({} as never);
+  if (typeof key !== 'string') return { subject: `message ${messageId}` };
+  return { subject: `${type} of ${key}`, event: String(id) };
+}
+
+const skipReasons = {
+  late: 'they were older than its catchUp',
+  overlap: 'its last job has not finished',
+  'input-invalid': 'their input is invalid',
+} as const;
+
+/** Returns `undefined` for what is routine, repeats another event, or mends itself. */
+function describeWarning(event: TelemetryEvent): string | undefined {
+  if (event.kind === 'ticks-skipped')
+    return `skipped ${formatCount(event.count, 'run')} of the schedule ${event.schedule}: ${skipReasons[event.reason]}`;
+  if (event.kind === 'command-deferred' && event.reason === 'input-invalid')
+    return 'a job waits, because its saved input does not match the schema any more';
+  if (event.kind === 'command-deferred' && event.reason === 'newer-code')
+    return 'a job waits, because it has run with a higher codeVersion than your code has now';
+  if (event.kind === 'row-malformed')
+    return `skipped the row ${event.key} of the table ${event.table}: ${event.reason}`;
+  if (event.kind === 'outbox-blocked')
+    return `the row ${event.row} for ${event.target} blocks its group: ${event.failure.message}`;
+  const isRepeat = event.kind === 'not-found-retried' || event.kind === 'batch-split';
+  if (isRepeat || !('failure' in event) || event.failure.code === 'shutdown') return undefined;
+  return `${event.kind.replaceAll('-', ' ')}\n${reportFailure(event.failure).text}`;
+}
+
+const formatTime = (time: Duration): string =>
+  time < 1_000 ? `${Math.round(time)} ms` : formatAge(time);

@@ -1,0 +1,165 @@
+import * as v from 'valibot';
+import { expect, it } from 'vitest';
+import { addDuration, seconds } from '../../lib/core/time.ts';
+import type { DevEvent, Outcome } from '../../lib/dev/events.ts';
+import { formatJobCounts } from '../../lib/dev/job-counts.ts';
+import { Terminal } from '../../lib/dev/terminal.ts';
+import { createJobs, defineJob } from '../../lib/index.ts';
+import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
+import { testTime } from '../support/job-rows.ts';
+import { startProject, waitUntil } from './project.ts';
+
+function openTerminal(hasColor = false) {
+  const clock = new VirtualClock(testTime(0));
+  let output = '';
+  const write = (_: string, text: string) => {
+    output += text;
+  };
+  const terminal = new Terminal({ clock, cwd: '/shop', hasColor, getColumns: () => 12, write });
+  return {
+    terminal,
+    show(event: DevEvent, times = 1) {
+      for (let i = 0; i < times; i++) terminal.show(event);
+    },
+    waitForCount() {
+      clock.step(addDuration(clock.now(), seconds(30)));
+    },
+    /** Returns what was printed since the last call, without the times. */
+    take() {
+      const text = output.replaceAll(/^\d\d:\d\d:\d\d {2}|^ {10}/gm, '');
+      output = '';
+      return text;
+    },
+  };
+}
+
+const error = { id: 'TypeError.1', name: 'TypeError', text: 'TypeError: no vat' };
+const outcome = (kind: Outcome['outcome'], fields: Partial<Outcome> = {}): Outcome => ({
+  kind: 'outcome',
+  name: 'invoice',
+  outcome: kind,
+  text: `inv-1 ${kind}`,
+  ...fields,
+});
+
+it('says how jobs and messages have ended, with only the frames of the user’s code', async () => {
+  await using project = await startProject(`
+    import * as v from 'valibot';
+    import { days, hours, permanent } from 'lanekeeper';
+    function addTax() { throw new TypeError('no vat'); }
+    async function handle({ body }) {
+      if (body === 'bad') throw permanent('no-stock', 'nothing is left');
+    }
+    async function run(job) {
+      await handle({ body: job.key });
+      if (job.key === 'slow') await job.sleep('pause', days(3));
+      if (job.key === 'step') await job.step('tax', async () => addTax());
+    }
+    const group = { key: () => 'seller 7', onFailure: 'block' };
+    export default {
+      jobs: [
+        defineJob({ name: 'order', input: v.null(), retry: { maxAttempts: 1 }, run }),
+        defineJob({ name: 'payout', input: v.null(), group, run }),
+        defineJob({ name: 'invoice', input: v.null(), retry: { baseDelay: hours(1), maxDelay: hours(1) }, run: async () => addTax() }),
+      ],
+      queues: [defineQueue({ name: 'own', parse: String, handle })],
+    };`);
+  const { show, take } = openTerminal();
+  const jobs = createJobs(project.backend);
+  const input = v.null();
+  const group = { key: () => 'seller 7', onFailure: 'block' } as const;
+  const define = (name: string) => defineJob({ name, input, run: async () => {} });
+  const payout = defineJob({ name: 'payout', input, group, run: async () => {} });
+
+  const actions = [
+    ...['good', 'slow', 'step'].map(
+      (key) => () => jobs.submit(define('order'), { key, input: null }),
+    ),
+    () => jobs.submit(payout, { key: 'bad', input: null }),
+    () => project.send('own.fifo', 'bad'),
+    () => project.send('own.fifo', 'good'),
+    () => jobs.submit(define('invoice'), { key: 'inv-1', input: null }),
+  ];
+  for (const [index, act] of actions.entries()) {
+    await act();
+    await waitUntil(() => project.getEvents('outcome').length > index);
+  }
+
+  for (const event of project.getEvents('outcome').slice(0, actions.length)) show(event);
+  const text = take()
+    .replaceAll(/ in \d+ \w+/g, ' in TIME')
+    .replaceAll(/message \S+/g, 'message ID')
+    .replaceAll(
+      /^ {2}at .*?\.lanekeeper\/test-\w+\/(.*?):\d+:\d+\)?\n( {2}at .*config\.mjs.*\n)*/gm,
+      '  at $1\n',
+    );
+  expect(text.split('\n')).toEqual([
+    'order     good succeeded in TIME',
+    'order     slow continues in TIME',
+    'order     step failed with TypeError',
+    'TypeError: no vat',
+    '  at lanekeeper.config.mjs',
+    'payout    bad failed with no-stock, and blocks group seller 7',
+    'no-stock: nothing is left',
+    "To continue: npx lanekeeper groups retry payout 'seller 7'",
+    'own       message ID became a dead letter',
+    'no-stock: nothing is left',
+    'own       message ID succeeded in TIME',
+    'invoice   inv-1 will retry in TIME (attempt 1 of 4)',
+    'TypeError: no vat',
+    '  at lanekeeper.config.mjs',
+    '',
+  ]);
+  expect(project.getEvents('output')).toEqual([]);
+  await expect
+    .poll(() => formatJobCounts(project.backend.store, ['order', 'payout', 'invoice']))
+    .toBe('1 retrying, 2 failed, 1 blocked group');
+});
+
+it('prints an error once and counts its repeats, until a reload', () => {
+  const { show, take, waitForCount } = openTerminal();
+
+  show(outcome('retrying', { error }), 58);
+  show(outcome('failed', { error }), 12);
+  show(outcome('blocked', { error, command: 'retry' }));
+  waitForCount();
+  show({ kind: 'reloaded', files: ['/shop/a.ts'], added: ['b'], removed: [], environment: {} });
+  show(outcome('failed', { error }));
+
+  expect(take().split('\n')).toEqual([
+    'invoice   inv-1 retrying',
+    'TypeError: no vat',
+    'invoice   inv-1 blocked',
+    'To continue: retry',
+    'invoice   57 more attempts and 12 failed jobs with that TypeError',
+    'reloaded  a.ts, added b',
+    'invoice   inv-1 failed',
+    'TypeError: no vat',
+    '',
+  ]);
+});
+
+it('counts successes after the first five, until they have paused', () => {
+  const { show, take, waitForCount } = openTerminal();
+  const line = 'invoice   inv-1 succeeded\n';
+
+  show(outcome('succeeded'), 145);
+  waitForCount();
+  expect(take()).toBe(`${line.repeat(5)}invoice   140 succeeded\n`);
+
+  waitForCount();
+  show(outcome('succeeded'));
+  expect(take()).toBe(line);
+});
+
+it('keeps the last line below all output, and lets no key change the colours', () => {
+  const { terminal, show, take } = openTerminal(true);
+  const lastLine = '\u001b[2m150 retryin\u001b[22m';
+  terminal.setLastLine('150 retrying');
+
+  show({ kind: 'output', stream: 'stdout', line: 'hello' });
+  expect(take()).toBe(`${lastLine}\r\u001b[Khello\n${lastLine}`);
+
+  show(outcome('failed', { text: '\u001b[0m' }));
+  expect(take()).toContain('\u001b[31m\\u001b[0m\u001b[39m\n');
+});
