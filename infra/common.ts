@@ -1,11 +1,13 @@
 // What both stacks share.
 import {
+  CfnOutput,
   Duration,
   aws_lambda as lambda,
   aws_logs as logs,
   aws_lambda_nodejs as nodejs,
   RemovalPolicy,
   type StackProps,
+  aws_sns as sns,
 } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 
@@ -23,7 +25,15 @@ export const bundling: nodejs.BundlingOptions = {
   esbuildArgs: { '--conditions': 'lanekeeper-source,module' },
 };
 
-export function getRemovalPolicy(stage: Stage): RemovalPolicy.RETAIN | RemovalPolicy.DESTROY {
+/** Returns a stage's settings for lanekeeper's constructs. In `prod`, it creates the topic that their alarms notify. */
+export function createStageSettings(scope: Construct, stage: Stage) {
+  if (stage === 'dev') return { removalPolicy: RemovalPolicy.DESTROY, monitoring: false } as const;
+  const alarmTopic = new sns.Topic(scope, 'Alarms');
+  new CfnOutput(scope, 'AlarmTopicArn', { value: alarmTopic.topicArn });
+  return { alarmTopic, tracing: true };
+}
+
+export function getRemovalPolicy(stage: Stage): RemovalPolicy {
   return stage === 'prod' ? RemovalPolicy.RETAIN : RemovalPolicy.DESTROY;
 }
 

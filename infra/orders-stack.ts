@@ -4,6 +4,7 @@ import { Lanekeeper } from 'lanekeeper/infra';
 import {
   bundling,
   createFunction,
+  createStageSettings,
   getRemovalPolicy,
   type SampleProps,
   type Stage,
@@ -18,8 +19,8 @@ export class OrdersStack extends Stack {
     // With pools of 2, the relay and these two functions open at most 2 + 2 × 10 × 2 = 42 connections to the proxy.
     const limited = { ...access, maxConcurrency: 10 };
     const lanekeeper = new Lanekeeper(this, 'Lanekeeper', {
+      ...createStageSettings(this, stage),
       config: 'functions/orders/lanekeeper.config.ts',
-      removalPolicy: getRemovalPolicy(stage),
       functionDefaults: { environment, bundling },
       // `postgres` is the relay. The other functions need no database, and stay outside the VPC.
       functions: { postgres: access, checkout: limited, undo: limited },

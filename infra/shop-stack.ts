@@ -13,7 +13,7 @@ import {
   bundling,
   createFunction,
   createLogGroup,
-  getRemovalPolicy,
+  createStageSettings,
   type SampleProps,
   type Stage,
 } from './common.ts';
@@ -22,7 +22,7 @@ import {
 export class ShopStack extends Stack {
   constructor(scope: Construct, id: string, { stage, environment, ...props }: SampleProps) {
     super(scope, id, props);
-    const settings = { removalPolicy: getRemovalPolicy(stage), tracing: stage === 'prod' };
+    const settings = createStageSettings(this, stage);
 
     const shipments = new QueueFunction(this, 'Shipments', {
       ...settings,
