@@ -40,7 +40,7 @@ variable "functions" {
   default = {}
 
   validation {
-    condition     = length(setsubtract(keys(var.functions), local.function_ids)) == 0
-    error_message = "There is no function ${join(", ", setsubtract(keys(var.functions), local.function_ids))}. Use one of: ${join(", ", local.function_ids)}."
+    condition     = length(setsubtract(keys(var.functions), keys(local.manifest.functions))) == 0
+    error_message = "There is no function ${join(", ", setsubtract(keys(var.functions), keys(local.manifest.functions)))}. Use one of: ${join(", ", keys(local.manifest.functions))}."
   }
 }
