@@ -18,7 +18,7 @@ export interface RetrySettings {
   readonly baseDelay?: Duration;
   /**
    * The limit of the backoff, although a backoff always lasts at least 2 seconds. It doesn't limit `retryLater`, an
-   * error's `retryAfter`, or the delay in an outage, which is up to 5 minutes.
+   * error's `retryAfter`, or the delay in an outage, which is up to 5 minutes for a message and 30 for a job.
    *
    * SQS allows at most 12 hours, and `maxReceiveCount` of these delays must fit into the queue's retention period.
    *

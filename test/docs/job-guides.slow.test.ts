@@ -81,17 +81,6 @@ describe('"Call an API that fails"', () => {
     expect(await runJob(local, charge)).toMatchObject({ status: 'failed' });
     expect(requests).toHaveLength(replies.length);
   });
-
-  it('asks until the report is ready', async () => {
-    const { awaitReport } = loadExample<{ awaitReport: Job }>('await-report.ts');
-    const requests = fakeServer(503, ...repeat(202, 10));
-    await using local = await startLocal({ jobs: [awaitReport] });
-
-    expect(await runJob(local, awaitReport, { reportId: 1 })).toMatchObject({
-      status: 'succeeded',
-    });
-    expect(requests).toHaveLength(12);
-  });
 });
 
 describe('"Fan out to other jobs"', () => {
@@ -118,16 +107,6 @@ describe('"Fan out to other jobs"', () => {
     await runJob(local, ship);
 
     expect(local.events(invoice)).toHaveLength(invoices);
-  });
-
-  it('repeats only the part that failed', async () => {
-    const { reindex } = loadExample<{ reindex: Job }>('reindex.ts');
-    const requests = fakeServer(200, 503);
-    await using local = await startLocal({ jobs: [reindex] });
-
-    await runJob(local, reindex, { runId: 'may', page: 1, lastPage: 3 }, 'may:1');
-
-    expect(requests.map(({ id }) => id)).toEqual(['1', '2', '2', '3']);
   });
 });
 

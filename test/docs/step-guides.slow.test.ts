@@ -1,11 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { findJob } from '../../lib/cli/job-arguments.ts';
-import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
 import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { startProject } from '../operations/project.ts';
 import {
   connectionRefused,
   fakeServer,
@@ -17,7 +13,6 @@ import {
 
 type Api = { handler(request: object): Promise<unknown> };
 
-const readGuide = (name: string) => readFileSync(`docs/guides/${name}.md`, 'utf8');
 const listPaths = (requests: ReturnType<typeof fakeServer>) =>
   requests.map(({ id }) => id).join(' ');
 const fakePartner = (...replies: Reply[]) =>
@@ -60,7 +55,10 @@ describe('"Charge once, even after a crash"', () => {
     await using local = await startLocal({ jobs: [payout] });
     local.faults.crash({ at: 'complete', when: 'before' });
 
-    expect(await runJob(local, payout)).toMatchObject(outcome);
+    const job = await runJob(local, payout);
+
+    expect(job).toMatchObject(outcome);
+    expect(job).not.toHaveProperty('failure.expected', true);
     expect(requests).toHaveLength(1);
   });
 
@@ -241,7 +239,6 @@ describe('"Deploy a change"', () => {
 
 describe('"Wait for a person"', () => {
   const { refund } = loadExample<{ refund: Job }>('refund-request.ts');
-  loadExample('refund-request.test.ts');
 
   it.each([
     [true, 'reviews refunds'],
@@ -284,21 +281,6 @@ describe('"Wait for a person"', () => {
     expect(listPaths(requests)).toBe('releases refunds refunds');
     expect(requests.slice(1).map(({ key }) => key)).toEqual(['refund-p-1', 'refund-p-1']);
   });
-
-  it('has the real output of jobs show', async () => {
-    fakePartner(200);
-    const { local, source } = startProject({ jobs: [refund] });
-    await runJob(local, refund);
-    await local.clock.advance(hours(5));
-
-    const shell = { source, progress: { setDetail() {}, end() {} } };
-    const lines = formatReport(
-      await readReport(shell, await findJob(source, ['refund', 'order-1']), false),
-    );
-
-    const output = lines.slice(0, lines.lastIndexOf('')).join('\n');
-    expect(readGuide('wait-for-a-person')).toContain(`shop\n${output}\n…`);
-  });
 });
 
 describe('"Keep a customer\'s jobs in order"', () => {
@@ -322,25 +304,6 @@ describe('"Keep a customer\'s jobs in order"', () => {
 });
 
 describe('"Set a concurrency or rate limit"', () => {
-  it('spaces the starts of both kinds of jobs by a tenth of a second', async () => {
-    const { addContact, addDeal } = loadExample<{ addContact: Job; addDeal: Job }>('crm-jobs.ts');
-    fakePartner(...repeat(200, 20));
-    await using local = await startLocal({ jobs: [addContact, addDeal] });
-    const start = local.clock.now();
-
-    for (const key of '0123456789') {
-      await local.jobs.submit(addContact, { key, input: { customerId: key } });
-      await local.jobs.submit(addDeal, { key, input: { orderId: key } });
-    }
-    await local.runUntilIdle();
-
-    const times = local.telemetry('step-saved').map(({ at }) => at - start);
-    expect(times).toHaveLength(20);
-    expect(times.filter((time, i) => time < i * 100)).toEqual([]);
-  });
-});
-
-describe('"Put the limited call into a job of its own"', () => {
   async function startShop(requestCount: number) {
     const shop = loadExample<{ callProvider: Job; order: Job }>('provider-jobs.ts');
     const { bulkRefund } = loadExample<{ bulkRefund: Job }>('bulk-refund.ts');

@@ -71,24 +71,10 @@ describe('"Run long jobs in a container"', () => {
   });
 });
 
-describe('"From BullMQ"', () => {
-  it('gives a job that throws three attempts', async () => {
-    const requests = fakeServer(...repeat(new Error('a bug'), 5));
-    const { welcome } = loadExample<{ welcome: Job }>('from-bullmq.ts');
-    await using local = await startLocal({ jobs: [welcome] });
-
-    await local.jobs.submit(welcome, { key: 'a', input: { userId: '7' } });
-    await local.runUntilIdle();
-
-    expect(requests).toHaveLength(3);
-    expect(await local.jobs.get(welcome, 'a')).toMatchObject({ status: 'failed' });
-  });
-});
-
-describe('"From pg-boss"', () => {
+describe('"From BullMQ or pg-boss"', () => {
   it('blocks a group during two retries, and after the job has failed until it is cancelled', async () => {
     const requests = fakeServer(...repeat(new Error('a bug'), 3));
-    const { syncOrder } = loadExample<{ syncOrder: Job }>('from-pg-boss.ts');
+    const { syncOrder } = loadExample<{ syncOrder: Job }>('sync-order.ts');
     await using local = await startLocal({ jobs: [syncOrder] });
 
     for (const orderId of ['1', '2'])

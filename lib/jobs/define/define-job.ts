@@ -145,7 +145,8 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   /**
    * Deletes a job with its files this long after it succeeded, failed or was cancelled. At least a day. DynamoDB may
    * take a few days longer, and only then can its key start a new job. A changed value reaches the jobs that have
-   * already ended through `lanekeeper reindex`.
+   * already ended through `lanekeeper reindex`. A replay leaves deleted jobs out, so a projection that you rebuild
+   * lacks them.
    *
    * @default jobs are kept forever
    */

@@ -11,6 +11,7 @@ import type { Jsonable, QueryResult } from '../../core/values.ts';
  *
  * Steps and waits return in the order in which they ended, so `Promise.race` and `Promise.any` have the same winner in
  * every run. The losers go on: a step is retried until it has a result, and a wait can still take a notification.
+ * So do the other steps of a `Promise.all` in which one has failed. Before you undo their work, use `Promise.allSettled`.
  *
  * A name is any text of up to 1,024 bytes, and a run can use it once. A job has room for 64 KB of steps and
  * waits, which is 200 or more unless they save many files or errors. These mistakes fail the job even if `run` catches
