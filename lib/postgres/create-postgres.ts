@@ -250,7 +250,7 @@ function createOutboxMethods<Tx>(
   database: Database<Tx>,
   transactions: Transactions<Tx>,
   schemas: ReadonlyMap<string, Schema<unknown, unknown>>,
-) {
+): Record<'send' | 'submit' | 'notify' | 'cancel', unknown> {
   /** Inserts a row in a span, so that its message or job carries the caller's trace. */
   function insertRow(tx: Tx, method: string, work: TracedWork, creating: Promise<NewRow>) {
     const inserting = instrument(

@@ -115,8 +115,23 @@ const invalidSnippet: Snippet = {
   prefix: preamble,
 };
 
+/** A block that starts like this quotes a part of a file, which is compiled where it is. */
+const quotation = /^\/\/ From (\S+)\n/;
+
+it('a quotation is a part of its file', () => {
+  const dedent = (text: string) => text.replaceAll(/^ +/gm, '');
+  const quotations = pageSnippets.filter(({ code }) => quotation.test(code));
+
+  expect(quotations).not.toEqual([]);
+  for (const { code } of quotations) {
+    const [, file = '', text = ''] = code.split(quotation);
+    expect(dedent(readFileSync(file, 'utf8'))).toContain(dedent(text));
+  }
+});
+
 describe('an example', () => {
-  const errors = typeCheck([...pageSnippets, ...docstringSnippets, invalidSnippet]);
+  const wholeSnippets = pageSnippets.filter(({ code }) => !quotation.test(code));
+  const errors = typeCheck([...wholeSnippets, ...docstringSnippets, invalidSnippet]);
 
   it('in a page or a docstring compiles', () => {
     expect(errors.filter((error) => !error.startsWith('nowhere.md'))).toEqual([]);

@@ -132,13 +132,18 @@ class Fleet {
     this.#children.set(child, role);
     child.on('message', async (report: Report) => {
       if (report.kind === 'rolled-back') return void this.counts.rollbacks++;
-      const answer = report.kind === 'store' && (await answerStoreCall(this.store, report.call));
-      for (const id of report.kind === 'sent' ? report.ids : [])
-        if (this.arrivals.has(id)) this.counts.duplicates++;
-        else this.arrivals.set(id, this.arrivals.size);
+      const answer = await this.#answer(report);
       // The relay may have been killed meanwhile.
       child.send([report.request, answer], () => {});
     });
+  }
+
+  async #answer(question: Question): Promise<unknown> {
+    if (question.kind === 'store') return answerStoreCall(this.store, question.call);
+    for (const id of question.ids)
+      if (this.arrivals.has(id)) this.counts.duplicates++;
+      else this.arrivals.set(id, this.arrivals.size);
+    return undefined;
   }
 
   async #kill(child: ChildProcess): Promise<void> {
