@@ -16,7 +16,7 @@ const outbox = outboxes[name].open(
   createRemoteStore((call) => ask({ kind: 'store', call })),
 );
 const rollback = new Error('the application has changed its mind');
-const answers = new EventEmitter();
+const answers = new EventEmitter().setMaxListeners(0);
 let requests = 0;
 
 process.on('message', ([request, answer]: [number, unknown]) =>
