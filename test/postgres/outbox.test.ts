@@ -4,7 +4,6 @@ import { startLocal } from 'lanekeeper/local';
 import { createPostgres, postgresSchema } from 'lanekeeper/postgres';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createShop, defineNotes, Note, textsOf, usePglite, writeEffect } from './support/shop.ts';
 
 const { db, adapter } = usePglite();
@@ -164,7 +163,9 @@ describe('the relay', () => {
   it('sends the messages of a producer without variables in its next run, and that producer warns once', async () => {
     const events: unknown[] = [];
     // Without findLocal, the backend acts like that of another process.
-    const backend = overrideBackend(onAws(), { observe: (event) => events.push(event) });
+    const backend = Object.assign(onAws({ observe: (event) => events.push(event) }), {
+      findLocal: undefined,
+    });
     const api = createPostgres({ connect: () => adapter, targets: { audit: Note } }, backend);
     await using local = await startLocal({ postgres: createShop(adapter).postgres });
 
