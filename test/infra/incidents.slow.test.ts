@@ -5,8 +5,10 @@
 import { Stack } from 'aws-cdk-lib';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withMetrics } from '../../lib/aws/embedded-metrics.ts';
-import { type Duration, minutes } from '../../lib/index.ts';
+import { type Duration, milliseconds, minutes } from '../../lib/core/time.ts';
 import { readJobs } from '../../lib/local/start-local.ts';
+import { readOverview } from '../../lib/operations/overview.ts';
+import { formatText } from '../../lib/operations/text.ts';
 import { type Backend, overrideBackend } from '../../lib/ports/backend.ts';
 import {
   defineShop,
@@ -20,23 +22,71 @@ import {
 import { CloudWatch } from './cloudwatch.ts';
 import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
 
-/** The alarms that each incident must fire, and within how many minutes. No other one may fire. */
-const expectedAlarms: Readonly<Record<keyof typeof incidents, Readonly<Record<string, number>>>> = {
-  'every job throws': { 'invoice/Failing': 3 },
-  'a partner is down for 15 minutes': { 'invoice/Failing': 14 },
-  'a failed job blocks its group': { 'payout/Blocked': 3 },
-  'a message blocks its group': { 'orders/Blocked': 3, 'orders/Waiting': 17 },
-  'a message becomes a dead letter': { 'emails/DeadLetters': 3 },
-  'two groups deadlock': { 'credit/Failing': 125 },
-  'an hourly job never ends': { 'report/Failing': 125 },
-  'a queue is paused': { 'invoice/Waiting': 17 },
-  'the relay is dead': { EngineLate: 15 },
-  // Both functions have the same rule.
-  'the timer is dead': { 'timer/Stopped': 12, 'schedules/Stopped': 12 },
-  'the topic is down': { EventsLate: 15 },
-  'the topic rejects events': { EventsLate: 15 },
-  'the queue of a job refuses its messages': { 'invoice/Failing': 15 },
-  'a function cannot start': { 'invoice/Failing': 5, 'invoice/Waiting': 17 },
+interface Expectation {
+  /** The alarms that must fire, and within how many minutes. No other one may fire. */
+  readonly alarms: Readonly<Record<string, number>>;
+  /** The first thing that the overview and `lanekeeper status` say. */
+  readonly says: RegExp;
+}
+
+const expectations: Readonly<Record<keyof typeof incidents, Expectation>> = {
+  'every job throws': {
+    alarms: { 'invoice/Failing': 3 },
+    says: /^24 invoice jobs have failed .*"TypeError", the first at 2026-01-01T08:59/,
+  },
+  'a partner is down for 15 minutes': {
+    alarms: { 'invoice/Failing': 14 },
+    says: /^14 invoice jobs have been retrying .*"http-503".*"bank.example"/,
+  },
+  'a failed job blocks its group': {
+    alarms: { 'payout/Blocked': 3 },
+    says: /^Group seller-7 of payout has been blocked .*po-1 failed with "iban-closed". 2 jobs wait/,
+  },
+  'a message blocks its group': {
+    alarms: { 'orders/Blocked': 3, 'orders/Waiting': 17 },
+    says: /^Group cust-2 of orders has been blocked .*"no-address". The next attempt is in/,
+  },
+  'a message becomes a dead letter': {
+    alarms: { 'emails/DeadLetters': 3 },
+    says: /^The queue emails has 1 dead letter/,
+  },
+  'two groups deadlock': {
+    alarms: { 'credit/Failing': 64 },
+    says: /^1 credit job has failed .*"deadlock"/,
+  },
+  'an hourly job never ends': {
+    alarms: { 'report/Failing': 124 },
+    says: /^The schedule report\/hourly skips its runs.* behind its job hourly\/2026-01-01T09:00/,
+  },
+  'a queue is paused': {
+    alarms: { 'invoice/Waiting': 17 },
+    says: /^The queue invoice is paused.* wait until you resume it/,
+  },
+  'the relay is dead': {
+    alarms: { EngineLate: 15 },
+    says: /^The timer is doing the relay's work/,
+  },
+  'the timer is dead': {
+    // Both functions have the same rule.
+    alarms: { 'timer/Stopped': 12, 'schedules/Stopped': 12 },
+    says: /^The timer has stopped/,
+  },
+  'the topic is down': {
+    alarms: { EventsLate: 15 },
+    says: /^The events of .* are late.*is unavailable/,
+  },
+  'the topic rejects events': {
+    alarms: { EventsLate: 15 },
+    says: /^The events of .* are late.*too large/,
+  },
+  'the queue of a job refuses its messages': {
+    alarms: { 'invoice/Failing': 15 },
+    says: /^19 invoice jobs are overdue/,
+  },
+  'a function cannot start': {
+    alarms: { 'invoice/Failing': 5, 'invoice/Waiting': 17 },
+    says: /invoice\/Failing is firing/,
+  },
 };
 
 const deploy = memoize(() => {
@@ -54,21 +104,26 @@ afterEach(() => {
 
 describe('the alarms of a shop', { timeout: 120_000 }, () => {
   it.each(Object.keys(incidents) as (keyof typeof incidents)[])(
-    'fire in time if %s, and clear after the repair',
+    'fire in time if %s, the overview says why, and the repair clears both',
     async (title) => {
       const incident: Incident = incidents[title];
       const { shop, watch, firstFired } = await startWatchedShop();
 
       await incident.cause(shop);
-      await watch(incident.duration);
+      // An outage is over in its last minute.
+      const firing = await watch(milliseconds(incident.duration - minutes(1)));
+      const during = await readAlerts(shop, firing);
+      await watch(minutes(1));
       await endIncident(shop, incident);
 
       expect(await watch(minutes(35))).toEqual([]);
-      const limits = expectedAlarms[title];
+      const { alarms: limits, says } = expectations[title];
       expect([...firstFired.keys()].toSorted()).toEqual(Object.keys(limits).toSorted());
       for (const [name, minute] of firstFired)
         expect(minute, name).toBeLessThanOrEqual(Number(limits[name]));
       expect(listUnfinishedWork(shop)).toEqual([]);
+      expect(during[0]).toMatch(says);
+      expect(await readAlerts(shop, [])).toEqual([]);
     },
   );
 
@@ -77,10 +132,13 @@ describe('the alarms of a shop', { timeout: 120_000 }, () => {
 
     await incident.cause(shop);
     await watch(incident.duration);
+    const alerts = await readAlerts(shop, []);
     await endIncident(shop, incident);
     await watch(minutes(15));
 
     expect(firstFired).toEqual(new Map());
+    // The overview shows a late relay at once, although nobody is paged for it yet.
+    expect(alerts.filter((alert) => !alert.includes("the relay's work"))).toEqual([]);
   });
 
   it.each([
@@ -182,6 +240,14 @@ function sampleQueues({ parts }: Shop, cloudWatch: CloudWatch): void {
         cloudWatch.put('AWS/SQS', name, { QueueName }, now, value);
     }
   }
+}
+
+/** Returns what the overview and `lanekeeper status` say while these alarms fire. */
+async function readAlerts({ source, local }: Shop, firing: readonly string[]): Promise<string[]> {
+  const since = local.clock.now();
+  const alarms = firing.map((id) => ({ name: `Test/Lanekeeper/${id}`, since, description: '' }));
+  const { alerts } = await readOverview({ ...source, readAlarms: async () => alarms });
+  return alerts.map(({ title, detail }) => `${formatText(title)}. ${formatText(detail)}`);
 }
 
 /** An alarm also clears if nobody repairs anything, so this shows that the repair has worked. */

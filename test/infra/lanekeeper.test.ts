@@ -80,10 +80,14 @@ describe('the Lanekeeper construct', () => {
         GlobalSecondaryIndexes: [
           objectLike({
             IndexName: 'due',
-            Projection: { ProjectionType: 'INCLUDE', NonKeyAttributes: ['entry'] },
+            Projection: { ProjectionType: 'INCLUDE', NonKeyAttributes: ['entry', 'errorAt'] },
           }),
           objectLike({ IndexName: 'list', Projection: { ProjectionType: 'KEYS_ONLY' } }),
           objectLike({ IndexName: 'group', Projection: { ProjectionType: 'KEYS_ONLY' } }),
+          objectLike({
+            IndexName: 'errors',
+            Projection: { ProjectionType: 'INCLUDE', NonKeyAttributes: ['error'] },
+          }),
         ],
         TimeToLiveSpecification: { AttributeName: 'ttl', Enabled: true },
       },
@@ -183,7 +187,7 @@ describe('the Lanekeeper construct', () => {
     const storage = ['LANEKEEPER_TABLES', 'LANEKEEPER_BUCKET'];
     const builtIn = [...storage, 'LANEKEEPER_TARGETS', 'LANEKEEPER_JOBS'];
     const names = [...storage, 'LANEKEEPER_TARGETS'];
-    expect(texts.filter((text) => text.includes('commands-copy'))).toHaveLength(4);
+    expect(texts.filter((text) => text.includes('commands-copy'))).toHaveLength(3);
     expect(environments).toEqual({
       JobcopyFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
       ConsumerauditFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
