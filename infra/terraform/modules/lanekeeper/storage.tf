@@ -122,7 +122,7 @@ resource "aws_s3_bucket_policy" "results" {
         Resource  = "${aws_s3_bucket.results.arn}/*"
         Condition = { Null = { "s3:if-none-match" = "true" }, Bool = { "s3:ObjectCreationOperation" = "true" } }
       },
-      ], [for id in setintersection(local.function_ids, ["sweeper"]) : {
+      ], [for id in setintersection(keys(local.manifest.functions), ["sweeper"]) : {
         Sid       = "OnlyTheSweeperDeletes"
         Effect    = "Deny"
         Principal = "*"
