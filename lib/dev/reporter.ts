@@ -1,4 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
+import type { Failure } from '../core/failure.ts';
 import type { JobId } from '../core/ids.ts';
 import { tryParseJson } from '../core/json.ts';
 import type { TelemetryEvent } from '../core/telemetry-event.ts';
@@ -119,7 +120,7 @@ export class Reporter {
   }
 
   async #reportJob(ending: JobEnding, { failed, failedSteps }: AttemptNotes): Promise<void> {
-    const { getStore, jobs = [], shutdown, emit } = this.#settings;
+    const { getStore, shutdown, emit } = this.#settings;
     const isInterrupted = ending.kind === 'job-waiting' && ending.reason === 'retry' && !failed;
     if (isInterrupted && shutdown?.aborted) return;
     const job = await readJobRow(getStore(), ending.job).catch(() => undefined);
@@ -141,11 +142,15 @@ export class Reporter {
         });
     }
 
+    report(describeEnding(ending, job, error, this.#formatAttempt(job, failure)));
+  }
+
+  #formatAttempt(job: JobRow, failure: Failure | undefined): string {
+    const { jobs = [] } = this.#settings;
     const definition = jobs.map(getDefinition).find(({ name }) => name === job.name);
     // An outage uses up no attempt.
     const isCounted = definition !== undefined && failure?.action === 'retry' && job.failures > 0;
-    const count = isCounted ? ` (attempt ${job.failures} of ${definition.retry.maxAttempts})` : '';
-    report(describeEnding(ending, job, error, count));
+    return isCounted ? ` (attempt ${job.failures} of ${definition.retry.maxAttempts})` : '';
   }
 
   #reportMessage(event: MessageEnding): void {

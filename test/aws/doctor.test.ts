@@ -111,7 +111,8 @@ describe('the doctor', () => {
   it('names the rule if the timer is dead', async () => {
     const { name, settings } = deployment;
     await putRule(name, 'DISABLED');
-    const { findings } = await runDoctor(settings).finally(() => putRule(name, 'ENABLED'));
+    const { findings } = await runDoctor(settings);
+    await putRule(name, 'ENABLED');
 
     expect(findings).toMatchObject([
       { code: 'rule-disabled', message: expect.stringContaining(`enable-rule --name ${name}`) },

@@ -56,7 +56,6 @@ export async function checkMappings(context: DoctorContext): Promise<DoctorRepor
       sources.set(name, mapping.EventSourceArn ?? '');
       queueConcurrency += mapping.ScalingConfig?.MaximumConcurrency ?? 0;
       findings.push(...checkMappingSettings(mapping, resource, streamArn));
-      if (name === targets.wakeUps) findings.push(...(await loadAndCheckRule(context, mapping)));
       findings.push(...(await checkReader(context, lambda, mapping, name)));
     } catch (error) {
       findings.push(...catchAsFindings(error));
@@ -91,7 +90,11 @@ async function checkReader(
   const findings = isRelayOrTimer
     ? await checkDeployedJobs(context, lambda, handler)
     : await readAndCheckSourceQueue(context, lambda, mapping, name);
-  return [...findings, ...(await checkRecursion(context, lambda, handler).catch(catchAsWarnings))];
+  return [
+    ...findings,
+    ...(name === targets.wakeUps ? await loadAndCheckRule(context, mapping) : []),
+    ...(await checkRecursion(context, lambda, handler).catch(catchAsWarnings)),
+  ];
 }
 
 /** The SDK client of EventBridge is optional, and an operator may lack its permissions, so either is only a warning. */
