@@ -15,8 +15,8 @@ export interface Assumption {
   readonly code: string;
   /** What the check does, or why there is none. */
   readonly method: string;
-  /** Most checks run at the same time. These run alone, before or after the others. */
-  readonly phase?: 'first' | 'last';
+  /** Most checks run at the same time. These run alone, before or after the others. `logs` comes at the very end. */
+  readonly phase?: 'first' | 'last' | 'logs';
   /** Returns what it has observed. It fails by `assert`, and throws {@link NotChecked} if it can't tell. */
   readonly check?: (context: Context) => Promise<string>;
 }

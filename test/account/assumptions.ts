@@ -5,8 +5,9 @@ import { jobs } from './checks/jobs.ts';
 import { monitoring } from './checks/monitoring.ts';
 import { permissions } from './checks/permissions.ts';
 import { queues } from './checks/queues.ts';
+import { roles } from './checks/roles.ts';
 import { transactions } from './checks/transactions.ts';
-import { unchecked } from './checks/unchecked.ts';
+import { ofRds, unchecked } from './checks/unchecked.ts';
 
 /** main.ts checks this one itself, because all others need the stack. */
 export const deployment: Assumption = {
@@ -22,11 +23,12 @@ export const sections: Readonly<Record<string, readonly Assumption[]>> = {
   'The stack and its functions': [deployment, ...functions],
   'The contract suites': contracts,
   Transactions: transactions,
-  Permissions: permissions,
+  Permissions: [...permissions, ...roles],
   Queues: queues,
   Jobs: jobs,
   'Metrics and alarms': monitoring,
   'Without a check': unchecked,
+  'RDS, without a check': ofRds,
 };
 
 export const assumptions: readonly Assumption[] = Object.values(sections).flat();

@@ -35,10 +35,10 @@ describe('npm run test:aws', () => {
       /no credentials for AWS .* Set AWS_ACCESS_KEY_ID/,
     ],
     [
-      'a quota of 10',
-      { quota: 10 },
+      'a quota below that of a new account',
+      { quota: 4 },
       {},
-      /may run 10 invocations .* needs 50.* request-service-quota-increase/,
+      /may run 4 invocations .* needs 10.* request-service-quota-increase/,
     ],
     [
       'no bootstrap',
@@ -46,7 +46,12 @@ describe('npm run test:aws', () => {
       {},
       /npx cdk bootstrap aws:\/\/123456789012\/us-east-1/,
     ],
-    ['a missing right', {}, {}, /^A permission is missing .*dynamodb:ListTables/],
+    [
+      'a missing right, in a new account',
+      { quota: 10 },
+      {},
+      /^A permission is missing .*dynamodb:ListTables/,
+    ],
     [
       'no emulator in CI',
       {},

@@ -46,7 +46,7 @@ export const formatError = (error: unknown): string =>
 
 /** Each service has its own words for this. */
 export const isDenial = (text: string): boolean =>
-  /AccessDenied|access-denied|AuthorizationError|not authorized/i.test(text);
+  /Access[ -]?Denied|AuthorizationError|not authorized|Forbidden/i.test(text);
 
 export const explainDenial = (text: string): string =>
   `A permission is missing (${text}). Run the test as an administrator.`;

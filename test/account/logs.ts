@@ -1,16 +1,25 @@
-import { FilterLogEventsCommand } from '@aws-sdk/client-cloudwatch-logs';
+import { paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
 import { listLogGroups } from './clean-up.ts';
 import type { Run } from './stack.ts';
 
-/** Returns the first lines of each function's log that look like an error. Some are from the planned failures. */
-export async function readErrorLines({ clients, name }: Run): Promise<string[]> {
-  const filterPattern = '?ERROR ?Error ?error ?denied ?Denied';
-  const lines: string[] = [];
+/** Returns all lines of the functions' logs, by the name of their log group. There are only a few thousand. */
+export async function readLogs({ clients, name }: Run): Promise<Map<string, string[]>> {
+  const logs = new Map<string, string[]>();
   for (const logGroupName of await listLogGroups(clients, name)) {
-    const command = new FilterLogEventsCommand({ logGroupName, filterPattern, limit: 5 });
-    const { events = [] } = await clients.logs.send(command);
-    for (const { message = '' } of events)
-      lines.push(`${logGroupName}: ${message.trim().slice(0, 600)}`);
+    const lines: string[] = [];
+    for await (const page of paginateFilterLogEvents({ client: clients.logs }, { logGroupName }))
+      lines.push(...(page.events ?? []).map(({ message = '' }) => message.trim()));
+    logs.set(logGroupName, lines);
   }
-  return lines;
+  return logs;
+}
+
+/** Returns the first lines of each function's log that look like an error. Some are from the planned failures. */
+export async function readErrorLines(run: Run): Promise<string[]> {
+  return [...(await readLogs(run))].flatMap(([group, lines]) =>
+    lines
+      .filter((line) => /error|denied/i.test(line))
+      .slice(0, 5)
+      .map((line) => `${group}: ${line.slice(0, 600)}`),
+  );
 }

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import pLimit from 'p-limit';
 import { exitWithError } from '../../scripts/process.ts';
 import { type Assumption, formatSeconds, judge, type Result } from './assumption.ts';
 import { assumptions, deployment } from './assumptions.ts';
@@ -10,7 +11,14 @@ import { cleanUp, runNamePattern } from './clean-up.ts';
 import { createClients, formatError, isOnEmulator } from './clients.ts';
 import { connect } from './context.ts';
 import { readErrorLines } from './logs.ts';
-import { type Account, checkEnvironment, inspectAccount, readIdentity } from './preflight.ts';
+import {
+  type Account,
+  checkEnvironment,
+  fullConcurrency,
+  hasSmallQuota,
+  inspectAccount,
+  readIdentity,
+} from './preflight.ts';
 import { formatCounts, formatLeftovers, formatReport } from './report.ts';
 import { deployStack, type Run } from './stack.ts';
 
@@ -46,15 +54,16 @@ async function runCommand(args: readonly string[]): Promise<number> {
   return runTest({ name, account, clients, signal: catchInterruptions(name) });
 }
 
-async function askToStart(name: string, { id, region, concurrency }: Account): Promise<boolean> {
+async function askToStart(name: string, account: Account): Promise<boolean> {
+  const { id, region, concurrency } = account;
   const place = isOnEmulator() ? `the emulator at ${process.env['AWS_ENDPOINT_URL']}` : 'AWS';
   console.log(`This test deploys a stack to ${place}, checks it, and deletes it again.
 
   Account      ${id}
   Region       ${region}
-  Concurrency  ${concurrency} invocations at once, of which it takes up to 50
+  Concurrency  ${concurrency} invocations at once, of which it takes up to ${Math.min(concurrency, fullConcurrency)}
   Stack        ${name}. Other tables, queues, topics, buses and buckets start with this name too
-  Expected     about 20 minutes, less than $0.25, and 200 MB of uploads. These are estimates
+  Expected     about ${hasSmallQuota(account) ? 40 : 20} minutes, less than $0.25, and 200 MB of uploads. These are estimates
 
 The report stays on this machine. Type "yes" to start:`);
   const input = createInterface({ input: process.stdin });
@@ -138,8 +147,10 @@ async function runChecks(run: Run, results: Result[]): Promise<void> {
         : [];
     });
   for (const runCheck of listChecks('first')) await runCheck();
-  await Promise.all(listChecks(undefined).map((runCheck) => runCheck()));
-  for (const runCheck of listChecks('last')) await runCheck();
+  // Throttling would look like failures.
+  const limit = pLimit(hasSmallQuota(run.account) ? 2 : Number.POSITIVE_INFINITY);
+  await Promise.all(listChecks(undefined).map((runCheck) => limit(runCheck)));
+  for (const runCheck of [...listChecks('last'), ...listChecks('logs')]) await runCheck();
 }
 
 function addMissingResults(results: readonly Result[], wasInterrupted: boolean): Result[] {

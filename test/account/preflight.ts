@@ -14,8 +14,14 @@ export interface Account {
   readonly concurrency: number;
 }
 
-/** The stack's six queues take 5 invocations each. The rest is for the built-in functions. */
-const neededConcurrency = 50;
+/** The quota of a new account. */
+const minConcurrency = 10;
+
+/** The stack's queues take 5 invocations each, and the built-in functions need some too. */
+export const fullConcurrency = 50;
+
+/** With a small quota, each queue takes only 2 invocations, and only two checks run at once. */
+export const hasSmallQuota = ({ concurrency }: Account): boolean => concurrency < fullConcurrency;
 
 /** Sends no request. @throws Error with a sentence for the person, if the variables don't fit together */
 export function checkEnvironment(): void {
@@ -41,9 +47,9 @@ export async function inspectAccount(clients: Clients, stack: string): Promise<A
 
   const { AccountLimit } = await explain(clients.lambda.send(new GetAccountSettingsCommand({})));
   const concurrency = AccountLimit?.UnreservedConcurrentExecutions ?? 0;
-  if (concurrency < neededConcurrency)
+  if (concurrency < minConcurrency)
     throw new Error(
-      `Lambda may run ${concurrency} invocations at once in ${region}, but the test needs ${neededConcurrency}, or throttling would look like failures. Try another region, or ask for more: aws service-quotas request-service-quota-increase --service-code lambda --quota-code L-B99A9384 --desired-value 1001`,
+      `Lambda may run ${concurrency} invocations at once in ${region}, but the test needs ${minConcurrency}, or throttling would look like failures. Try another region, or ask for more: aws service-quotas request-service-quota-increase --service-code lambda --quota-code L-B99A9384 --desired-value 1001`,
     );
 
   if (!(await explain(hasBucket(clients, `cdk-hnb659fds-assets-${id}-${region}`))))

@@ -7,7 +7,9 @@ import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudfo
 import {
   CloudWatchLogsClient,
   CreateLogGroupCommand,
+  CreateLogStreamCommand,
   DescribeLogGroupsCommand,
+  PutLogEventsCommand,
 } from '@aws-sdk/client-cloudwatch-logs';
 import { DynamoDBClient, ListTablesCommand } from '@aws-sdk/client-dynamodb';
 import { EventBridgeClient, ListEventBusesCommand } from '@aws-sdk/client-eventbridge';
@@ -41,19 +43,27 @@ beforeAll(async () => {
 }, 600_000);
 
 describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
-  it('fails exactly the checks in which MiniStack differs from AWS, and leaves nothing', async () => {
+  it('fails exactly the checks in which MiniStack differs from AWS, finds a planted denial, and leaves nothing', async () => {
     const script = startScript({ endpoint });
     const name = await script.waitForOutput(runName);
+    await script.waitForOutput(/passed +relay/);
+    await plantDenial(name);
 
     const { code, stdout } = await script.ended;
 
     const report = readReport(name);
     const expected = Object.keys(knownDifferences['ministack'] ?? {});
-    expect(report.list('Failed'), stdout).toEqual(expected.toSorted());
+    expect(report.list('Failed'), stdout).toEqual([...expected, 'denials'].toSorted());
+    expect(report.text).toMatch(
+      /Observed: Denials: 1 in \S*Relay\S*, such as a planted AccessDenied\n/,
+    );
     expect(report.text.match(/Known difference/g), stdout).toHaveLength(expected.length);
     expect(report.text, stdout).toContain('Errors of the script: 0.');
     expect(report.list('Passed')).toEqual(
       expect.arrayContaining(['alarm-topic', 'children', 'faults', 'redrive', 'update']),
+    );
+    expect(report.list('Passed')).toEqual(
+      expect.arrayContaining(['caller', 'schedule', 'sweeper']),
     );
     expect(report.list('Not checked')).toEqual(
       expect.arrayContaining(['alarm-fires', 'time-to-live']),
@@ -138,6 +148,18 @@ describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
     expect(await listResources(runName.exec(stdout)?.[0] ?? '')).toEqual([]);
   });
 });
+
+/** MiniStack enforces no policy, so no function meets a real denial. */
+async function plantDenial(name: string): Promise<void> {
+  const logs = new CloudWatchLogsClient({ endpoint });
+  const { logGroups = [] } = await logs.send(new DescribeLogGroupsCommand({}));
+  const { logGroupName } =
+    logGroups.find((group) => new RegExp(`${name}.*Relay`).test(group.logGroupName ?? '')) ?? {};
+  const stream = { logGroupName, logStreamName: 'planted' };
+  const logEvents = [{ timestamp: Date.now(), message: 'a planted AccessDenied' }];
+  await logs.send(new CreateLogStreamCommand(stream));
+  await logs.send(new PutLogEventsCommand({ ...stream, logEvents }));
+}
 
 function readReport(name: string) {
   const text = readFileSync(`reports/${name}.md`, 'utf8');

@@ -8,12 +8,21 @@ import {
   type Stack,
 } from '@aws-sdk/client-cloudformation';
 import { type Clients, formatError, isDenial } from './clients.ts';
-import type { Account } from './preflight.ts';
+import { type Account, hasSmallQuota } from './preflight.ts';
 import { runNode, takeLastLines } from './process.ts';
 
 /** What app/app.ts tells the checks, besides the output of the construct. */
 export type Outputs = Readonly<
-  Record<'AlarmQueueUrl' | 'DeadLettersUrl' | 'LogTable' | 'WorkerFunction' | 'WorkerRole', string>
+  Record<
+    | 'AlarmQueueUrl'
+    | 'CallerFunction'
+    | 'DeadLettersUrl'
+    | 'LogTable'
+    | 'SweeperFunction'
+    | 'WorkerFunction'
+    | 'WorkerRole',
+    string
+  >
 >;
 
 /** One run of the test. */
@@ -38,6 +47,7 @@ export async function deployStack(run: Run, release: string): Promise<void> {
     ...['node_modules/aws-cdk/bin/cdk', 'deploy', '--app', app, '--output', folder],
     ...['--context', `name=${run.name}`, '--context', `release=${release}`],
     ...['--context', `account=${id}`, '--context', `region=${region}`],
+    ...['--context', `maxConcurrency=${hasSmallQuota(run.account) ? 2 : 5}`],
     ...['--require-approval', 'never', '--no-notices', '--no-version-reporting'],
   ];
   // The SDK for JavaScript and the CDK CLI don't look for the region in the same places.

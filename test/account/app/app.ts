@@ -1,4 +1,5 @@
-// The throwaway stack. The context has its `name`, its `account` and `region`, and the `release` of its code.
+// The throwaway stack. The context has its `name`, its `account` and `region`, the `release` of its code, and the
+// `maxConcurrency` of its queues.
 
 import { join } from 'node:path';
 import {
@@ -8,7 +9,9 @@ import {
   Duration,
   aws_iam as iam,
   aws_kms as kms,
-  type aws_lambda as lambda,
+  aws_lambda as lambda,
+  aws_logs as logs,
+  aws_lambda_nodejs as nodejs,
   RemovalPolicy,
   Stack,
   aws_sns as sns,
@@ -34,18 +37,17 @@ alarmTopic.addSubscription(
   new subscriptions.SqsSubscription(alarmQueue, { rawMessageDelivery: true }),
 );
 
-const small = { maxConcurrency: 5 };
+const small = { maxConcurrency: Number(app.node.getContext('maxConcurrency')) };
+const bundling = {
+  // For an emulator the construct would bundle the SDK. Ours provide it, as Lambda does.
+  esbuildArgs: { '--conditions': 'lanekeeper-source', '--external:@aws-sdk/*': true },
+  define: { 'process.env.RELEASE': JSON.stringify(app.node.getContext('release')) },
+};
 const lanekeeper = new Lanekeeper(stack, 'Jobs', {
   config: join(import.meta.dirname, 'lanekeeper.config.ts'),
   removalPolicy,
   alarmTopic,
-  functionDefaults: {
-    bundling: {
-      // For an emulator the construct would bundle the SDK. Ours provide it, as Lambda does.
-      esbuildArgs: { '--conditions': 'lanekeeper-source', '--external:@aws-sdk/*': true },
-      define: { 'process.env.RELEASE': JSON.stringify(app.node.getContext('release')) },
-    },
-  },
+  functionDefaults: { bundling },
   functions: {
     task: small,
     // A crash then takes no other job with it.
@@ -67,6 +69,22 @@ if (lanekeeper.alarms.length === 0) {
 
 (lanekeeper.function('fragile').node.defaultChild as lambda.CfnFunction).recursiveLoop =
   'Terminate';
+
+const caller = new nodejs.NodejsFunction(stack, 'Caller', {
+  entry: join(import.meta.dirname, 'caller.ts'),
+  runtime: lambda.Runtime.NODEJS_24_X,
+  timeout: Duration.minutes(1),
+  memorySize: 512,
+  logGroup: new logs.LogGroup(stack, 'CallerLogs', { removalPolicy }),
+  bundling: {
+    ...bundling,
+    format: nodejs.OutputFormat.ESM,
+    // Bundled CommonJS packages call `require`, which an ES module lacks.
+    banner: "import{createRequire}from'node:module';const require=createRequire(import.meta.url);",
+    externalModules: ['@aws-sdk/*'],
+  },
+});
+lanekeeper.grantSubmit(caller, ['task']);
 
 // The checks of permissions make their requests with a worker's own role.
 const worker = lanekeeper.function('task');
@@ -90,8 +108,10 @@ deadLetters.addToResourcePolicy(
 
 const outputs: Outputs = {
   AlarmQueueUrl: alarmQueue.queueUrl,
+  CallerFunction: caller.functionName,
   DeadLettersUrl: deadLetters.queueUrl,
   LogTable: lanekeeper.table('log').tableName,
+  SweeperFunction: lanekeeper.function('sweeper').functionName,
   WorkerFunction: worker.functionName,
   WorkerRole: role.roleArn,
 };

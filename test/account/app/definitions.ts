@@ -11,8 +11,10 @@ import {
   defineTable,
   hours,
   httpFailure,
+  minutes,
   permanent,
   seconds,
+  transient,
 } from '../../../lib/index.ts';
 import { mebibytes, multipartSize } from '../../aws/support/fixtures.ts';
 
@@ -35,6 +37,7 @@ const acts = [
   'sleep',
   'wait',
   'upload',
+  'note',
 ] as const;
 export type Act = (typeof acts)[number];
 
@@ -47,7 +50,7 @@ const release = process.env['RELEASE'] ?? '';
 function defineTask<const Name extends string>(name: Name, timeout: Duration) {
   return defineJob({
     name,
-    input: v.object({ group: v.string(), act: v.picklist(acts) }),
+    input: v.object({ group: v.string(), act: v.picklist(acts), padding: v.optional(v.string()) }),
     group: ({ group }) => group,
     notifications: { go: v.null() },
     timeout,
@@ -60,9 +63,10 @@ function defineTask<const Name extends string>(name: Name, timeout: Duration) {
       if (act === 'wait') await job.waitFor('go', { timeout: hours(1) });
       const output = { at: Date.now(), firstRelease, release };
       const writes = [note(group, job.key)] as const;
-      if (act !== 'upload') return job.complete({ output, writes });
+      if (act !== 'upload' && act !== 'note') return job.complete({ output, writes });
       const contentType = 'application/octet-stream';
-      const file = await job.writeFile('large', mebibytes(multipartSize), { contentType });
+      const body = act === 'upload' ? mebibytes(multipartSize) : 'a note';
+      const file = await job.writeFile('file', body, { contentType });
       return job.complete({ output, writes, file });
     },
   });
@@ -111,6 +115,15 @@ export const parent = defineJob({
   },
 });
 
+export const scheduled = defineJob({
+  name: 'scheduled',
+  input: v.null(),
+  limit: { concurrency: 1 },
+  schedules: { often: { cron: '* * * * *', input: null } },
+  sharedQueue: 'family',
+  async run() {},
+});
+
 export const listener = defineConsumer({
   name: 'listener',
   events: [task, fragile, parent],
@@ -118,7 +131,7 @@ export const listener = defineConsumer({
   handle: async ({ job }, { done }) => done({ writes: [note(`${job.groupId}-events`, job.key)] }),
 });
 
-const behaviours = ['fine', 'fails once', 'fails until fixed'] as const;
+const behaviours = ['fine', 'fails once', 'fails until fixed', 'waits once'] as const;
 export type Behaviour = (typeof behaviours)[number];
 
 export const orders = defineQueue({
@@ -128,6 +141,8 @@ export const orders = defineQueue({
   uses: [log],
   async handle({ body: { group, entry, behaviour }, attempt }, { tables, done }) {
     if (behaviour === 'fails once' && attempt === 1) throw new Error('a planned failure');
+    if (behaviour === 'waits once' && attempt === 1)
+      throw transient('slow-down', 'a planned failure', { retryAfter: minutes(10) });
     if (behaviour === 'fails until fixed' && !(await tables.get(log, { id: `${group}-fixed` })))
       throw permanent('not-fixed', 'a planned failure');
     return done({ writes: [note(group, entry)] });

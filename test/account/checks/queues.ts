@@ -53,6 +53,23 @@ export const queues: readonly Assumption[] = [
     },
   },
   {
+    id: 'saved-handle',
+    claim: "Another role can use a message's receipt handle after its invocation has ended",
+    source: 'API reference of ChangeMessageVisibility, which does not say who may use a handle',
+    code: 'lib/operations/queues/failing-messages.ts',
+    method: 'A message asks to wait for 10 minutes, and `lanekeeper groups retry` ends that wait',
+    async check(context) {
+      const entries = await sendOrders(context, 'slow', ['waits once', 'fine']);
+      await waitForOutput(context, ['groups', 'show', 'orders', 'slow'], /slow-down/);
+      const start = Date.now();
+      await runCli(context, 'groups', 'retry', 'orders', 'slow');
+      await expectLog(context, 'slow', entries);
+      const observed = `The group had continued after ${formatSeconds(Date.now() - start)}.`;
+      assert.ok(Date.now() - start < minutes(5), observed);
+      return observed;
+    },
+  },
+  {
     id: 'receive-limit',
     claim:
       'SQS moves a message that was received too often to the dead-letter queue, and its group goes on',

@@ -31,10 +31,115 @@ export const unchecked: readonly Assumption[] = [
     method: 'The test has no broken consumer',
   },
   {
+    id: 'start-errors',
+    claim:
+      "A function that can't start counts in Lambda's `Errors`, so `Failing` fires without a metric of ours",
+    source: 'Lambda developer guide, "Types of metrics for Lambda functions"',
+    code: 'lib/plan/alarms.ts',
+    method: 'The test has no broken function',
+  },
+  {
+    id: 'standard-queue-age',
+    claim:
+      'The age of a standard queue leaves out messages that were received three times, so `Waiting` alone would miss them',
+    source: 'SQS developer guide, "Available CloudWatch metrics"',
+    code: 'lib/plan/alarms.ts',
+    method: 'The stack has only FIFO queues for its handlers',
+  },
+  {
+    id: 'age-without-reader',
+    claim:
+      'SQS reports the age of a queue that nobody reads, and no message in flight, so `Waiting` fires for a service without tasks',
+    source: 'SQS developer guide, "Available CloudWatch metrics"',
+    code: 'lib/plan/alarms.ts',
+    method: 'The stack has no containers',
+  },
+  {
+    id: 'moved-alarm',
+    claim:
+      'CloudFormation creates an alarm that moves to a nested stack before it deletes the old one, so their names must differ',
+    source: 'CloudFormation user guide, "Understand update behaviors of stack resources"',
+    code: 'lib/infra/monitoring/alarms.ts',
+    method: 'It takes more than 30 jobs',
+  },
+  {
+    id: 'unknown-message-id',
+    claim: "Lambda repeats the whole batch if a handler reports an id that the batch doesn't have",
+    source: 'Lambda developer guide, "Handling errors for an SQS event source"',
+    code: 'lib/batch/fifo-handler.ts',
+    method: 'Only a hand-written event lacks its ids',
+  },
+  {
+    id: 'dead-letter-age',
+    claim:
+      "A standard queue's message keeps its age in the dead-letter queue, which therefore needs the longer retention",
+    source: 'SQS developer guide, "Using dead-letter queues"',
+    code: 'lib/core/queue-rules.ts',
+    method: 'It would take days',
+  },
+  {
+    id: 'cancel-speed',
+    claim: 'With 256 MB, a function cancels about 60 children a second',
+    source: 'Estimated from the time in memory, and the share of a CPU that Lambda gives',
+    code: 'lib/plan/built-ins.ts',
+    method: 'A test of load would cost more than this one may',
+  },
+  {
+    id: 'encrypted-variables',
+    claim:
+      "Lambda describes a function without its variables, and with an error, to a caller who can't use their key",
+    source: 'API reference of Lambda, "EnvironmentResponse"',
+    code: 'lib/aws/doctor/check-functions.ts',
+    method: 'No function of the stack has a key of its own',
+  },
+  {
     id: 'other-setups',
-    claim: 'The grants suffice for an `encryptionKey`, a VPC and an ECS task',
+    claim:
+      'The grants suffice for an `encryptionKey`, a VPC, an ECS task and the relay of PostgreSQL',
     source: 'The guides of KMS, Lambda and ECS',
     code: 'lib/infra/access/grants.ts',
     method: 'The stack has none of them',
+  },
+];
+
+export const ofRds: readonly Assumption[] = [
+  {
+    id: 'rds-tls',
+    claim: 'RDS for PostgreSQL 15 and later accepts only TLS by default',
+    source: 'RDS user guide, "Using SSL with a PostgreSQL DB instance"',
+    code: 'functions/orders/db.ts',
+    method: 'The stack has no database',
+  },
+  {
+    id: 'rds-certificates',
+    claim:
+      'A function that connects directly to RDS needs `NODE_EXTRA_CA_CERTS=/var/runtime/ca-cert.pem`',
+    source: 'Lambda developer guide, "Building Lambda functions with Node.js"',
+    code: 'functions/orders/db.ts',
+    method: 'The stack has no database',
+  },
+  {
+    id: 'proxy-certificates',
+    claim: 'RDS Proxy has a certificate from ACM, which Node.js trusts without a setting',
+    source: 'RDS user guide, "RDS Proxy concepts and terminology"',
+    code: 'infra/orders-stack.ts',
+    method: 'The stack has no database',
+  },
+  {
+    id: 'rds-rotation',
+    claim:
+      'A password that RDS manages changes every 7 days, and the secret may have the old one for about a minute',
+    source:
+      'RDS user guide, "Password management with Secrets Manager", and Secrets Manager user guide, "Managed rotation"',
+    code: 'functions/orders/db.ts',
+    method: 'The stack has no database',
+  },
+  {
+    id: 'rds-refused-login',
+    claim:
+      'RDS and its proxy refuse an old password with the code 28000 or 28P01, after which lanekeeper connects anew',
+    source: 'PostgreSQL\'s manual, "Error codes", which says nothing about the proxy',
+    code: 'lib/postgres/database.ts',
+    method: 'The stack has no database',
   },
 ];

@@ -1,0 +1,117 @@
+// These checks make each role work, and then look for what was denied. A job often succeeds despite a denial, because
+// the relay or the timer repeats the request with its own role.
+
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { InvokeCommand } from '@aws-sdk/client-lambda';
+import { tables } from '../../../lib/core/resources.ts';
+import { days, minutes, seconds } from '../../../lib/index.ts';
+import { listDueKeys } from '../../../lib/jobs/due.ts';
+import { jobRowKey, readJobRow } from '../../../lib/jobs/job-row.ts';
+import type { SweepReport } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { scheduled, task } from '../app/definitions.ts';
+import { type Assumption, waitFor } from '../assumption.ts';
+import { isDenial, isOnEmulator } from '../clients.ts';
+import { type Context, submitGroup, waitForSuccess } from '../context.ts';
+import { readLogs } from '../logs.ts';
+
+const source = 'The service authorization reference, and iam-simulate';
+
+export const roles: readonly Assumption[] = [
+  {
+    id: 'schedule',
+    claim: 'The function for schedules may submit a job that has a limit',
+    source,
+    code: 'lib/plan/built-ins.ts',
+    method: 'Waits for a job that is scheduled every minute',
+    async check({ jobs, signal }) {
+      const { length } = await waitFor(signal, {
+        what: 'a scheduled job that has succeeded',
+        read: () => jobs.list(scheduled, { status: 'succeeded' }).toArray(),
+        until: (views) => views.length > 0,
+      });
+      return `Scheduled jobs that have succeeded: ${length}.`;
+    },
+  },
+  {
+    id: 'caller',
+    claim: '`grantSubmit` lets a function submit, read, list, notify and cancel its jobs',
+    source,
+    code: 'lib/infra/access/callers.ts',
+    method: 'Invokes a function that does so, with an input that goes to the bucket',
+    async check(context) {
+      await invoke(context, context.outputs.CallerFunction);
+      // It is the second of its group, so the first must have ended.
+      await waitForSuccess(context, task, 'notified');
+      return 'One job was cancelled, and the other got its notification.';
+    },
+  },
+  {
+    id: 'sweeper',
+    claim:
+      "The sweeper may delete a job's file and row, although the bucket's policy forbids others to",
+    source,
+    code: 'lib/plan/built-ins.ts',
+    method: 'Marks a job with a file as expired, and invokes the sweeper',
+    async check(context) {
+      const { store, bucket, clock } = context.backend;
+      const [key = ''] = await submitGroup(context, task, 'swept', ['note']);
+      const { id, file } = await waitForSuccess(context, task, key);
+      assert.ok(file, 'The job has no file.');
+      const past = clock.now() - minutes(1);
+      const due = { dueKey: listDueKeys('clean')[0] ?? '', dueAt: past };
+      const set = { ...due, expiredAt: past, erasedAt: past, sweptAt: past - days(1) };
+      const when = [{ guard: 'job-exists', kind: 'present' }] as const;
+      // The index lags behind the row, and the relay may still change the row, so one run may not be enough.
+      await waitFor(context.signal, {
+        what: 'the sweeper to delete the job',
+        async read() {
+          await store.commit([
+            { table: tables.jobs, key: jobRowKey(id), when, kind: 'update', set },
+          ]);
+          await sleep(seconds(1));
+          const answer = await invoke(context, context.outputs.SweeperFunction);
+          const { failed }: SweepReport = JSON.parse(answer);
+          assert.equal(failed, 0, `The sweeper reports ${answer}.`);
+          return (await readJobRow(store, id))?.status;
+        },
+        until: (status) => status === undefined,
+      });
+      assert.equal(await bucket.head(file.key), undefined, 'The file is still there.');
+      return 'The row and the file are gone.';
+    },
+  },
+  {
+    id: 'denials',
+    claim: 'AWS has denied no request of any function during the test',
+    source,
+    code: 'lib/plan/plan.ts',
+    method: "Searches all the functions' logs, after all other checks",
+    phase: 'logs',
+    async check(context) {
+      // Lambda delivers a line within seconds.
+      if (!isOnEmulator()) await sleep(seconds(30), undefined, { signal: context.signal });
+      const logs = [...(await readLogs(context))];
+      const count = logs.flatMap(([, lines]) => lines).length;
+      assert.ok(
+        count > 0,
+        'The logs are empty. The functions may lack the permission to write them.',
+      );
+      const denials = logs.flatMap(([group, lines]) => {
+        const { length, 0: first } = lines.filter(isDenial);
+        return first === undefined ? [] : `${length} in ${group}, such as ${first.slice(0, 600)}`;
+      });
+      assert.ok(denials.length === 0, `Denials: ${denials.join('\n')}`);
+      return `None of ${count} lines in ${logs.length} logs shows a denial.`;
+    },
+  },
+];
+
+/** Returns the function's answer. */
+async function invoke({ clients }: Context, FunctionName: string): Promise<string> {
+  const command = new InvokeCommand({ FunctionName, Payload: '{}' });
+  const { FunctionError, Payload } = await clients.lambda.send(command);
+  const answer = Payload?.transformToString() ?? '';
+  assert.ok(!FunctionError, `The function answered ${answer}`);
+  return answer;
+}
