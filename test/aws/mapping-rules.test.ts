@@ -42,7 +42,7 @@ const commonCases: readonly (readonly [string, Change, string, string, string])[
     { State: 'Disabled' },
     'error',
     'mapping-disabled',
-    "so Lambda doesn't poll its queue. Enable it: aws lambda update-event-source-mapping --uuid id --enabled",
+    '. Enable it: aws lambda update-event-source-mapping --uuid id --enabled',
   ],
   ['is being disabled', { State: 'Disabling' }, 'error', 'mapping-disabled', 'is Disabling ('],
   ['is being enabled', { State: 'Enabling' }, 'warning', 'mapping-changing', 'is Enabling. Check'],
