@@ -5,16 +5,10 @@ import { createBundler, defineCommonJsGlobals } from '../plan/bundler.ts';
 import { createManifest } from '../plan/manifest.ts';
 import { createPlan, type PlannedFunction } from '../plan/plan.ts';
 import { readProject } from '../plan/read-project.ts';
-import { defineCommand } from './command.ts';
+import { configOption, defineCommand } from './command.ts';
 
 export const build = defineCommand({
-  options: {
-    config: {
-      type: 'string',
-      value: 'FILE',
-      help: 'the config (default: lanekeeper.config.ts)',
-    },
-  },
+  options: { config: configOption },
   notes:
     "It replaces the folder .lanekeeper/build beside the config, and needs no AWS credentials.\nThe config's code runs with the variables of your shell.",
   async run(shell, options) {

@@ -80,11 +80,10 @@ export const queueArgument: Arguments = {
   max: 1,
 };
 
-/** Every command that changes a deployment has this option. */
-export const dryRunOption = {
-  type: 'boolean',
-  default: false,
-  help: 'show what would happen, and change nothing',
+export const configOption = {
+  type: 'string',
+  value: 'FILE',
+  help: "your project's config (default: lanekeeper.config.ts)",
 } as const;
 
 export const jsonOption = {

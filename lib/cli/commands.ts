@@ -5,181 +5,92 @@ import type { Command, Option, Shell } from './command.ts';
 import { reportError, usageError } from './errors.ts';
 import { alignColumns, joinParagraphs } from './format.ts';
 
-interface CommandEntry {
-  readonly name: string;
-  readonly summary: string;
-  /** Only the command that runs is loaded, so `init` and `console` start without the AWS SDK. */
-  load(): Promise<Command>;
-}
+/** What `lanekeeper --help` prints. The help of each command takes its summary from here. */
+const usage = `Usage: lanekeeper COMMAND [NAME] [KEY] [OPTIONS]
 
-/** All commands, under the headings and in the order of `lanekeeper --help`. */
-const sections: Readonly<Record<string, readonly CommandEntry[]>> = {
-  'The project': [
-    {
-      name: 'init',
-      summary: 'Create a project with a queue handler, a job, a stack and their tests',
-      load: async () => (await import('./init.ts')).init,
-    },
-    {
-      name: 'dev',
-      summary: 'Run your config on this machine, with the console',
-      load: async () => (await import('./dev.ts')).dev,
-    },
-    {
-      name: 'build',
-      summary: 'Bundle the functions, and describe them for Terraform',
-      load: async () => (await import('./build.ts')).build,
-    },
-    {
-      name: 'postgres sql',
-      summary: 'Print the SQL that creates or upgrades the schema in PostgreSQL',
-      load: async () => (await import('./postgres.ts')).postgresSql,
-    },
-  ],
-  Looking: [
-    {
-      name: 'status',
-      summary: 'Say which work is failing or late, and why',
-      load: async () => (await import('./status.ts')).status,
-    },
-    {
-      name: 'console',
-      summary: 'Open a web page that shows and changes jobs and queues',
-      load: async () => (await import('./console.ts')).consoleCommand,
-    },
-    {
-      name: 'doctor',
-      summary: 'Check the resources of a deployment, without changing them',
-      load: async () => (await import('./doctor.ts')).doctor,
-    },
-  ],
-  Jobs: [
-    {
-      name: 'jobs submit',
-      summary: 'Submit a job',
-      load: async () => (await import('./jobs-submit.ts')).jobsSubmit,
-    },
-    {
-      name: 'jobs list',
-      summary: 'List jobs by status, error, time and group',
-      load: async () => (await import('./jobs-list.ts')).jobsList,
-    },
-    {
-      name: 'jobs show',
-      summary: 'Show what a job waits for, its errors and its history',
-      load: async () => (await import('./jobs-show.ts')).jobsShow,
-    },
-    {
-      name: 'jobs notify',
-      summary: 'Send a notification to a job',
-      load: async () => (await import('./jobs-submit.ts')).jobsNotify,
-    },
-    {
-      name: 'jobs retry',
-      summary: 'Run one job or many again',
-      load: async () => (await import('./jobs-change.ts')).jobsRetry,
-    },
-    {
-      name: 'jobs cancel',
-      summary: 'Cancel one job or many',
-      load: async () => (await import('./jobs-change.ts')).jobsCancel,
-    },
-    {
-      name: 'jobs erase',
-      summary: 'Erase the input, results and events of a finished job',
-      load: async () => (await import('./jobs-erase.ts')).jobsErase,
-    },
-  ],
-  'Groups of jobs or messages': [
-    {
-      name: 'groups show',
-      summary: 'Say what a group waits for',
-      load: async () => (await import('./groups.ts')).groupsShow,
-    },
-    {
-      name: 'groups retry',
-      summary: 'Retry the job or message that blocks a group',
-      load: async () => (await import('./groups.ts')).groupsRetry,
-    },
-    {
-      name: 'groups skip',
-      summary: 'Give up on that job or message, so that the group continues',
-      load: async () => (await import('./groups.ts')).groupsSkip,
-    },
-  ],
-  Queues: [
-    {
-      name: 'queues send',
-      summary: 'Send a message',
-      load: async () => (await import('./queues.ts')).queuesSend,
-    },
-    {
-      name: 'queues pause',
-      summary: 'Stop Lambda from reading a queue, so that its messages wait',
-      load: async () => (await import('./pause.ts')).queuesPause,
-    },
-    {
-      name: 'queues resume',
-      summary: 'Let Lambda read a paused queue again',
-      load: async () => (await import('./pause.ts')).queuesResume,
-    },
-  ],
-  'Dead letters': [
-    {
-      name: 'dead-letters list',
-      summary: 'List the dead letters of a queue, or show one',
-      load: async () => (await import('./dead-letters.ts')).deadLettersList,
-    },
-    {
-      name: 'dead-letters redrive',
-      summary: 'Send dead letters back to their queue, each group in order',
-      load: async () => (await import('./dead-letters.ts')).deadLettersRedrive,
-    },
-    {
-      name: 'dead-letters purge',
-      summary: 'Delete dead letters permanently',
-      load: async () => (await import('./dead-letters.ts')).deadLettersPurge,
-    },
-  ],
-  'Events, and the outbox in PostgreSQL': [
-    {
-      name: 'outbox list',
-      summary: 'List what could not be sent, and why',
-      load: async () => (await import('./outbox.ts')).outboxList,
-    },
-    {
-      name: 'outbox retry',
-      summary: 'Send those events again now',
-      load: async () => (await import('./outbox.ts')).outboxRetry,
-    },
-    {
-      name: 'outbox drop',
-      summary: 'Give up on an event or a row',
-      load: async () => (await import('./outbox.ts')).outboxDrop,
-    },
-    {
-      name: 'outbox replay',
-      summary: 'Publish old events again, in order',
-      load: async () => (await import('./replay.ts')).outboxReplay,
-    },
-  ],
-  'After a restore': [
-    {
-      name: 'reindex',
-      summary: 'Rebuild groups and limits, and apply a changed retention',
-      load: async () => (await import('./reindex.ts')).reindex,
-    },
-  ],
+The project:
+  init                  Create a project with a queue handler, a job, a stack and their tests
+  dev                   Run your config on this machine, with the console
+  build                 Bundle the functions, and describe them for Terraform
+  postgres sql          Print the SQL that creates or upgrades the schema in PostgreSQL
+
+Looking:
+  status                Say which work is failing or late, and why
+  console               Open a web page that shows and changes jobs and queues
+  doctor                Check the resources of a deployment, without changing them
+
+Jobs:
+  jobs submit           Submit a job
+  jobs list             List jobs by status, error, time and group
+  jobs show             Show what a job waits for, its errors and its history
+  jobs notify           Send a notification to a job
+  jobs retry            Run one job or many again
+  jobs cancel           Cancel one job or many
+  jobs erase            Erase the input, results and events of a finished job
+
+Groups of jobs or messages:
+  groups show           Say what a group waits for
+  groups retry          Retry the job or message that blocks a group
+  groups skip           Give up on that job or message, so that the group continues
+
+Queues:
+  queues send           Send a message
+  queues pause          Stop Lambda from reading a queue, so that its messages wait
+  queues resume         Let Lambda read a paused queue again
+
+Dead letters:
+  dead-letters list     List the dead letters of a queue, or show one
+  dead-letters redrive  Send dead letters back to their queue, each group in order
+  dead-letters purge    Delete dead letters permanently
+
+Events, and the outbox in PostgreSQL:
+  outbox list           List what could not be sent, and why
+  outbox retry          Send those events again now
+  outbox drop           Give up on an event or a row
+  outbox replay         Publish old events again, in order
+
+After a restore:
+  reindex               Rebuild groups and limits, and apply a changed retention
+
+Examples:
+  lanekeeper status --stack shop
+  lanekeeper jobs show invoice inv-7
+  lanekeeper jobs retry invoice --error TypeError
+  lanekeeper groups skip payout seller-7`;
+
+/** Only the command that runs is loaded, so `init` and `console` start without the AWS SDK. */
+const loaders: Readonly<Record<string, () => Promise<Command>>> = {
+  init: async () => (await import('./init.ts')).init,
+  dev: async () => (await import('./dev.ts')).dev,
+  build: async () => (await import('./build.ts')).build,
+  'postgres sql': async () => (await import('./postgres.ts')).postgresSql,
+  status: async () => (await import('./status.ts')).status,
+  console: async () => (await import('./console.ts')).consoleCommand,
+  doctor: async () => (await import('./doctor.ts')).doctor,
+  'jobs submit': async () => (await import('./jobs-submit.ts')).jobsSubmit,
+  'jobs list': async () => (await import('./jobs-list.ts')).jobsList,
+  'jobs show': async () => (await import('./jobs-show.ts')).jobsShow,
+  'jobs notify': async () => (await import('./jobs-submit.ts')).jobsNotify,
+  'jobs retry': async () => (await import('./jobs-change.ts')).jobsRetry,
+  'jobs cancel': async () => (await import('./jobs-change.ts')).jobsCancel,
+  'jobs erase': async () => (await import('./jobs-erase.ts')).jobsErase,
+  'groups show': async () => (await import('./groups.ts')).groupsShow,
+  'groups retry': async () => (await import('./groups.ts')).groupsRetry,
+  'groups skip': async () => (await import('./groups.ts')).groupsSkip,
+  'queues send': async () => (await import('./queues.ts')).queuesSend,
+  'queues pause': async () => (await import('./pause.ts')).queuesPause,
+  'queues resume': async () => (await import('./pause.ts')).queuesResume,
+  'dead-letters list': async () => (await import('./dead-letters.ts')).deadLettersList,
+  'dead-letters redrive': async () => (await import('./dead-letters.ts')).deadLettersRedrive,
+  'dead-letters purge': async () => (await import('./dead-letters.ts')).deadLettersPurge,
+  'outbox list': async () => (await import('./outbox.ts')).outboxList,
+  'outbox retry': async () => (await import('./outbox.ts')).outboxRetry,
+  'outbox drop': async () => (await import('./outbox.ts')).outboxDrop,
+  'outbox replay': async () => (await import('./replay.ts')).outboxReplay,
+  reindex: async () => (await import('./reindex.ts')).reindex,
 };
 
-export const commands: readonly CommandEntry[] = Object.values(sections).flat();
-
-const examples = [
-  'status --stack shop',
-  'jobs show invoice inv-7',
-  'jobs retry invoice --error TypeError',
-  'groups skip payout seller-7',
-];
+export const commands = Object.entries(loaders).map(([name, load]) => ({ name, load }));
 
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
 export async function runCommand(argv: readonly string[], rawShell: Shell): Promise<number> {
@@ -200,7 +111,7 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
   try {
     const command = await entry.load();
     if (wantsHelp) {
-      for (const line of formatHelp(entry, command)) shell.print(line);
+      for (const line of formatHelp(entry.name, command)) shell.print(line);
       return 0;
     }
     const { values, positionals } = parseOptions(command, args);
@@ -224,34 +135,32 @@ function escapeOutput(shell: Shell): Shell {
 /** Lists the subcommands of a word such as `jobs`, or else all commands. Returns the exit code. */
 function listCommands(argv: readonly string[], shell: Shell, wantsHelp: boolean): number {
   const words = argv.filter((arg) => !arg.startsWith('-'));
-  const subcommands = commands.filter(({ name }) => name.split(' ')[0] === words[0]);
-  const isAsked =
-    words.length === 0 || words[0] === 'help' || (subcommands.length > 0 && wantsHelp);
-  const isIncomplete = subcommands.length > 0 && words.length === 1;
-  const problem = isIncomplete
-    ? `"${words[0]}" needs a second word`
-    : `there is no command "${words.slice(0, 2).join(' ')}"`;
-  if (!isAsked && argv.includes('--json')) {
-    shell.log(JSON.stringify({ error: 'usage-wrong', message: problem }));
-    return 2;
-  }
-  const width = Math.max(...commands.map(({ name }) => name.length));
-  const formatEntries = (entries: readonly CommandEntry[]) =>
-    entries.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);
-  const all = [
-    ...Object.entries(sections).map(([title, entries]) => [`${title}:`, ...formatEntries(entries)]),
-    formatExamples('lanekeeper', examples),
+  const [first = 'help'] = words;
+  const subcommands = findUsageLines(first);
+  const list = [
+    ...(subcommands.length > 0 ? subcommands : usage.split('\n')),
+    '',
+    '"lanekeeper COMMAND --help" shows the options of a command, and "--version" the version.',
   ];
-  const lines = joinParagraphs([
-    [isAsked ? 'Usage: lanekeeper COMMAND [NAME] [KEY] [OPTIONS]' : `usage-wrong: ${problem}`],
-    ...(subcommands.length > 0 ? [formatEntries(subcommands)] : all),
-    ['"lanekeeper COMMAND --help" shows the options of a command, and "--version" the version.'],
-  ]);
-  for (const line of lines) (isAsked ? shell.print : shell.log)(line);
-  return isAsked ? 0 : 2;
+  if (first === 'help' || (subcommands.length > 0 && wantsHelp)) {
+    for (const line of list) shell.print(line);
+    return 0;
+  }
+  const message = `there is no command "${words.slice(0, 2).join(' ')}"`;
+  const json = JSON.stringify({ error: 'usage-wrong', message });
+  for (const line of argv.includes('--json') ? [json] : [`usage-wrong: ${message}`, '', ...list])
+    shell.log(line);
+  return 2;
 }
 
-function formatHelp({ name, summary }: CommandEntry, command: Command): readonly string[] {
+/** Returns the lines of the commands that begin with these words. */
+function findUsageLines(words: string): readonly string[] {
+  const [list = ''] = usage.split('Examples:');
+  return list.split('\n').filter((line) => line.startsWith(`  ${words} `));
+}
+
+function formatHelp(name: string, command: Command): readonly string[] {
+  const summary = findUsageLines(name)[0]?.split(/ {2,}/).at(-1) ?? '';
   const { arguments: args, options, notes, examples = [] } = command;
   const rows = Object.entries(options).map(([flag, option]) => formatOption(flag, option));
   if (args !== undefined) rows.unshift([args.usage, args.help]);
@@ -259,12 +168,10 @@ function formatHelp({ name, summary }: CommandEntry, command: Command): readonly
     [`lanekeeper ${name}${args ? ` ${args.usage}` : ''}: ${summary}`],
     alignColumns(rows).map((row) => `  ${row}`),
     notes?.split('\n') ?? [],
-    formatExamples(`lanekeeper ${name}`, examples),
+    examples.length > 0
+      ? ['Examples:', ...examples.map((end) => `  lanekeeper ${name} ${end}`)]
+      : [],
   ]);
-}
-
-function formatExamples(command: string, endings: readonly string[]): readonly string[] {
-  return endings.length === 0 ? [] : ['Examples:', ...endings.map((end) => `  ${command} ${end}`)];
 }
 
 function formatOption(flag: string, option: Option): readonly [usage: string, help: string] {
@@ -287,8 +194,8 @@ function parseOptions({ options }: Command, args: string[]) {
 }
 
 function checkArgumentCount(command: Command, args: readonly string[]): void {
-  const { usage, min, max } = command.arguments ?? { usage: 'no arguments', min: 0, max: 0 };
+  const { usage: expected = 'no arguments', min = 0, max = 0 } = command.arguments ?? {};
   if (args.length >= min && args.length <= max) return;
   const actual = args.length === 0 ? 'no arguments' : JSON.stringify(args.join(' '));
-  throw usageError(`expected ${usage}, got ${actual}`);
+  throw usageError(`expected ${expected}, got ${actual}`);
 }

@@ -13,14 +13,13 @@ import {
   type CommandResult,
   defineCommand,
   defineSinceOption,
-  dryRunOption,
   type OptionValues,
   parseInteger,
   parseTime,
   queueArgument,
   type Shell,
 } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
+import { actionOptions, connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { formatTable, joinParagraphs } from './format.ts';
 
@@ -60,8 +59,7 @@ export const deadLettersRedrive = defineCommand({
   options: {
     ...filterOptions,
     rate: { type: 'string', value: 'N', default: '10', help: 'maximum messages per second' },
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: `Each message keeps its group and body. It arrives after all current messages of its group.
 It is sent first and then deleted, so a crash in between can leave a duplicate.
@@ -76,8 +74,7 @@ export const deadLettersPurge = defineCommand({
   options: {
     ...filterOptions,
     all: { type: 'boolean', default: false, help: 'delete without a filter' },
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: visitNotes,
   examples: ['orders --until 7d', 'orders --all'],

@@ -34,6 +34,16 @@ export const deploymentOptions = {
   json: jsonOption,
 } as const;
 
+/** Every command that changes a deployment has these options. */
+export const actionOptions = {
+  'dry-run': {
+    type: 'boolean',
+    default: false,
+    help: 'show what would happen, and change nothing',
+  },
+  ...deploymentOptions,
+} as const;
+
 type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
 
 /** A {@link Shell} that also has access to the tables, bucket and queues of a deployment. */

@@ -10,7 +10,7 @@ import { targets } from '../core/resources.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../operations/postgres-health.ts';
-import { defineCommand, type OptionValues, type Shell } from './command.ts';
+import { configOption, defineCommand, type OptionValues, type Shell } from './command.ts';
 import {
   configureSdk,
   createUnnamedFailure,
@@ -19,10 +19,10 @@ import {
   readStack,
 } from './deployment.ts';
 import { connectToDev, selectDev } from './dev-source.ts';
-import { databaseOptions, loadPostgres } from './postgres.ts';
+import { loadPostgres } from './postgres.ts';
 
 const doctorOptions = {
-  config: databaseOptions.config,
+  config: configOption,
   ...deploymentOptions,
 } as const;
 

@@ -5,8 +5,8 @@ import { listItems } from '../operations/section.ts';
 import type { Source } from '../operations/source.ts';
 import { formatText } from '../operations/text.ts';
 import { runJobAction, runQueueAction } from './actions.ts';
-import { type Arguments, type Command, defineCommand, dryRunOption } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { type Arguments, type Command, defineCommand } from './command.ts';
+import { actionOptions, connect, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
 import { joinParagraphs } from './format.ts';
 import { formatJobs, toJobJson } from './jobs-list.ts';
@@ -59,8 +59,7 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
         value: 'TEXT',
         help: 'why; the job or dead letter keeps this text',
       },
-      'dry-run': dryRunOption,
-      ...deploymentOptions,
+      ...actionOptions,
     },
     notes,
     examples: ['payout seller-7', 'webhooks cust-2'],

@@ -7,17 +7,17 @@ import { runJobAction } from './actions.ts';
 import {
   type Arguments,
   type CommandResult,
+  configOption,
   defineCommand,
-  dryRunOption,
   type OptionValues,
   type Shell,
 } from './command.ts';
-import { connect, type Deployment, deploymentOptions, withReadProgress } from './deployment.ts';
+import { actionOptions, connect, type Deployment, withReadProgress } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { alignColumns } from './format.ts';
 import { filterOptions, findJob, namesOneJob, parseFilters } from './job-arguments.ts';
 import { toJobJson } from './jobs-list.ts';
-import { addChecks, configOption, parseJsonOption } from './jobs-submit.ts';
+import { addChecks, parseJsonOption } from './jobs-submit.ts';
 
 const oneOrManyJobs: Arguments = {
   usage: 'NAME [KEY]',
@@ -30,8 +30,7 @@ const changeOptions = {
   ...filterOptions,
   reason: { type: 'string', value: 'TEXT', help: 'why; the job keeps this text' },
   yes: { type: 'boolean', default: false, help: "don't ask first" },
-  'dry-run': dryRunOption,
-  ...deploymentOptions,
+  ...actionOptions,
 } as const;
 
 type ChangeOptions = OptionValues<typeof changeOptions>;

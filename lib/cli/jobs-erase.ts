@@ -1,8 +1,8 @@
 import { previewChange } from '../jobs/client/operator-actions.ts';
 import { type EraseResult, eraseJob } from '../jobs/maintenance/erase.ts';
 import { formatCount } from '../operations/format.ts';
-import { defineCommand, dryRunOption } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { defineCommand } from './command.ts';
+import { actionOptions, connect } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { findJob, jobArguments } from './job-arguments.ts';
 
@@ -10,8 +10,7 @@ export const jobsErase = defineCommand({
   arguments: jobArguments,
   options: {
     reason: { type: 'string', value: 'TEXT', help: 'required; the erased job keeps this text' },
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: `If it is interrupted, run it again. The job's key and its group stay for ever.
 Copies stay in the table's stream (24 hours), in queues (14 days), in old versions of files (30 days),

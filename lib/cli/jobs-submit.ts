@@ -5,24 +5,17 @@ import { parseForeignJson, tryParseJson } from '../core/json.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { createJobChecks } from '../operations/job-checks.ts';
 import { runJobAction } from './actions.ts';
-import { defineCommand, dryRunOption, readTextOrFile, type Shell } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
+import { configOption, defineCommand, readTextOrFile, type Shell } from './command.ts';
+import { actionOptions, connect, type Deployment } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { findJob, jobArguments } from './job-arguments.ts';
-
-export const configOption = {
-  type: 'string',
-  value: 'FILE',
-  help: "your project's config (default: lanekeeper.config.ts)",
-} as const;
 
 export const jobsSubmit = defineCommand({
   arguments: { usage: 'NAME KEY', help: "the job's name, and your id for it", min: 2, max: 2 },
   options: {
     input: { type: 'string', value: 'JSON', default: '{}', help: 'the input, or @FILE' },
     config: configOption,
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: 'Submitting a key again with the same input changes nothing.',
   examples: [`invoice inv-7 --input '{"order":"o-7"}'`, 'invoice inv-8 --input @order.json'],
@@ -41,8 +34,7 @@ export const jobsNotify = defineCommand({
     id: { type: 'string', value: 'ID', help: 'required; a job accepts each id once' },
     data: { type: 'string', value: 'JSON', default: 'null', help: 'the data, or @FILE' },
     config: configOption,
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: "A notification can't be taken back.",
   examples: [`refund order-1 --name approval --id review-1 --data '{"approved":true}'`],

@@ -5,12 +5,12 @@ import { buildTransition } from '../jobs/job-writes.ts';
 import { findUnpublished, readBacklog, resendEvents } from '../operations/events.ts';
 import { formatCount, formatDistance, formatNumber } from '../operations/format.ts';
 import { getJobName } from '../operations/jobs/rows.ts';
-import { defineCommand, dryRunOption, parseInteger } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
+import { configOption, defineCommand, parseInteger } from './command.ts';
+import { actionOptions, connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { usageError } from './errors.ts';
 import { formatTable } from './format.ts';
 import { findJob, jobArguments } from './job-arguments.ts';
-import { databaseOptions, dropRow, listRows } from './postgres.ts';
+import { dropRow, listRows } from './postgres.ts';
 
 const limitOption = {
   type: 'string',
@@ -25,7 +25,7 @@ const postgresOptions = {
     default: false,
     help: 'use the outbox in PostgreSQL, through the connection of your config on this machine',
   },
-  ...databaseOptions,
+  config: configOption,
 } as const;
 
 export const outboxList = defineCommand({
@@ -61,7 +61,7 @@ export const outboxList = defineCommand({
 });
 
 export const outboxRetry = defineCommand({
-  options: { limit: limitOption, 'dry-run': dryRunOption, ...deploymentOptions },
+  options: { limit: limitOption, ...actionOptions },
   notes: "It sends with your own credentials. The exit code is 1 if an event wasn't accepted.",
   examples: ['--stack shop'],
   async run(shell, options) {
@@ -92,7 +92,7 @@ export const outboxRetry = defineCommand({
 
 export const outboxDrop = defineCommand({
   arguments: { ...jobArguments, help: "the job's name and key. With --postgres, the id of a row" },
-  options: { ...postgresOptions, 'dry-run': dryRunOption, ...deploymentOptions },
+  options: { ...postgresOptions, ...actionOptions },
   notes: `The job's first unpublished event then counts as published, and its group continues. Consumers see a gap.
 With --postgres, it deletes the row and prints its body, which is then the only copy.`,
   examples: ['invoice inv-7', '--postgres 6f1c0c1e-53b0-4c5e-9d0a-7b1f2e8a4c11'],

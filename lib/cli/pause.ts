@@ -4,14 +4,8 @@ import { findQueue } from '../operations/queues/find-queue.ts';
 import { mappingStates } from '../operations/queues/pause.ts';
 import type { PauseAction } from '../operations/queues/views.ts';
 import { runQueueAction } from './actions.ts';
-import {
-  type Command,
-  defineCommand,
-  dryRunOption,
-  parseInteger,
-  queueArgument,
-} from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
+import { type Command, defineCommand, parseInteger, queueArgument } from './command.ts';
+import { actionOptions, connect, type Deployment } from './deployment.ts';
 
 export const queuesPause = definePauseCommand('pause');
 export const queuesResume = definePauseCommand('resume');
@@ -21,8 +15,7 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
     arguments: queueArgument,
     options: {
       wait: { type: 'string', value: 'SECONDS', default: '120', help: 'time to wait for Lambda' },
-      'dry-run': dryRunOption,
-      ...deploymentOptions,
+      ...actionOptions,
     },
     examples: ['invoice --stack shop'],
     async run(shell, options, [queue = '']) {

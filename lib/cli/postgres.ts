@@ -10,14 +10,6 @@ import { type CommandResult, defineCommand, type Shell } from './command.ts';
 import { usageError } from './errors.ts';
 import { formatTable } from './format.ts';
 
-export const databaseOptions = {
-  config: {
-    type: 'string',
-    value: 'FILE',
-    help: 'the config whose postgres connects to the database (default: lanekeeper.config.ts)',
-  },
-} as const;
-
 export const postgresSql = defineCommand({
   options: {},
   notes:

@@ -4,8 +4,8 @@ import { countBytes } from '../core/json.ts';
 import { formatCount } from '../operations/format.ts';
 import { findQueue } from '../operations/queues/find-queue.ts';
 import type { OutgoingMessage, Sender } from '../ports/sender.ts';
-import { defineCommand, dryRunOption, readTextOrFile } from './command.ts';
-import { connect, deploymentOptions } from './deployment.ts';
+import { defineCommand, readTextOrFile } from './command.ts';
+import { actionOptions, connect } from './deployment.ts';
 import { usageError } from './errors.ts';
 
 export const queuesSend = defineCommand({
@@ -22,8 +22,7 @@ export const queuesSend = defineCommand({
       value: 'ID',
       help: 'the deduplication id for a FIFO queue (default: a new one)',
     },
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes:
     'The body is sent as it is, and no schema checks it. To start a job, use "lanekeeper jobs submit".',

@@ -1,10 +1,10 @@
 import { reindexJobs } from '../jobs/maintenance/reindex.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
-import { defineCommand, dryRunOption } from './command.ts';
-import { connect, deploymentOptions, withReadProgress } from './deployment.ts';
+import { defineCommand } from './command.ts';
+import { actionOptions, connect, withReadProgress } from './deployment.ts';
 
 export const reindex = defineCommand({
-  options: { 'dry-run': dryRunOption, ...deploymentOptions },
+  options: { ...actionOptions },
   notes: `Run it after you have changed a retention, or restored rows of the jobs table. It scans that table once.
 Finished jobs that are older than their deployed retention are then deleted, which can't be undone.
 The exit code is 1 if a row is malformed, or if two jobs run in one group or have the same slot.`,

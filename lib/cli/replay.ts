@@ -2,14 +2,8 @@ import { busConsumerName } from '../core/resources.ts';
 import { formatIsoTime } from '../core/time.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
 import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
-import {
-  defineCommand,
-  defineSinceOption,
-  dryRunOption,
-  parseInteger,
-  parseTime,
-} from './command.ts';
-import { connect, type Deployment, deploymentOptions, withReadProgress } from './deployment.ts';
+import { defineCommand, defineSinceOption, parseInteger, parseTime } from './command.ts';
+import { actionOptions, connect, type Deployment, withReadProgress } from './deployment.ts';
 import { unknownNameError, usageError } from './errors.ts';
 import { checkJobName, findJob, namesOneJob } from './job-arguments.ts';
 
@@ -26,8 +20,7 @@ export const outboxReplay = defineCommand({
       help: 'those consumers also repeat the events that they remember, once for each LABEL',
     },
     rate: { type: 'string', value: 'N', default: '100', help: 'maximum events per second' },
-    'dry-run': dryRunOption,
-    ...deploymentOptions,
+    ...actionOptions,
   },
   notes: `Without --for, every consumer repeats the events that are older than 36 days, because it has forgotten them.
 Without a KEY, it needs --since or --group, and scans the entire jobs table.

@@ -10,11 +10,11 @@ import {
 import { type Overview, readOverview, readStatus, type Status } from '../operations/overview.ts';
 import { countItems, listItems, mapSection, type Section } from '../operations/section.ts';
 import { formatText } from '../operations/text.ts';
-import { defineCommand } from './command.ts';
+import { configOption, defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
 import { formatGaps, formatTable, formatTime, joinParagraphs } from './format.ts';
-import { addChecks, configOption } from './jobs-submit.ts';
+import { addChecks } from './jobs-submit.ts';
 
 export const status = defineCommand({
   arguments: {

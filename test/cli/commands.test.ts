@@ -15,7 +15,7 @@ describe('help', () => {
       name,
     );
 
-    expect(stdout).toMatch(new RegExp(`^lanekeeper ${name}\\b.*: .+\n\n`));
+    expect(stdout).toMatch(new RegExp(`^lanekeeper ${name}\\b.*: [A-Z].+\n\n`));
     expect(stdout.includes('--json')).toBe(
       !['init', 'build', 'console', 'postgres sql'].includes(name),
     );
