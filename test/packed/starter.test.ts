@@ -2,7 +2,9 @@
 
 import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import type { Emulator } from '../../scripts/emulators/emulator.ts';
 import { startLocalStack } from '../../scripts/emulators/localstack.ts';
 import { startMiniStack } from '../../scripts/emulators/ministack.ts';
 import { readPage, TempProject } from './temp-project.ts';
@@ -54,6 +56,16 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     );
 
     expect(output).toContain('Tests  1 passed (1)');
-    expect(readFileSync(emulator.logFile, 'utf8')).toContain('messages in this batch: 1');
+    expect(await readFunctionLogs(emulator)).toContain('messages in this batch: 1');
   });
 });
+
+/** MiniStack prints the output of functions in its own log. LocalStack has it only in CloudWatch Logs. */
+async function readFunctionLogs({ endpoint, logFile }: Emulator): Promise<string> {
+  if (emulatorName === 'ministack') return readFileSync(logFile, 'utf8');
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
+  const logs = new CloudWatchLogs({ endpoint, region: 'us-east-1', credentials });
+  const { logGroups = [] } = await logs.describeLogGroups({});
+  const pages = logGroups.map(({ logGroupName }) => logs.filterLogEvents({ logGroupName }));
+  return JSON.stringify(await Promise.all(pages));
+}
