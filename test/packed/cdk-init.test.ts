@@ -116,7 +116,7 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     const code = `require('./build/app.js').handler('Ada')`;
     await project.run('node', '--env-file=.lanekeeper/dev.env', '-e', code);
 
-    await dev.waitForOutput(/greet "c-1" succeeded/);
+    await dev.waitForOutput(/greet +c-1 succeeded/);
     expect(project.readFile('build/app.js')).not.toContain('cursor/next');
   });
 });

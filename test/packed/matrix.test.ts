@@ -84,7 +84,7 @@ describe.each(setups.map((setup) => [setup.name, setup] as const))(
 
         await project.shell(`npx lanekeeper jobs submit download a --input '"data:,hello"'`);
 
-        await dev.waitForOutput(/download "a" succeeded/);
+        await dev.waitForOutput(/download +a succeeded/);
       });
 
     // Old versions of the SDK and the CDK silently ignore fields that they don't know. Only their types reveal them.

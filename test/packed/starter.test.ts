@@ -39,7 +39,7 @@ describe('the project that lanekeeper init writes, on the oldest Node that it al
     const [, url = ''] = await dev.waitForOutput(/^console +(\S+)\n/m);
 
     await project.shell(page.findCommand('npx lanekeeper queues send'));
-    await dev.waitForOutput(/receipt "o-1" succeeded/);
+    await dev.waitForOutput(/receipt +o-1 succeeded/);
 
     expect(await project.shell(page.findCommand('npx lanekeeper jobs show'))).toMatch(/succeeded/);
     expect(await (await fetch(url)).text()).toContain('<title>');
