@@ -20,14 +20,13 @@ export function reportFailure(failure: Failure): ErrorReport {
   return { id: identifyError(stored), name, text: formatThrown(thrown) };
 }
 
-/** Formats any value that the project's code throws, with its causes. */
+/** Formats any value that the project's code throws, with the causes that its message doesn't quote. */
 export function formatThrown(thrown: unknown): string {
   if (!(thrown instanceof Error)) return typeof thrown === 'string' ? thrown : inspect(thrown);
-  const errors = listErrors(thrown).filter((error) => error instanceof Error);
-  const text = errors
-    .slice(0, 1 + maxCauses)
-    .map(formatError)
-    .join('\nCaused by: ');
+  const causes = listErrors(thrown)
+    .filter((error) => error instanceof Error)
+    .filter(({ message }) => !thrown.message.includes(message));
+  const text = [thrown, ...causes.slice(0, maxCauses)].map(formatError).join('\nCaused by: ');
   const cwd = `${process.cwd()}${sep}`;
   return text.replaceAll(pathToFileURL(cwd).href, '').replaceAll(cwd, '');
 }

@@ -11,16 +11,9 @@ import { cleanUp, runNamePattern } from './clean-up.ts';
 import { createClients, formatError, isOnEmulator } from './clients.ts';
 import { connect } from './context.ts';
 import { readErrorLines } from './logs.ts';
-import {
-  type Account,
-  checkEnvironment,
-  fullConcurrency,
-  hasSmallQuota,
-  inspectAccount,
-  readIdentity,
-} from './preflight.ts';
+import { type Account, checkEnvironment, inspectAccount, readIdentity } from './preflight.ts';
 import { formatCounts, formatLeftovers, formatReport } from './report.ts';
-import { deployStack, type Run } from './stack.ts';
+import { deployStack, fullConcurrency, hasSmallQuota, type Run } from './stack.ts';
 
 try {
   // A failed check may have left a wait behind, which would keep the process alive.

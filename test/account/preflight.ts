@@ -17,12 +17,6 @@ export interface Account {
 /** The quota of a new account. */
 const minConcurrency = 10;
 
-/** The stack's queues take 5 invocations each, and the built-in functions need some too. */
-export const fullConcurrency = 50;
-
-/** With a small quota, each queue takes only 2 invocations, and only two checks run at once. */
-export const hasSmallQuota = ({ concurrency }: Account): boolean => concurrency < fullConcurrency;
-
 /** Sends no request. @throws Error with a sentence for the person, if the variables don't fit together */
 export function checkEnvironment(): void {
   const { CI, AWS_ENDPOINT_URL = '', LANEKEEPER_EMULATOR } = process.env;

@@ -8,7 +8,7 @@ import {
   type Stack,
 } from '@aws-sdk/client-cloudformation';
 import { type Clients, formatError, isDenial } from './clients.ts';
-import { type Account, hasSmallQuota } from './preflight.ts';
+import type { Account } from './preflight.ts';
 import { runNode, takeLastLines } from './process.ts';
 
 /** What app/app.ts tells the checks, besides the output of the construct. */
@@ -34,6 +34,12 @@ export interface Run {
   /** Fires at Ctrl-C. */
   readonly signal: AbortSignal;
 }
+
+/** The stack's queues take 5 invocations each, and the built-in functions need some too. */
+export const fullConcurrency = 50;
+
+/** With a small quota, each queue takes only 2 invocations, and only two checks run at once. */
+export const hasSmallQuota = ({ concurrency }: Account): boolean => concurrency < fullConcurrency;
 
 /**
  * Creates or updates the stack with the CDK CLI.

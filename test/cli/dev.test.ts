@@ -94,6 +94,7 @@ describe('lanekeeper dev refuses to start', () => {
       'index-missing',
       'index-missing',
       'index-missing',
+      'index-missing',
       'queue-not-fifo',
       'stream-off',
       'table-missing',

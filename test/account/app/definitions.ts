@@ -44,6 +44,11 @@ export type Act = (typeof acts)[number];
 /** A nap is too long to keep its worker, and a sleep too long for a wake-up message alone. */
 const sleeps = { nap: seconds(12), sleep: seconds(70) };
 
+const files: Partial<Record<Act, () => string | ReturnType<typeof mebibytes>>> = {
+  upload: () => mebibytes(multipartSize),
+  note: () => 'a note',
+};
+
 /** The bundler replaces this, so an update of the stack changes the code. */
 const release = process.env['RELEASE'] ?? '';
 
@@ -63,10 +68,9 @@ function defineTask<const Name extends string>(name: Name, timeout: Duration) {
       if (act === 'wait') await job.waitFor('go', { timeout: hours(1) });
       const output = { at: Date.now(), firstRelease, release };
       const writes = [note(group, job.key)] as const;
-      if (act !== 'upload' && act !== 'note') return job.complete({ output, writes });
-      const contentType = 'application/octet-stream';
-      const body = act === 'upload' ? mebibytes(multipartSize) : 'a note';
-      const file = await job.writeFile('file', body, { contentType });
+      const body = files[act]?.();
+      if (body === undefined) return job.complete({ output, writes });
+      const file = await job.writeFile('file', body, { contentType: 'application/octet-stream' });
       return job.complete({ output, writes, file });
     },
   });
