@@ -16,6 +16,7 @@ afterAll(() => scene[Symbol.asyncDispose]());
 describe('a page passes axe in light and dark, works by keyboard, and fits 390 pixels', () => {
   const pages = [
     'overview',
+    'failures',
     'jobs',
     'search',
     'groups',

@@ -63,14 +63,14 @@ const waits: readonly Wait[] = [
   {
     state: { reason: 'rate', name: 'letter' },
     rival: { plan: 'succeed', status: 'succeeded' },
-    causes: ['letter holder waits for the rate of the limit post'],
+    causes: ['letter holder waits for the rate limit post'],
     button: 'Cancel holder',
   },
 ];
 
 describe('the page of a group', () => {
   it.each(waits)(
-    'names the holder, the line and the wait for $state.reason, and its button starts the next job',
+    'names the first job, those behind it and the wait for $state.reason, and its button starts the next job',
     async ({ state, plan = 'succeed', rival, causes, button }) => {
       const { payouts, page } = await start();
       const { name = 'payout' } = state;
@@ -81,11 +81,13 @@ describe('the page of a group', () => {
       await payouts.advance(120);
       await page.goto(`${payouts.url}group?name=seller&key=ada`);
 
-      await page.getByText(`1 job waits for its turn behind ${name} holder`).waitFor();
+      await page.getByText(`1 job waits behind ${name} holder`).waitFor();
       expect((await page.locator('.chain b').allTextContents()).slice(1)).toEqual(
         causes.map((cause) => expect.stringContaining(cause)),
       );
-      await page.getByRole('row', { name: /^1 .*next payout For its turn/ }).waitFor();
+      await page
+        .getByRole('row', { name: /^1 next payout .*Waits for the earlier jobs/ })
+        .waitFor();
 
       await page.getByRole('button', { name: button }).click();
       if (button.endsWith('…')) await page.getByRole('dialog').locator('[type=submit]').click();
@@ -93,7 +95,7 @@ describe('the page of a group', () => {
       await payouts.advance(120);
 
       expect(await payouts.readJob('next')).toMatchObject({ status: 'succeeded' });
-      await page.getByText('This group has no open job').waitFor();
+      await page.getByText('This group has no unfinished job').waitFor();
     },
   );
 });

@@ -3,6 +3,7 @@ import {
   days,
   defineJob,
   defineQueue,
+  httpFailure,
   minutes,
   permanent,
   seconds,
@@ -83,6 +84,24 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
     },
   });
 
+  const invoice = defineJob({
+    name: 'invoice',
+    input: z.object({}),
+    retry: { maxAttempts: 1 },
+    run: () => Promise.reject(new TypeError("Cannot read properties of undefined (reading 'vat')")),
+  });
+
+  const outage = {
+    status: 503,
+    url: 'https://crm.example',
+    headers: new Headers({ 'retry-after': '1200' }),
+  };
+  const syncCrm = defineJob({
+    name: 'sync-crm',
+    input: z.object({}),
+    run: () => Promise.reject(httpFailure(outage)),
+  });
+
   const settlement = defineJob({
     name: 'settlement',
     input: z.object({}),
@@ -106,7 +125,7 @@ export function defineMarketplace(work: (duration: Duration) => Promise<void>) {
   const exports = defineQueue({ name: 'exports', schema: Message, async handle() {} });
 
   return {
-    jobs: { payout, refund, statement, monthEnd, settlement },
+    jobs: { payout, refund, statement, monthEnd, invoice, syncCrm, settlement },
     queues: { webhooks, mails, exports },
   };
 }

@@ -9,11 +9,13 @@ import { defineMarketplace } from './scene-jobs.ts';
 /** An address for each page. */
 export const sceneAddresses = {
   overview: 'overview',
+  failures: 'failures',
   jobs: 'jobs',
   job: `job?id=${createJobId('month-end', '2026-11')}`,
   search: 'search?text=seller-4821',
   groups: 'groups',
   group: 'group?name=seller&key=seller-4821',
+  'message-group': 'group?name=webhooks&key=seller-4821',
   limits: 'limits',
   queues: 'queues',
   queue: 'queue?name=webhooks',
@@ -92,6 +94,12 @@ async function causeProblems(
   // A failed payout blocks its group.
   await pay('po-21340', 'seller-0377', minutes(5), { iban: 'DE00' });
   for (const key of ['po-21371', 'po-21388']) await pay(key, 'seller-0377', minutes(10));
+
+  // A partner is down, and a deployment makes invoices throw.
+  for (let number = 1; number <= 6; number++) {
+    await local.jobs.submit(jobs.syncCrm, { key: `acct-${number}`, input: {} });
+    await local.jobs.submit(jobs.invoice, { key: `inv-${number}`, input: {} });
+  }
 
   // The end of the month has failed children, and an upload that fails, loses its worker, and fails again.
   for (const month of ['2026-11', '2026-12'])

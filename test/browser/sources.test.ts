@@ -86,6 +86,7 @@ describe('a deployment on an emulator', () => {
     ];
     const others = [
       'overview',
+      'failures',
       'jobs',
       'jobs?tab=failed',
       `search?text=${seller}`,
@@ -171,7 +172,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
 
     const alert = page
       .getByRole('listitem')
-      .filter({ hasText: 'The queue mails has about 1 dead letter' });
+      .filter({ hasText: 'The queue mails has 1 dead letter' });
     await alert.getByRole('link', { name: 'Open queue' }).click();
     await page.getByRole('button', { name: 'Show failures and bodies' }).click();
 

@@ -9,8 +9,9 @@ import { sceneAddresses, startScene } from './scene.ts';
 await using browser = await chromium.launch({ executablePath: findOrInstallChromium() });
 
 await using scene = await startScene();
-await takePicture('overview', scene.readOnly, sceneAddresses.overview, 'Checked, and fine');
-await takePicture('group', scene.writable, sceneAddresses.group, 'The line');
+await takePicture('overview', scene.readOnly, sceneAddresses.overview, 'Failed in 24 h');
+await takePicture('failures', scene.dev, sceneAddresses.failures, 'Failed jobs');
+await takePicture('group', scene.writable, sceneAddresses.group, 'Unfinished jobs');
 await takePicture('job', scene.dev, sceneAddresses.job, 'add-totals');
 
 /** @param text - appears when the page has loaded */

@@ -1,0 +1,88 @@
+import { defineJob, defineQueue, minutes, permanent, seconds } from 'lanekeeper';
+import * as v from 'valibot';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { startLocalSource } from '../support/local-source.ts';
+import { serve, useBrowser } from './open-console.ts';
+
+const openTab = useBrowser();
+
+/** Starts a deployment whose invoices and webhooks throw until it is repaired. */
+function startBadDeployment() {
+  const deployment = { isRepaired: false, runs: [] as string[] };
+  const invoice = defineJob({
+    name: 'invoice',
+    input: v.null(),
+    retry: { maxAttempts: 1 },
+    async run({ key }) {
+      if (deployment.isRepaired) deployment.runs.push(key);
+      if (key.startsWith('declined')) throw permanent('card-declined', 'the card has expired');
+      if (!deployment.isRepaired) throw new TypeError(`order ${key} has no total`);
+    },
+  });
+  const webhooks = defineQueue({
+    name: 'webhooks',
+    schema: v.string(),
+    poison: 'block',
+    async handle({ body }) {
+      if (body === 'bad') throw new RangeError('Invalid time value');
+      deployment.runs.push(body);
+    },
+  });
+  const { local, dev } = startLocalSource({ jobs: [invoice], queues: [webhooks] });
+  onTestFinished(async () => local[Symbol.asyncDispose]());
+  async function openConsole() {
+    const source = { ...dev.getSource(), kind: 'deployment' } as const;
+    const url = await serve({ getSource: () => source, canWrite: true });
+    const page = await openTab();
+    await page.goto(url);
+    return page;
+  }
+  return { local, invoice, webhooks, deployment, openConsole };
+}
+
+describe('after a bad deployment', () => {
+  it('three clicks retry exactly the 228 jobs that it has failed, and not the 4 declined cards', async () => {
+    const { local, invoice, deployment, openConsole } = startBadDeployment();
+    const keys = Array.from({ length: 228 }, (_, i) => `inv-${i}`);
+    const declined = [1, 2, 3, 4].map((i) => `declined-${i}`);
+    const requests = [...keys, ...declined].map((key) => ({ key, input: null }));
+    await local.jobs.submitMany(invoice, requests);
+    await local.runUntilIdle();
+    deployment.isRepaired = true;
+    const page = await openConsole();
+    await page.getByText('228 invoice jobs have failed unexpectedly').waitFor();
+
+    await page.getByRole('link', { name: 'Show failures' }).click();
+    await page.getByRole('row', { name: /card-declined expected 4/ }).waitFor();
+    expect(await page.getByRole('main').textContent()).not.toContain('has no total');
+    await page.getByRole('button', { name: 'Retry 228…' }).click();
+    await page.getByLabel('Type 228 to confirm').fill('228');
+    await page.getByRole('button', { name: 'Retry 228 jobs' }).click();
+
+    await page.getByText('Retried 228 of 228 jobs.').waitFor();
+    await local.runUntilIdle();
+    expect(deployment.runs.toSorted()).toEqual(keys.toSorted());
+  });
+
+  it('the message that blocks a group can be retried now, and skipped', async () => {
+    const { local, webhooks, deployment, openConsole } = startBadDeployment();
+    for (const body of ['bad', 'next']) await local.queue(webhooks).send(body, { group: 'cust-2' });
+    await local.clock.advance(minutes(30));
+    const page = await openConsole();
+    async function press(name: string, result: string) {
+      await page.getByRole('button', { name }).click();
+      await page.locator('dialog [type=submit][aria-disabled=false]').click();
+      await page.getByRole('region', { name: 'Result' }).getByText(result).waitFor();
+      await local.clock.advance(seconds(1));
+    }
+
+    await page.getByRole('link', { name: 'Open group' }).click();
+    const attempts = await page.getByText(/^It has failed \d+ times/).textContent();
+    await press('Retry now…', 'runs again now');
+    await page.reload();
+    await page.getByText(`It has failed ${Number(attempts?.split(' ')[3]) + 1} times`).waitFor();
+    await press('Skip…', 'becomes a dead letter now');
+
+    expect(deployment.runs).toEqual(['next']);
+  });
+});
