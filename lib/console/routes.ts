@@ -105,7 +105,7 @@ function createQueueRoutes(consoleSource: ConsoleSource) {
         reply(c, listDeadLetters(consoleSource.getSource(), c.req.valid('json').queue)),
       )
       .get('/schedules', (c) => answer(c, list, readSchedules))
-      .get('/events', (c) => answer(c, list, readEvents))
+      .get('/events', (c) => answer(c, list, (source) => readEvents(source)))
       .get('/postgres', (c) => answer(c, list, readPostgres))
   );
 }

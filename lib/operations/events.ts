@@ -17,16 +17,9 @@ import { formatCommand, type Outcome, type Preview } from './action.ts';
 import { type Alert, reportUnreadable } from './findings.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
 import { linkJob } from './jobs/phrases.ts';
-import { cutOff, type Found, found, mapSection, readSection, type Section } from './section.ts';
+import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';
 import { code, joinSentences, say } from './text.ts';
-
-/** The events that one target has not accepted. */
-export interface TargetBacklog {
-  readonly target: string;
-  /** Oldest first, so the first one gives the age of the backlog. */
-  readonly events: readonly UnpublishedEvent[];
-}
 
 /** The first event of a job that its target has not accepted. The job's later events wait behind it. */
 export interface UnpublishedEvent {
@@ -48,20 +41,14 @@ export interface UnpublishedEvent {
 /** How many jobs are read. Each costs a read unit. */
 const limits = { overview: 5, page: 40, resend: 1_000 } as const;
 
-/** Reads the backlog of each target. A project without jobs has no targets. */
-export async function readEvents(source: JobSource): Promise<Section<readonly TargetBacklog[]>> {
-  if (source.catalog.jobs.length === 0) return found([]);
-  return mapSection(await readSection(() => readBacklog(source, limits.page)), (events) =>
-    [...new Set([targets.events, ...events.map(({ target }) => target)])].map((target) => ({
-      target,
-      events: events.filter((event) => event.target === target),
-    })),
-  );
+/** A project without jobs has no table for them, and no events. */
+export function readEvents(source: JobSource, limit: number = limits.page) {
+  const hasJobs = source.catalog.jobs.length > 0;
+  return readSection(async () => (hasJobs ? readBacklog(source, limit) : found([])));
 }
 
 export async function checkEvents(source: JobSource): Promise<readonly Alert[]> {
-  if (source.catalog.jobs.length === 0) return [];
-  const backlog = await readSection(() => readBacklog(source, limits.overview));
+  const backlog = await readEvents(source, limits.overview);
   if (backlog.kind === 'failed') return [reportUnreadable('the late events', backlog.reason)];
   const [oldest] = backlog.value;
   if (oldest === undefined) return [];

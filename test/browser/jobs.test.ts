@@ -85,9 +85,7 @@ describe('the page of a group', () => {
       expect((await page.locator('.chain b').allTextContents()).slice(1)).toEqual(
         causes.map((cause) => expect.stringContaining(cause)),
       );
-      await page
-        .getByRole('row', { name: /^1 next payout .*Waits for the earlier jobs/ })
-        .waitFor();
+      await page.getByRole('row', { name: /^1 next payout .*Waits in the group/ }).waitFor();
 
       await page.getByRole('button', { name: button }).click();
       if (button.endsWith('…')) await page.getByRole('dialog').locator('[type=submit]').click();

@@ -13,7 +13,7 @@ describe('a page that updates itself', () => {
     const page = await openTab({ viewport: { width: 1360, height: 500 } });
     await page.goto(url + sceneAddresses.job);
     const panel = page.getByRole('region', { name: 'Details' });
-    await panel.getByText('upload: Attempt 5').waitFor();
+    await panel.getByText('upload: Attempt 6').waitFor();
     await page.getByRole('button', { name: 'add-totals' }).click();
     await page.evaluate('scrollTo(0, 150)');
 
@@ -48,14 +48,14 @@ describe('a page that updates itself', () => {
     const url = await serve(scene.dev);
     const page = await openTab();
     await page.goto(`${url}groups`);
-    await page.getByText('seller-4821').waitFor();
+    await page.getByText('seller-0377').waitFor();
     const warning = page.getByRole('alert').getByText('Is lanekeeper still running');
 
     await page.evaluate(
       "window.realFetch = fetch; window.fetch = () => Promise.reject(new TypeError('refused')); 0",
     );
     await warning.waitFor();
-    expect(await page.getByText('seller-4821').count()).toBe(1);
+    expect(await page.getByText('seller-0377').count()).toBe(1);
 
     await page.evaluate('window.fetch = realFetch; 0');
     await warning.waitFor({ state: 'detached' });

@@ -140,7 +140,7 @@ describe('the overview', () => {
 
   it.each([
     ['timer', 'retry', minutes(20), /^The timer has stopped/],
-    ['stream', 'succeed', minutes(5), /^The timer is doing the relay's work/],
+    ['stream', 'succeed', minutes(4), /^The timer is doing the relay's work/],
   ] as const)('notices that the %s is down', async (part, plan, delay, alert) => {
     const { local, source, submit } = startProject();
     local.faults.outage(part, hours(1));

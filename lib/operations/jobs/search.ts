@@ -13,7 +13,7 @@ import type { Match, SearchView } from './views.ts';
 /** Finds the jobs, groups and limits with exactly this key, or the job with this id. It reads one row for each name. */
 export function search(source: JobSource, text: string): Promise<SearchView> {
   return readSection(async () => {
-    const finders = [findJobs, findGroups, findLimits];
+    const finders = [findJobs, findLines];
     const matches = await Promise.all(text === '' ? [] : finders.map((find) => find(source, text)));
     return found(matches.flat());
   });
@@ -44,36 +44,18 @@ async function findJobs({ backend, catalog }: JobSource, text: string): Promise<
   ];
 }
 
-async function findGroups({ backend, catalog }: JobSource, key: string): Promise<readonly Match[]> {
-  const find = async (name: string) => {
-    const query = { index: groupIndex.index, pk: formatLine('group', name, key), limit: 1 };
-    const match: Match = {
-      title: say`${key}`,
-      detail: say`A group of ${name}`,
-      to: { kind: 'group', name, key },
-    };
-    return (await queryRows(backend.store, query)).map(() => match);
-  };
-  return (await Promise.all(listGroupNames(catalog).map(find))).flat();
-}
-
 /** The line of a limit has rows only while its jobs run or wait. */
-async function findLimits({ backend, catalog }: JobSource, key: string): Promise<readonly Match[]> {
-  const find = async ({ name }: { readonly name: string }) => {
-    const match: Match = {
-      title: say`${key}`,
-      detail: say`A key of the limit ${name}`,
-      to: { kind: 'limit', name, key },
-    };
-    return (await queryRows(backend.store, { pk: formatLine('limit', name, key), limit: 1 })).map(
-      () => match,
-    );
-  };
-  return (
-    await Promise.all(
-      listLimits(catalog)
-        .filter(({ hasKey }) => hasKey)
-        .map(find),
-    )
-  ).flat();
+async function findLines({ backend, catalog }: JobSource, key: string): Promise<readonly Match[]> {
+  async function find(kind: 'group' | 'limit', name: string): Promise<readonly Match[]> {
+    const index = kind === 'group' && { index: groupIndex.index };
+    const query = { ...index, pk: formatLine(kind, name, key), limit: 1 };
+    const detail = say`${kind === 'group' ? 'A group of' : 'A key of the limit'} ${name}`;
+    const rows = await queryRows(backend.store, query);
+    return rows.map(() => ({ title: say`${key}`, detail, to: { kind, name, key } }));
+  }
+  const matches = await Promise.all([
+    ...listGroupNames(catalog).map((name) => find('group', name)),
+    ...listLimits(catalog).flatMap(({ name, hasKey }) => (hasKey ? find('limit', name) : [])),
+  ]);
+  return matches.flat();
 }

@@ -3,7 +3,7 @@
 import type { Instant } from '../../core/time.ts';
 import type { CatalogQueue } from '../../plan/catalog.ts';
 import type { Section } from '../section.ts';
-import type { MessageAction } from './failing-messages.ts';
+import type { FailingMessage, MessageAction } from './failing-messages.ts';
 
 /** A queue with its counts, which SQS only estimates. */
 export interface QueueView extends CatalogQueue {
@@ -22,23 +22,15 @@ export interface QueueTotals extends Pick<QueueView, 'name' | 'deadLetters'> {
   readonly failing: Section<number>;
 }
 
-/** A message whose last attempt has failed, and that is still in its queue. */
-export interface FailingMessageView {
+/** A failing message without its failure, which may be personal. */
+export interface FailingMessageView
+  extends Omit<FailingMessage, 'failure' | 'groupId' | 'blocksGroup'> {
   readonly queue: string;
-  readonly id: string;
   readonly group: string;
-  /** Such as `RangeError` or `http-503`. */
-  readonly error: string;
   /** The first line of the error, if it was asked for. */
   readonly message?: string | undefined;
-  readonly attempts: number;
-  /** When it first failed. */
-  readonly since: Instant;
-  readonly nextAttemptAt: Instant;
   /** Whether it has no attempts left, and its group waits until it succeeds or is skipped. */
   readonly isBlocking: boolean;
-  /** Whether an operator has skipped it, and SQS has yet to deliver it. */
-  readonly isSkipped: boolean;
 }
 
 export interface DeadLetterView {

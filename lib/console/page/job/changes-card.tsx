@@ -8,8 +8,15 @@ import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 
 const columns: readonly Column<JobChange>[] = [
-  { title: 'Change', isUntitled: true, class: 'tight', render: ({ title }) => title },
-  { title: 'Detail', isUntitled: true, render: ({ detail }) => <small>{detail}</small> },
+  {
+    title: 'Change',
+    isUntitled: true,
+    render: ({ title, detail }) => (
+      <>
+        {title} <small>{detail}</small>
+      </>
+    ),
+  },
   { title: 'Time', isUntitled: true, class: 'number', render: ({ time }) => <Time time={time} /> },
 ];
 

@@ -15,11 +15,9 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
   const now = useNow();
   const marks = placeMarks(rows, now);
   const positions = new Map(marks.map(({ time, position }) => [time, position]));
-  // The axis shows one time between its two ends. Outside this range, that label would touch theirs.
-  const tick = marks.find(({ position }) => position > 28 && position < 56);
   return (
     <section class="waterfall" aria-label="Steps, waits and attempts">
-      <Axis marks={marks} tick={tick} isOpen={rows.some(({ span }) => span.end === undefined)} />
+      <Axis marks={marks} isOpen={rows.some(({ span }) => span.end === undefined)} />
       {rows.map(({ span, parent }) => {
         const end = getEnd(span, now);
         const left = positions.get(span.start) ?? 0;
@@ -35,7 +33,6 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
             <Label span={span} />
             <small class="number tight">{formatLength(end - span.start)}</small>
             <span class="track">
-              {tick && <i class="tick" style={{ left: `${tick.position}%` }} />}
               <i class={getBarClass(span)} style={{ left: `${left}%`, width: `${width}%` }}>
                 <EndedChildren step={childSteps.find((step) => step.spanId === span.id)} />
               </i>
@@ -47,15 +44,7 @@ export function Waterfall({ rows, childSteps, shownId, onPick }: WaterfallProps)
   );
 }
 
-function Axis({
-  marks,
-  tick,
-  isOpen,
-}: {
-  marks: readonly Mark[];
-  tick: Mark | undefined;
-  isOpen: boolean;
-}) {
+function Axis({ marks, isOpen }: { marks: readonly Mark[]; isOpen: boolean }) {
   return (
     <div class="row axis wide">
       <small>Long waits are not to scale</small>
@@ -64,11 +53,6 @@ function Axis({
         <small>
           <Time time={marks[0]?.time ?? 0} />
         </small>
-        {tick && (
-          <small style={{ left: `${tick.position}%` }}>
-            <Time time={tick.time} />
-          </small>
-        )}
         <small style={{ right: 0 }}>
           {isOpen ? 'now' : <Time time={marks.at(-1)?.time ?? 0} />}
         </small>

@@ -16,10 +16,10 @@ const columns: readonly Column<GroupLine>[] = [
   { title: 'Jobs', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
   { title: 'First job', render: ({ cause }) => cause },
   {
-    title: 'For',
+    title: 'First since',
     class: 'number',
     render({ since, isBlocked }) {
-      const age = since !== undefined && <Time time={since} as="age" />;
+      const age = since !== undefined && <Time time={since} as="distance" />;
       return isBlocked ? <b class="red">{age}</b> : age;
     },
   },

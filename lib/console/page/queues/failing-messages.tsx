@@ -41,7 +41,9 @@ const columns: readonly Column<FailingMessageView>[] = [
     title: 'Group',
     render: ({ queue: name, group: key }) => (
       <>
-        <NameLink to={{ kind: 'group', name, key }} text={key} /> <small>of {name}</small>
+        <NameLink to={{ kind: 'group', name, key }} text={key} />
+        <br />
+        <small>of {name}</small>
       </>
     ),
   },
