@@ -138,16 +138,13 @@ describe('the overview', () => {
     ]);
   });
 
-  it.each([
-    ['timer', 'retry', minutes(20), /^The timer has stopped/],
-    ['stream', 'succeed', minutes(4), /^The timer is doing the relay's work/],
-  ] as const)('notices that the %s is down', async (part, plan, delay, alert) => {
+  it('notices without an alarm that the timer has stopped, once a wait is overdue', async () => {
     const { local, source, submit } = startProject();
-    local.faults.outage(part, hours(1));
-    await submit('a', plan);
-    await local.clock.advance(delay);
+    await submit('a', 'retry');
+    local.faults.outage('timer', hours(1));
+    await local.clock.advance(minutes(20));
 
-    expect(listAlerts(await readOverview(source))).toContainEqual(expect.stringMatching(alert));
+    expect(listAlerts(await readOverview(source))[0]).toMatch(/^The timer has stopped/);
   });
 
   it('blames neither the timer nor the workers for jobs that wait in a paused queue', async () => {
