@@ -1,3 +1,13 @@
+// The HTTP API of the exports. Requests must be signed, for example with `curl --aws-sigv4`:
+//
+//   POST   /exports             {"key":"cars-1","input":{"dataset":"cars.json"}} submits an export
+//   GET    /exports/KEY         returns its status
+//   GET    /exports/KEY/result  redirects to its file
+//   DELETE /exports/KEY         cancels it
+//
+// Each caller sees only its own exports, but can read all datasets. The ARN of an assumed role includes the session
+// name, so restrict `sts:RoleSessionName` if people who share a role must not see each other's exports.
+
 import { createHash } from 'node:crypto';
 import router from '@middy/http-router';
 import type {

@@ -85,6 +85,8 @@ interface ResyncResult {
  * A cursor row per job, which never expires, stores the last applied `sequence`. It moves in one transaction with the
  * sum. The queue must receive all events of its jobs: an SNS or EventBridge filter by type creates gaps.
  *
+ * Don't rename it, because a replay would then add every event to the old sums again.
+ *
  * @throws Failure `setting-invalid` or `job-not-defined`
  * @example
  * export const totals = deltaProjection({

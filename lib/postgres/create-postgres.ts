@@ -190,6 +190,9 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    * Creates a `handle` for a queue or a consumer, whose SQL in `tx` commits once for each message, however often that
    * arrives. An error or `retryLater` rolls it back. List `postgres` in `uses`.
    *
+   * Pass `signal` to whatever the handler waits for, because it keeps its connection until it returns. Await all your SQL:
+   * `tx` refuses a statement after a rollback, but an object that you got from it, such as a repository, may commit it.
+   *
    * @param consumer - the name under which the inbox keeps the processed ids, for 36 days. Give each handler its
    * own, and don't change it
    * @throws Failure `setting-invalid`. A message fails with `sql-error-ignored` if `handle` has caught an SQL error
@@ -202,7 +205,10 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
     ) => HandlerPromise<AnswerIn<Context>>) &
       ContextUsesPostgres<Context>,
     settings?: {
-      /** Messages with the same id are duplicates. @default the id of the outbox's row, of the event, or of the SQS message */
+      /**
+       * Messages with the same id are duplicates. An event bus drops the id of the outbox's row, so behind a bus, take one from the body.
+       * @default the id of the outbox's row, of the event, or of the SQS message
+       */
       readonly id?: (message: Item) => string;
     },
   ): (message: Item, context: Context) => HandlerPromise<AnswerIn<Context>>;
@@ -220,6 +226,9 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
    *
    * Once a step of a new attempt has committed, no earlier attempt can commit one. Until then, a worker that has lost
    * the job still can, and the new attempt adopts that step's value. The SQL stays if the job fails or is cancelled later.
+   *
+   * Don't store or return a file of `job.writeFile` here, because that file is deleted if this attempt loses the job.
+   * Write it in a step of its own first.
    */
   step<T, Used, Notifications>(
     job: Attempt<unknown, Used, Notifications> & UsesPostgres<Used>,

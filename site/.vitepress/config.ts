@@ -46,7 +46,7 @@ export default defineConfig({
             // A short word has to match, or "fan" would find every "an".
             fuzzy: (word: string) => word.length > 4 && 0.2,
             // Who searches for "rate limit" wants the guide before the types that mention it.
-            boostDocument: (id: string) => (/^\/(guides|faq)/.test(id) ? 2 : 1),
+            boostDocument: (id: string) => (id.startsWith('/guides') ? 2 : 1),
           },
         },
       },

@@ -9,11 +9,7 @@ import * as backend from '../../lib/backend/index.ts';
 import { createHandler } from '../../lib/definitions/create-handler.ts';
 import * as lanekeeper from '../../lib/index.ts';
 import * as local from '../../lib/local/index.ts';
-import { listFiles, pages } from './pages.ts';
-
-export const guides = ['guides', 'migration', 'how-it-works'].flatMap((folder) =>
-  listFiles(`docs/${folder}`, '.md'),
-);
+import { pages } from './pages.ts';
 
 /** The code blocks that start with `// src/NAME`. Together they are one project, so they can import each other. */
 export const examples = pages.flatMap((page) =>

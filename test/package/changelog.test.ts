@@ -13,10 +13,11 @@ describe('a release', () => {
     );
   });
 
-  it('works on the current docs/CHANGELOG.md', () => {
-    expect(addRelease(readFileSync('docs/CHANGELOG.md', 'utf8'), release)).toContain(
-      '\n## Unreleased\n\n## 0.2.0 (2026-12-01)\n\n### Added\n',
-    );
+  it('works on docs/CHANGELOG.md once that has an entry', () => {
+    const changelog = readFileSync('docs/CHANGELOG.md', 'utf8');
+    const withEntry = changelog.replace('## Unreleased\n', '## Unreleased\n\n- a\n');
+
+    expect(addRelease(withEntry, release)).toContain('\n## 0.2.0 (2026-12-01)\n\n- a\n');
   });
 
   it.each([

@@ -50,7 +50,7 @@ describe('the search', () => {
   it.each([
     ['fan out', '/guides/chain-jobs.html'],
     ['rate limit', '/guides/limit-jobs-per-customer.html'],
-    ['exactly once', '/faq.html#is-it-exactly-once'],
+    ['exactly once', '/guides/charge-once.html'],
     ['debounce', '/guides/run-on-a-schedule.html'],
   ])('for "%s" lists %s first', async (words, path) => {
     await using page = await openSite('desktop', 'light');
