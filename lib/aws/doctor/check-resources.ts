@@ -40,10 +40,6 @@ export const queuePermissions = 'sqs:GetQueueAttributes and sqs:GetQueueUrl';
  *
  * It changes nothing. It needs `dynamodb:DescribeTable`, `s3:ListBucket` and, depending on the targets,
  * `sqs:GetQueueAttributes`, `sqs:GetQueueUrl`, `sns:GetTopicAttributes` and `events:DescribeEventBus`.
- * @example
- * import { checkResources } from 'lanekeeper/aws';
- *
- * for (const { code, message } of await checkResources()) console.error(`${code}: ${message}`);
  */
 export async function checkResources(
   settings: ResourceCheckSettings = {},
