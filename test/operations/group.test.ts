@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { applyResend, readBacklog } from '../../lib/operations/events.ts';
+import { applyResend } from '../../lib/operations/events.ts';
 import type { GroupView } from '../../lib/operations/jobs/views.ts';
 import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
 import { readOverview } from '../../lib/operations/overview.ts';
@@ -195,8 +195,8 @@ describe('a group that waits for an event', () => {
     const project = startProject();
     project.local.faults.outage('events', minutes(7));
     for (const key of ['first', 'second']) await project.submit(key);
-    const [{ event = '' } = {}] = (await readBacklog(project.source, 1)).value;
-    const explanation = `The group waits until the event "payout.succeeded" is published. The last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop ${event} --stack shop".`;
+    const explanation =
+      'The group waits until the event "payout.succeeded" is published. The last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop payout first --stack shop".';
     return { ...project, explanation };
   }
 
