@@ -164,7 +164,7 @@ describe('lanekeeper dev', () => {
 
     // The key exists with another input, so the relay drops this row.
     await shop.placeOrder('order-2', 'order-1');
-    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs dropped.*job-key-conflict/);
+    await dev.waitForOutput(/was already used with a different input/);
     await shop.pool.query(
       `select lanekeeper.send('{"target":"jobs","group":"a","body":"damaged"}')`,
     );
@@ -172,7 +172,7 @@ describe('lanekeeper dev', () => {
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.blocks')) > 0);
     await waitUntil(async () => (await count(shop.pool, 'lanekeeper.outbox')) === 1);
 
-    await dev.waitForOutput(/postgres.fifo {2}row \S+ for jobs blocks its group.*: row-malformed/);
+    await dev.waitForOutput(/the row \S+ for jobs blocks its group: row-malformed/);
     expect(await count(shop.pool, '"Invoice"')).toBe(1);
     expect((await read('postgres')).value).toMatchObject({
       database: shop.name,
