@@ -1,5 +1,3 @@
-import { type Progress, withProgress } from '../lib/cli/progress.ts';
-
 /** Runs a task once and returns how many milliseconds it took. */
 export type Measurement = () => Promise<number>;
 
@@ -69,14 +67,6 @@ export async function forEachConcurrently<T>(
     for (const item of remaining) await task(item);
   };
   await Promise.all(Array.from({ length: concurrency }, runWorker));
-}
-
-/** Runs a task and shows its progress on stderr. */
-export function showProgress<T>(
-  name: string,
-  task: (progress: Progress) => Promise<T>,
-): Promise<T> {
-  return withProgress(name, { stream: process.stderr, env: process.env }, task);
 }
 
 /** Runs a task and discards everything that is written to stdout meanwhile. */

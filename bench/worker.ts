@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateQueueCommand, SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { fifoHandler } from 'lanekeeper';
 import { startWorker } from 'lanekeeper/worker';
+import { showProgress } from '../scripts/process.ts';
 import { setup } from '../test/aws/emulator.ts';
-import { roundTo, showProgress } from './measure.ts';
+import { roundTo } from './measure.ts';
 import { type Poll, pollWithConsumers } from './peers/sqs-consumer-poller.ts';
 
 interface Scenario {
@@ -19,7 +20,6 @@ const workMs = 50;
 const slowWorkMs = 5_000;
 
 const scenarios: Readonly<Record<string, Scenario>> = {
-  '1 group': { messages: 50, groups: 1 },
   '100 groups': { messages: 500, groups: 100 },
   '100 groups and a slow one': { messages: 500, groups: 100, hasSlowGroup: true },
 };

@@ -60,16 +60,8 @@ const benchmarks = {
   batch: choice('a batch of ten messages, beside other libraries', `${node} bench/batch/main.ts`),
   cold: choice('the size of functions, and their cold start', `${node} bench/cold/main.ts`),
   latency: choice('from a submission to its consumer', `${node} bench/latency/main.ts`),
-  job: choice('a job beside a hand-written one', `${node} bench/job/main.ts`),
-  pipeline: choice("the relay's throughput", `${node} --expose-gc bench/pipeline/main.ts`),
   postgres: choice('the outbox in Postgres', `${node} bench/postgres/main.ts`),
   worker: choice('startWorker beside sqs-consumer', `${node} bench/worker.ts`),
-  memory: choice(
-    'the memory for a large result',
-    `${node} bench/memory.ts blocks && ${node} bench/memory.ts rows`,
-  ),
-  fairness: choice("10 jobs behind another customer's 1,000", `${node} bench/fairness.ts`),
-  waiting: choice('10,000 jobs that wait for a day', `${node} bench/waiting-jobs.ts`),
 };
 
 const docs = {

@@ -1,17 +1,12 @@
 // `npm run bench -- batch`: compares how lanekeeper and other libraries process a batch of ten messages.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Repetitions, roundTo, showProgress } from '../measure.ts';
+import { showProgress } from '../../scripts/process.ts';
+import { type Repetitions, roundTo } from '../measure.ts';
 import type { Work } from '../peers/work.ts';
 import { type ContestantName, contestantNames } from './contestants.ts';
 import { type BatchShape, formatShape } from './events.ts';
 import { countPoisonOutcomes } from './poison.ts';
-import {
-  type Durations,
-  measureBulkWrites,
-  measureContestants,
-  measureTelemetry,
-  toMicrosecondsPerMessage,
-} from './timing.ts';
+import { type Durations, measureContestants, toMicrosecondsPerMessage } from './timing.ts';
 
 const tenGroups = { groups: 10, messagesPerGroup: 1 };
 const fiveGroups = { groups: 5, messagesPerGroup: 2 };
@@ -22,10 +17,8 @@ console.log(
   `Node ${process.version}. Batches are groups × messages per group. Times are medians of interleaved runs.`,
 );
 await reportDuration();
-await reportBulkWrites();
 await reportOverhead();
 await reportPoisonOutcomes();
-await reportTelemetryOverhead();
 console.log(
   "\nsqs-consumer gets its batches from a fake client. Its wait for the next batch isn't counted.",
 );
@@ -39,27 +32,6 @@ async function reportDuration(): Promise<void> {
       ratio: durations[name] / durations['Promise.all'],
     })),
   );
-
-  const durations = results.get(tenGroups) as Durations;
-  printTable('Targets for ten groups', {
-    'lanekeeper ÷ Promise.all': {
-      measured: roundTo(durations.lanekeeper / durations['Promise.all'], 2),
-      target: 'at most 1.1',
-    },
-    'Powertools FIFO ÷ lanekeeper': {
-      measured: roundTo(durations['Powertools FIFO'] / durations.lanekeeper, 2),
-      target: 'at least 8',
-    },
-  });
-}
-
-async function reportBulkWrites(): Promise<void> {
-  const rows: Record<string, object> = {};
-  for (const shape of shapes) {
-    const { handle, handleBatch } = await measureBulkWrites(shape, () => sleep(50));
-    rows[formatShape(shape)] = { handle: roundTo(handle, 1), handleBatch: roundTo(handleBatch, 1) };
-  }
-  printTable('Milliseconds for ten messages, if a request of any size takes 50 ms', rows);
 }
 
 async function reportOverhead(): Promise<void> {
@@ -76,19 +48,10 @@ async function reportOverhead(): Promise<void> {
 }
 
 async function reportPoisonOutcomes(): Promise<void> {
-  for (const shape of [tenGroups, fiveGroups])
-    printTable(
-      `Ten batches of ${formatShape(shape)}, each with a different message failing`,
-      await countPoisonOutcomes(shape),
-    );
-}
-
-async function reportTelemetryOverhead(): Promise<void> {
-  const rows: Record<string, object> = {};
-  await showProgress('measuring telemetry', async () => {
-    for (const shape of shapes) rows[formatShape(shape)] = await measureTelemetry(shape);
-  });
-  printTable('One message that does nothing, with telemetry off and on', rows);
+  printTable(
+    `Ten batches of ${formatShape(fiveGroups)}, each with a different message failing`,
+    await countPoisonOutcomes(fiveGroups),
+  );
 }
 
 function measureShapes(work: Work, repetitions: Repetitions): Promise<Map<BatchShape, Durations>> {

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { sourceMapEnvironment } from '../../lib/plan/environment.ts';
 import { sqsEvent } from '../../test/support/sqs-events.ts';
 import { type Measurement, measureInterleaved, roundTo } from '../measure.ts';
-import { createBundle, sdkPackages } from './bundle.ts';
+import { createBundle } from './bundle.ts';
 
 const powertools = "Powertools' FIFO processor";
 
@@ -17,11 +17,6 @@ const handlers = {
   fifoHandler: `
     import { fifoHandler } from 'lanekeeper';
     const handler = fifoHandler({ parse: JSON.parse, handle: async () => {} });`,
-  'fifoHandler with backoff': `
-    import { fifoHandler, minutes, seconds } from 'lanekeeper';
-    import { exponentialBackoff } from 'lanekeeper/aws';
-    const backoff = exponentialBackoff({ minDelay: seconds(10), maxDelay: minutes(15) });
-    const handler = fifoHandler({ parse: JSON.parse, backoff, handle: async () => {} });`,
 };
 
 /** Invokes the handler once, and prints the CPU time of the process in milliseconds. */
@@ -39,7 +34,7 @@ export async function measureFifoHandlers(folder: string, rounds: number): Promi
   const measurements: Record<string, Measurement> = {};
   for (const [index, [name, code]] of Object.entries(handlers).entries()) {
     const path = join(folder, `fifo-${index}.mjs`);
-    sizes[name] = (await createBundle(code + invocation, path, sdkPackages)).bytes;
+    sizes[name] = (await createBundle(code + invocation, path)).bytes;
     measurements[name] = async () =>
       Number((await promisify(execFile)(process.execPath, [path], { env })).stdout);
   }

@@ -7,7 +7,7 @@ import { createJobs } from 'lanekeeper';
 import { onAws } from 'lanekeeper/aws';
 import { readCommandRecord } from '../../test/aws/support/command-record.ts';
 import { type Measurement, measureInterleaved, median, roundTo } from '../measure.ts';
-import { createBundle, sdkPackages } from './bundle.ts';
+import { createBundle } from './bundle.ts';
 import { createCertificate } from './certificate.ts';
 import { type FakeAws, startFakeAws } from './fake-aws.ts';
 import { greet } from './job.ts';
@@ -21,13 +21,11 @@ type HandlerName = (typeof handlerNames)[number];
 interface Scenario {
   /** Adds one upload to S3. Otherwise, the other handlers don't import its SDK. */
   readonly hasFile: boolean;
-  readonly external: readonly string[];
 }
 
 const scenarios: Readonly<Record<string, Scenario>> = {
-  'No file, SDK of the runtime': { hasFile: false, external: sdkPackages },
-  'A result file, SDK of the runtime': { hasFile: true, external: sdkPackages },
-  'A result file, SDK in the bundle': { hasFile: true, external: [] },
+  'No file': { hasFile: false },
+  'A result file': { hasFile: true },
 };
 
 /** Milliseconds since the start of the process. */
@@ -56,7 +54,7 @@ export async function measureColdStarts(folder: string, rounds: number) {
 }
 
 /** Builds the variables that Lambda and lanekeeper/infra would set. */
-export function buildFunctionEnv(endpoint: string): Record<string, string> {
+function buildFunctionEnv(endpoint: string): Record<string, string> {
   return {
     NODE_OPTIONS: '--enable-source-maps',
     AWS_ENDPOINT_URL: endpoint,
@@ -88,7 +86,7 @@ async function compareHandlers(aws: FakeAws, folder: string, scenario: Scenario,
   const measurements = {} as Record<HandlerName, Measurement>;
   for (const [index, name] of handlerNames.entries()) {
     const path = join(folder, `${index}.mjs`);
-    await createBundle(buildProgram(name, scenario), path, scenario.external);
+    await createBundle(buildProgram(name, scenario), path);
     measurements[name] = async () => {
       const sample = await runProgram(path, aws, scenario.hasFile ? 3 : 2);
       samples.get(name)?.push(sample);

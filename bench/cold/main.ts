@@ -1,11 +1,8 @@
-// `npm run bench -- cold [rounds] [fifo]`: measures the size of functions and the duration of a cold start.
-// With `fifo`, it measures only `fifoHandler`, which takes a few seconds.
+// `npm run bench -- cold [rounds]`: measures the size of functions and the duration of a cold start.
 import { mkdtempSync, rmSync } from 'node:fs';
-import { showProgress } from '../measure.ts';
+import { showProgress } from '../../scripts/process.ts';
 import { measureFifoHandlers } from './fifo-handler.ts';
 import { measureColdStarts } from './first-invocation.ts';
-import { measureSizes } from './sizes.ts';
-import { measureSourceMap } from './source-map.ts';
 
 const rounds = Number(process.argv[2] ?? 15);
 
@@ -13,7 +10,7 @@ const rounds = Number(process.argv[2] ?? 15);
 const folder = mkdtempSync('node_modules/.cold-');
 try {
   await printFifoHandlers();
-  if (process.argv[3] !== 'fifo') await printJobs();
+  await printJobs();
 } finally {
   rmSync(folder, { recursive: true });
 }
@@ -23,32 +20,18 @@ async function printFifoHandlers(): Promise<void> {
     measureFifoHandlers(folder, rounds),
   );
   console.log(`A queue handler's first invocation, medians of ${rounds} interleaved runs`);
-  console.log('fifoHandler should need at most 1.15 times the CPU time of Powertools');
   console.table(table);
 }
 
 async function printJobs(): Promise<void> {
-  const sizes = await showProgress('bundling', () => measureSizes(folder));
-  console.log('\nFunctions, minified, in kB (1,000 bytes)');
-  console.table(sizes);
-
   const coldStarts = await showProgress('measuring cold starts', () =>
     measureColdStarts(folder, rounds),
   );
   console.log(
     `\nFrom process start to the end of the first invocation, over TLS, medians of ${rounds} interleaved runs`,
   );
-  console.log(
-    'With the SDK of the runtime, lanekeeper should need at most 1.1 times as long as Powertools',
-  );
   for (const [title, table] of Object.entries(coldStarts)) {
     console.log(title);
     console.table(table);
   }
-
-  const variants = await showProgress('measuring the source map', () =>
-    measureSourceMap(folder, rounds),
-  );
-  console.log('\nThe small worker with and without its source map');
-  console.table(variants);
 }

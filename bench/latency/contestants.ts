@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { on } from 'node:events';
@@ -7,11 +6,11 @@ import { SendMessageBatchCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { createJobs, defineConsumer, defineJob, type JobRequest, type Observer } from 'lanekeeper';
 import { createHandler, onAws } from 'lanekeeper/aws';
 import * as v from 'valibot';
-import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
 import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
 import { timerHandler } from '../../lib/timer/timer-handler.ts';
 import { findFreePort } from '../../scripts/emulators/ports.ts';
+import { createResources } from '../../test/aws/support/emulator-tools.ts';
 import { startBullMq } from '../peers/bullmq.ts';
 import type { DelayedAws } from './delayed-aws.ts';
 import type { Stage, Timeline } from './timeline.ts';
@@ -28,29 +27,21 @@ export interface Lanekeeper extends Contestant {
   submitMany(requests: readonly JobRequest<string | null>[]): Promise<unknown>;
 }
 
-/** A caller that doesn't know the job's queue leaves the command to the relay. */
 export async function startLanekeeper(
   aws: DelayedAws,
-  { sendsEarly, hasGroups }: { readonly sendsEarly: boolean; readonly hasGroups?: true },
+  { hasGroups }: { readonly hasGroups: boolean },
 ): Promise<Lanekeeper> {
   const { timeline } = aws;
   const { tables, bucket, targets, jobsTable, commands, events, wakeUps } = await createStack(aws);
-  // Telemetry names a job by its id, and the timeline by its key.
-  const keys = new Map<string, string>();
-  const submittedKey = new AsyncLocalStorage<string>();
   const ping = defineJob({
     name: 'ping',
     input: v.nullable(v.string()),
     ...(hasGroups && { group: String }),
-    async run({ id, key }) {
-      keys.set(id, key);
+    async run({ key }) {
       timeline.end('claim', key);
     },
   });
   const observe: Observer = (event) => {
-    const key = submittedKey.getStore();
-    if (event.kind === 'job-submitted' && key) timeline.end('submit', key);
-    if (event.kind === 'job-succeeded') timeline.end('finish', keys.get(event.job));
     if ('failure' in event || event.kind === 'early-send-failed') console.error(event);
   };
   const backend = onAws({ tables, bucket, targets, jobs: { ping: 'defaults' }, observe });
@@ -69,10 +60,9 @@ export async function startLanekeeper(
   aws.mapQueue(wakeUps, timerHandler(backend));
   aws.startRelay(jobsTable, backend);
 
-  const jobs = createJobs(onAws({ tables, bucket, targets: sendsEarly ? targets : {}, observe }));
+  const jobs = createJobs(onAws({ tables, bucket, targets, observe }));
   return {
-    submit: (key) =>
-      submittedKey.run(key, () => jobs.submit(ping, { key, input: hasGroups ? key : null })),
+    submit: (key) => jobs.submit(ping, { key, input: hasGroups ? key : null }),
     submitMany: (requests) => jobs.submitMany(ping, requests),
     lastStage: 'consume',
   };
@@ -94,7 +84,6 @@ export async function startPlainSqs(aws: DelayedAws, writes?: Writes): Promise<C
       if (writes) {
         const Item = { ...writes.submit.Item, ...toRowKey(key) };
         await dynamo.send(new PutItemCommand({ ...writes.submit, TableName, Item }));
-        aws.timeline.end('submit', key);
       }
       const entry = { Id: '0', MessageBody: key, MessageGroupId: key, MessageDeduplicationId: key };
       await sqs.send(new SendMessageBatchCommand({ QueueUrl: commands.url, Entries: [entry] }));

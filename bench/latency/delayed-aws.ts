@@ -3,15 +3,12 @@ import type { PublishBatchInput } from '@aws-sdk/client-sns';
 import type { SendMessageBatchRequest } from '@aws-sdk/client-sqs';
 import type { Context, SQSEvent } from 'aws-lambda';
 import type { Backend } from 'lanekeeper';
-import { StreamSource } from '../../lib/aws/emulator/stream-source.ts';
 import type { QueueAddress } from '../../lib/aws/queues.ts';
-import { pollStream } from '../../lib/dev/emulator/stream-poller.ts';
 import { relayHandler } from '../../lib/outbox/relay.ts';
+import { pollStream, StreamSource } from '../../test/aws/support/emulator-tools.ts';
 import { QueueSource } from '../../test/aws/support/queue-source.ts';
-import { createContext } from '../job/environment.ts';
-import { interceptSdkCalls } from '../job/sdk-calls.ts';
-import { needsRelay } from '../relay-filter.ts';
-import type { Stage, Timeline } from './timeline.ts';
+import { interceptSdkCalls } from './sdk-calls.ts';
+import type { Timeline } from './timeline.ts';
 
 type QueueHandler = (event: SQSEvent, context: Context) => Promise<unknown>;
 
@@ -57,7 +54,6 @@ export class DelayedAws {
     this.#mappings.set(address, async () => {
       const Records = [...(await source.receive(AbortSignal.timeout(10_000)))];
       if (Records.length === 0) return;
-      for (const { body } of Records) this.#endStage('queue', body);
       await handler({ Records }, createContext());
       await source.delete(Records);
     });
@@ -72,7 +68,7 @@ export class DelayedAws {
       invoke: (event) => relay(event, createContext()),
       clock: backend.clock,
       signal: this.#stop.signal,
-      filter: needsRelay,
+      filter: ({ dynamodb }) => dynamodb?.NewImage?.['needsRelay']?.BOOL === true,
       emit: (event) => 'reason' in event && console.error(event.reason),
     });
     this.#tasks.push(poller);
@@ -85,20 +81,19 @@ export class DelayedAws {
 
   #deliver(request: Partial<SendMessageBatchRequest & PublishBatchInput>): void {
     const { Entries = [], PublishBatchRequestEntries: events = [] } = request;
-    for (const { MessageBody } of Entries) this.#endStage('send', MessageBody);
-    for (const { Message } of events) this.#endStage('publish', Message);
     const invoke = this.#mappings.get(request.QueueUrl ?? request.TopicArn ?? '');
     if (invoke === undefined) return;
     const delays = new Set(Entries.map(({ DelaySeconds = 0 }) => DelaySeconds));
     for (const seconds of events.length > 0 ? [0] : delays)
       this.#tasks.push(seconds === 0 ? invoke() : sleep(seconds * 1_000).then(invoke));
   }
+}
 
-  /** A plain message is its own key. A wake-up message has none, and belongs to no stage. */
-  #endStage(stage: Stage, body = ''): void {
-    const key = body.startsWith('{') ? JSON.parse(body).key : body;
-    if (key !== undefined) this.timeline.end(stage, key);
-  }
+/** Creates the Lambda context of an invocation that starts now. */
+function createContext(): Context {
+  const deadline = Date.now() + 8_000;
+  const getRemainingTimeInMillis = () => Math.max(0, deadline - Date.now());
+  return { awsRequestId: `request-${deadline}`, getRemainingTimeInMillis } as Context;
 }
 
 class DelayedStream extends StreamSource {

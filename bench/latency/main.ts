@@ -1,49 +1,40 @@
-// `npm run bench -- latency [rounds]`: the time from a submission to its handler and its consumer, stage by stage.
-// It also measures how long a group takes to go on, how late a job wakes up, and how soon a consumer gets an event.
+// `npm run bench -- latency [rounds]`: the time from a submission to its handler and its consumer,
+// and from one job of a busy group to the next.
 import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findOrInstallProgram } from '../../scripts/find-program.ts';
+import { showProgress } from '../../scripts/process.ts';
 import { setup } from '../../test/aws/emulator.ts';
-import { median, showProgress } from '../measure.ts';
+import { quantile } from '../measure.ts';
 import {
   type Contestant,
+  type Lanekeeper,
   startBullMqOnValkey,
   startLanekeeper,
   startPlainSqs,
 } from './contestants.ts';
 import { DelayedAws } from './delayed-aws.ts';
-import { formatTimes, listEnds, printReport, type Results } from './report.ts';
-import { type Sample, Timeline, waitForStage } from './timeline.ts';
-import { listConsumerTimes, measureBusyGroup, measureWakeUps } from './waits.ts';
-import { recordWrites, tinyWrites } from './writes.ts';
+import { type Sample, type Stage, Timeline, waitForStage } from './timeline.ts';
+import { recordWrites } from './writes.ts';
 
-const rounds = Number(process.argv[2] ?? 200);
+const rounds = Number(process.argv[2] ?? 100);
 if (!Number.isInteger(rounds) || rounds < 1)
   throw new Error(`the number of rounds must be a positive integer, got "${process.argv[2]}"`);
 
-const names = {
-  relayOnly: 'relay only',
-  early: 'early send',
-  group: 'in an idle group',
-  jobWrites: "SQS, the job's writes",
-  tinyWrites: 'SQS, two tiny writes',
-};
 const valkey = findOrInstallProgram('valkey-server', '9.1.0');
 const stopEmulator = await setup();
 const timeline = new Timeline();
 const aws = new DelayedAws(timeline);
 const contestants = new Map<string, Contestant>();
 try {
-  const lanekeeper = await startLanekeeper(aws, { sendsEarly: true });
+  const lanekeeper = await startLanekeeper(aws, { hasGroups: false });
   timeline.start('first-job');
   const jobWrites = await recordWrites(() => lanekeeper.submit('first-job'));
-  const withGroups = await startLanekeeper(aws, { sendsEarly: true, hasGroups: true });
+  const withGroups = await startLanekeeper(aws, { hasGroups: true });
   contestants
-    .set(names.relayOnly, await startLanekeeper(aws, { sendsEarly: false }))
-    .set(names.early, lanekeeper)
-    .set(names.group, withGroups)
-    .set(names.jobWrites, await startPlainSqs(aws, jobWrites))
-    .set(names.tinyWrites, await startPlainSqs(aws, tinyWrites))
+    .set('lanekeeper', lanekeeper)
+    .set('lanekeeper, in an idle group', withGroups)
+    .set("SQS, the job's writes", await startPlainSqs(aws, jobWrites))
     .set('plain SQS', await startPlainSqs(aws));
   if (valkey === undefined)
     console.log('BullMQ is left out. It needs valkey-server or micromamba.');
@@ -55,31 +46,18 @@ try {
   console.log(
     `Node ${process.version}, ${machine}, ${rounds} rounds. Each AWS request is delayed by 5 to 15 ms.`,
   );
-  printReport(results);
-  const getStart = (name: string) => median(listEnds(results.get(name) ?? [], 'claim'));
-  for (const name of [names.relayOnly, names.jobWrites, names.tinyWrites])
-    console.log(
-      `An early send reaches the handler in ${(getStart(names.early) / getStart(name)).toFixed(3)} × the time of "${name}".`,
-    );
+  console.log('Milliseconds: median (99th percentile)');
+  const rows = [...results].map(([name, samples]) => [
+    name,
+    {
+      'to the handler': formatTimes(listEnds(samples, 'claim')),
+      'to the consumer': formatTimes(listEnds(samples, 'consume')),
+    },
+  ]);
+  console.table(Object.fromEntries(rows));
 
-  const busyGroup = await showProgress('a busy group', () =>
-    measureBusyGroup(aws, withGroups, rounds),
-  );
-  const wakeUps = await showProgress('wake-ups', () => measureWakeUps(aws, lanekeeper, rounds));
-  console.log('\nMilliseconds: median (99th percentile)');
-  console.table({
-    'idle group: from the submission to the handler': formatTimes(
-      listEnds(results.get(names.group) ?? [], 'claim'),
-    ),
-    'busy group: from one job to the next': formatTimes(busyGroup),
-    'wake-up: from startAt to the handler': formatTimes(wakeUps),
-    'consumer: from the completion, without a group': formatTimes(
-      listConsumerTimes(results.get(names.early)),
-    ),
-    'consumer: from the completion, with a group': formatTimes(
-      listConsumerTimes(results.get(names.group)),
-    ),
-  });
+  const gaps = await showProgress('a busy group', () => measureBusyGroup(withGroups, rounds));
+  console.log(`From one job of a busy group to the next: ${formatTimes(gaps)}`);
 } finally {
   await Promise.allSettled([aws, ...contestants.values()].map((part) => part.stop?.()));
   await stopEmulator?.();
@@ -89,7 +67,7 @@ try {
  * Each round submits once to each contestant, in random order, so that other load affects them alike. Submissions
  * don't wait for earlier results, because they would then follow the rhythm of the stream's poller.
  */
-async function measure(count: number): Promise<Results> {
+async function measure(count: number): Promise<ReadonlyMap<string, readonly Sample[]>> {
   const series = [...contestants].map(([name, contestant]) => ({
     ...contestant,
     name,
@@ -108,4 +86,30 @@ async function measure(count: number): Promise<Results> {
 
   for (const { name, samples, lastStage } of series) await waitForStage(name, samples, lastStage);
   return new Map(series.map(({ name, samples }) => [name, samples]));
+}
+
+/** Submits a backlog to one group. Returns the milliseconds from the first line of each job to that of the next. */
+async function measureBusyGroup(stack: Lanekeeper, count: number) {
+  const keys = Array.from({ length: count + 1 }, () => crypto.randomUUID());
+  const samples = keys.map((key) => timeline.start(key));
+  const group = crypto.randomUUID();
+  // Each job gets other delays.
+  const newDelays = setInterval(() => aws.startRound(), 50);
+  try {
+    await stack.submitMany(keys.map((key) => ({ key, input: group })));
+    await waitForStage('a busy group', samples, 'consume');
+  } finally {
+    clearInterval(newDelays);
+  }
+  const starts = samples.map(({ claim = 0 }) => claim);
+  return starts.slice(1).map((start, index) => start - (starts[index] ?? 0));
+}
+
+function listEnds(samples: readonly Sample[], stage: Stage): readonly number[] {
+  return samples.flatMap((sample) => sample[stage] ?? []);
+}
+
+function formatTimes(times: readonly number[]): string {
+  if (times.length === 0) return '';
+  return `${quantile(times, 0.5).toFixed(0)} (${quantile(times, 0.99).toFixed(0)})`;
 }

@@ -1,17 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** The stages that a job passes, in order, each with its letter in the bar. A contestant may skip some. */
-export const stages = {
-  submit: { letter: 'S', endsWhen: 'the job is saved' },
-  send: { letter: '>', endsWhen: 'SQS has its message' },
-  queue: { letter: 'Q', endsWhen: 'the function is invoked' },
-  claim: { letter: 'C', endsWhen: 'the first line of the handler runs' },
-  finish: { letter: 'F', endsWhen: 'the completion is saved' },
-  publish: { letter: '-', endsWhen: 'SNS has the event' },
-  consume: { letter: 'E', endsWhen: 'the first line of the consumer runs' },
-} as const;
-
-export type Stage = keyof typeof stages;
+/** `claim` ends at the first line of the job's handler, and `consume` at the first line of its consumer. */
+export type Stage = 'claim' | 'consume';
 
 /** Milliseconds from the submission to the end of each stage. */
 export type Sample = Partial<Record<Stage, number>>;

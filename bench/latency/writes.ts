@@ -1,21 +1,11 @@
 import type { PutItemInput, UpdateItemInput } from '@aws-sdk/client-dynamodb';
-import { interceptSdkCalls } from '../job/sdk-calls.ts';
+import { interceptSdkCalls } from './sdk-calls.ts';
 
 /** The two requests that save and claim a job. The contestant fills in the table and the key. */
 export interface Writes {
   readonly submit: Omit<PutItemInput, 'TableName'>;
   readonly claim: Omit<UpdateItemInput, 'TableName' | 'Key'>;
 }
-
-/** The smallest writes possible. The row has only a key and a flag, so it has no input, lease or fencing token. */
-export const tinyWrites: Writes = {
-  submit: { Item: {} },
-  claim: {
-    UpdateExpression: 'SET claimed = :yes',
-    ConditionExpression: 'attribute_not_exists(claimed)',
-    ExpressionAttributeValues: { ':yes': { BOOL: true } },
-  },
-};
 
 /** Runs one job and returns its first two writes, so that another contestant can repeat them without lanekeeper. */
 export async function recordWrites(submitJob: () => Promise<unknown>): Promise<Writes> {

@@ -14,18 +14,6 @@ export async function startPgBoss(connectionString: string) {
         singletonKey: group,
         db: { executeSql: (text, values) => tx.query(text, values) },
       }),
-    /** Fetches and completes jobs until none is left, and returns their number. */
-    async drain(): Promise<number> {
-      for (let count = 0; ; ) {
-        const jobs = await boss.fetch('orders', { batchSize: 500 });
-        if (jobs.length === 0) return count;
-        await boss.complete(
-          'orders',
-          jobs.map((job) => job.id),
-        );
-        count += jobs.length;
-      }
-    },
     stop: () => boss.stop(),
   };
 }

@@ -1,5 +1,5 @@
-// `npm run bench -- postgres`: what a message adds to a transaction, and how fast the relay empties the outbox, beside a
-// plain outbox table and pg-boss. All use one server, which flushes each commit to the disk as a real one does.
+// `npm run bench -- postgres`: what a message adds to a transaction, beside a plain outbox table and pg-boss.
+// All use one server, which flushes each commit to the disk as a real one does.
 import { Pool } from 'pg';
 import { startServer } from '../../test/postgres/support/server.ts';
 import { forEachConcurrently, measureDuration, measureInterleaved, roundTo } from '../measure.ts';
@@ -10,7 +10,6 @@ const pool = new Pool({ connectionString: server.url, max: 8 });
 try {
   await pool.query('create table orders (id bigserial primary key, customer text)');
   const { outboxes, stop } = await openOutboxes(pool, server.url);
-  await compareRelays(outboxes);
   await compareTransactions(outboxes);
   await stop();
 } finally {
@@ -18,40 +17,10 @@ try {
   await server.stop();
 }
 
-async function compareRelays(
-  outboxes: Readonly<Record<'plain table' | 'pg-boss' | 'lanekeeper', Outbox>>,
-): Promise<void> {
-  const rows = 10_000;
-  const { 'plain table': plain, 'pg-boss': pgBoss, lanekeeper } = outboxes;
-  const times = await measureEach(
-    { 'plain table': plain, 'pg-boss': pgBoss, lanekeeper },
-    5,
-    async (outbox) => {
-      await forEachConcurrently(range(rows / 100), 2, (batch) =>
-        outbox.transaction(async (tx) => {
-          for (const index of range(100))
-            await outbox.send(tx, `customer-${(batch * 100 + index) % 1_000}`);
-        }),
-      );
-      await pool.query('vacuum analyze');
-      return measureDuration(async () => {
-        const count = await outbox.drain();
-        if (count !== rows) throw new Error(`The relay moved ${count} rows instead of ${rows}`);
-      });
-    },
-  );
-  console.log(`Relaying ${rows} rows of 1,000 groups to a target that answers at once`);
-  printTable(times, (time) => ({
-    'rows a second': Math.round((rows * 1_000) / time),
-    '× pg-boss': roundTo(Number(times['pg-boss']) / time, 2),
-  }));
-}
-
 async function compareTransactions(outboxes: Readonly<Record<string, Outbox>>): Promise<void> {
   const transactions = 200;
   let next = 0;
   for (const [connections, groups] of [
-    [1, 1_000],
     [8, 1_000],
     [8, 1],
   ] as const) {

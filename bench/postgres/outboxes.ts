@@ -1,14 +1,12 @@
 import { createPostgres, fromPg, postgresSchema } from 'lanekeeper/postgres';
 import type { Pool, PoolClient } from 'pg';
 import { z } from 'zod';
-import { createBackend, drainOutbox } from '../../test/postgres/support/relay.ts';
+import { createBackend } from '../../test/postgres/support/relay.ts';
 import { startPgBoss } from '../peers/pg-boss.ts';
 
 export interface Outbox {
   transaction(work: (tx: PoolClient) => Promise<void>): Promise<void>;
   send(tx: PoolClient, group: string): Promise<unknown>;
-  /** Empties the outbox, and returns the number of its rows. */
-  drain(): Promise<number>;
 }
 
 const body = { text: 'x'.repeat(300) };
@@ -19,9 +17,8 @@ export async function openOutboxes(pool: Pool, url: string) {
   const lanekeeper = await openLanekeeper(pool);
   const outboxes = {
     'plain table': await openPlainTable(pool),
-    'pg-boss': { transaction, send: (tx, group) => boss.send(tx, group, body), drain: boss.drain },
+    'pg-boss': { transaction, send: (tx, group) => boss.send(tx, group, body) },
     lanekeeper,
-    "lanekeeper, in the app's own transaction": { ...lanekeeper, transaction },
   } satisfies Record<string, Outbox>;
   return { outboxes, stop: boss.stop };
 }
@@ -32,8 +29,6 @@ async function openPlainTable(pool: Pool): Promise<Outbox> {
     'create table outbox (id bigserial primary key, group_id text, body text, created_at timestamptz default now())',
   );
   const { transaction } = fromPg(pool);
-  const takeRows =
-    'delete from outbox where id in (select id from outbox order by id limit 500 for update skip locked) returning *';
   return {
     transaction,
     send: (tx, group) =>
@@ -41,13 +36,6 @@ async function openPlainTable(pool: Pool): Promise<Outbox> {
         group,
         JSON.stringify(body),
       ]),
-    async drain() {
-      for (let count = 0; ; ) {
-        const { rows } = await transaction((tx) => tx.query(takeRows));
-        if (rows.length === 0) return count;
-        count += rows.length;
-      }
-    },
   };
 }
 
@@ -61,12 +49,5 @@ async function openLanekeeper(pool: Pool): Promise<Outbox> {
   return {
     transaction: postgres.transaction,
     send: (tx, group) => postgres.send(tx, 'orders', { group, body }),
-    async drain() {
-      let count = 0;
-      await drainOutbox(postgres, (messages) => {
-        count += messages.length;
-      });
-      return count;
-    },
   };
 }
