@@ -3,9 +3,9 @@
  * @module lanekeeper/backend
  */
 
-export { type ReplaySettings, replayEvents } from '../outbox/replay.ts';
-export type { Bucket } from '../ports/bucket.ts';
-export type { Clock, Random } from '../ports/clock.ts';
-export type { Sender } from '../ports/sender.ts';
-export type { Store } from '../ports/store.ts';
-export type { Visibility } from '../ports/visibility.ts';
+export type { Bucket } from './core/ports/bucket.ts';
+export type { Clock, Random } from './core/ports/clock.ts';
+export type { Sender } from './core/ports/sender.ts';
+export type { Store } from './core/ports/store.ts';
+export type { Visibility } from './core/ports/visibility.ts';
+export { type ReplaySettings, replayEvents } from './jobs/outbox/replay.ts';

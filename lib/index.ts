@@ -16,30 +16,28 @@ export type {
 } from './batch/answers.ts';
 export type { Backoff } from './batch/backoff.ts';
 export { fifoHandler } from './batch/fifo-handler.ts';
+export type { RetrySettings } from './batch/retries/retry-policy.ts';
 export type { SqsHandler } from './batch/sqs-handler.ts';
 export type { Message } from './batch/sqs-messages.ts';
-export { type Config, defineConfig } from './config/config.ts';
-export { type ConsumerSettings, defineConsumer } from './consumers/define-consumer.ts';
-export { deltaProjection } from './consumers/delta-projection.ts';
-export type { Projection } from './consumers/projection.ts';
-export { snapshotProjection } from './consumers/snapshot-projection.ts';
+export type { KafkaBatchResponse, StreamMessage } from './batch/streams/records.ts';
+export { type StreamSettings, streamHandler } from './batch/streams/stream-handler.ts';
 export type { Cursor } from './core/cursor.ts';
-export { LongDecimal } from './core/dynamodb-number.ts';
 export {
   expectedFailure as permanent,
   Failure,
   isFailure,
   transient,
   unavailable,
-} from './core/failure.ts';
-export { httpFailure } from './core/http-failure.ts';
-export type { Json } from './core/json.ts';
-export type { Schema } from './core/schema.ts';
-export type { TelemetryEvent } from './core/telemetry-event.ts';
+} from './core/failures/failure.ts';
+export { httpFailure } from './core/failures/http-failure.ts';
+export type { Handler } from './core/invocation/handler.ts';
+export type { HandlerContext } from './core/invocation/handler-context.ts';
+export type { Backend, Observer } from './core/ports/backend.ts';
+export type { TelemetryEvent } from './core/telemetry/telemetry-event.ts';
 export { type Duration, days, hours, type Instant, minutes, seconds } from './core/time.ts';
-export type { Consumer, Definition, Queue } from './definitions/definition.ts';
-export type { Handler } from './invocation/handler.ts';
-export type { HandlerContext } from './invocation/handler-context.ts';
+export { LongDecimal } from './core/values/dynamodb-number.ts';
+export type { Json } from './core/values/json.ts';
+export type { Schema } from './core/values/schema.ts';
 export type { Children } from './jobs/children/api.ts';
 export {
   createJobs,
@@ -58,15 +56,17 @@ export {
 } from './jobs/define/define-job.ts';
 export type { EventOf, JobEvent } from './jobs/define/job-event.ts';
 export type { ScheduleSettings } from './jobs/define/schedule-settings.ts';
-export type { WaitReason } from './jobs/job-row.ts';
 export type { GroupSettings, LimitSettings } from './jobs/lines/settings.ts';
+export type { WaitReason } from './jobs/row/job-row.ts';
 export type { ReceivedNotification, StepContext } from './jobs/steps/api.ts';
-export type { Backend, Observer } from './ports/backend.ts';
-export { defineQueue, type QueueSettings } from './queue/define-queue.ts';
-export type { QueueContext } from './queue/queue-context.ts';
-export type { RetrySettings } from './queue/retry-policy.ts';
-export type { KafkaBatchResponse, StreamMessage } from './streams/records.ts';
-export { type StreamSettings, streamHandler } from './streams/stream-handler.ts';
-export { defineTable, type Table } from './tables/define-table.ts';
-export type { Tables } from './tables/reader.ts';
-export type { Condition, Write } from './tables/writes.ts';
+export { defineTable, type Table } from './jobs/tables/define-table.ts';
+export type { Tables } from './jobs/tables/reader.ts';
+export type { Condition, Write } from './jobs/tables/writes.ts';
+export { type Config, defineConfig } from './plan/config/config.ts';
+export { type ConsumerSettings, defineConsumer } from './queues/consumers/define-consumer.ts';
+export { deltaProjection } from './queues/consumers/delta-projection.ts';
+export type { Projection } from './queues/consumers/projection.ts';
+export { snapshotProjection } from './queues/consumers/snapshot-projection.ts';
+export { defineQueue, type QueueSettings } from './queues/define-queue.ts';
+export type { Consumer, Definition, Queue } from './queues/definition.ts';
+export type { QueueContext } from './queues/queue-context.ts';

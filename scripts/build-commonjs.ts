@@ -19,7 +19,7 @@ const keepImports: Plugin = {
 const esModuleUrl = `require('node:url').pathToFileURL(__filename).href.replace(/(.*)\\/cjs\\//, '$1/')`;
 
 await build({
-  entryPoints: globSync('lib/**/*.ts', { exclude: ['lib/{cli,console,dev,infra/functions}/**'] }),
+  entryPoints: globSync('lib/**/*.ts', { exclude: ['lib/{tools,aws/functions}/**'] }),
   outdir: 'dist/cjs',
   format: 'cjs',
   platform: 'node',

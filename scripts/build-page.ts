@@ -1,8 +1,8 @@
 // A step of `npm run build`: writes the console's page into the package, so that users need neither its libraries nor a bundler.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { bundlePage } from '../lib/console/bundle-page.ts';
+import { bundlePage } from '../lib/tools/console/bundle-page.ts';
 
-mkdirSync('dist/console/page', { recursive: true });
+mkdirSync('dist/tools/console/page', { recursive: true });
 for (const { name, contents } of await bundlePage())
-  writeFileSync(`dist/console/page/${name}`, contents);
+  writeFileSync(`dist/tools/console/page/${name}`, contents);

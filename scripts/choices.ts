@@ -11,6 +11,7 @@ export interface Script {
 }
 
 const node = 'node --conditions=lanekeeper-source';
+const typedoc = 'typedoc --options docs/site/typedoc.json';
 
 const vitest = (project: string) => `vitest run --project ${project}`;
 const choice = (description: string, command: string): Choice => ({ description, command });
@@ -33,17 +34,20 @@ const suites = {
   packed: choice('the packed package, installed into new projects', vitest('packed')),
   browser: choice('the console in Chromium', vitest('browser')),
   site: choice('the links and the accessibility of the built site', vitest('site')),
-  kill: choice('workers that are killed, shut down and frozen', `${node} test/kill/main.ts`),
+  kill: choice('workers that are killed, shut down and frozen', `${node} test/proofs/kill/main.ts`),
   'long-job': choice(
     'a job of 20 minutes through an outage, in real time',
-    `${node} test/long-job/main.ts`,
+    `${node} test/proofs/long-job/main.ts`,
   ),
   scale: choice(
     '100,000 jobs in memory',
-    `LANEKEEPER_SCALE=100000 ${vitest('slow')} test/engine/scale.slow.test.ts`,
+    `LANEKEEPER_SCALE=100000 ${vitest('slow')} test/jobs/engine/scale.slow.test.ts`,
   ),
-  model: choice('every state of each model of a job', `${node} test/model/main.ts`),
-  mutation: choice('whether the tests notice changes to lib/', `${node} test/mutation/main.ts`),
+  model: choice('every state of each model of a job', `${node} test/proofs/model/main.ts`),
+  mutation: choice(
+    'whether the tests notice changes to lib/',
+    `${node} test/proofs/mutation/main.ts`,
+  ),
   coverage: choice(
     'which lines of lib/ the tests run',
     'vitest run --coverage --project unit --project slow --project emulator',
@@ -51,9 +55,12 @@ const suites = {
 };
 
 const simulations = {
-  faults: choice('all parts under random faults', `${node} test/simulation/main.ts`),
-  mutants: choice('whether it catches deliberate bugs', `${node} test/simulation/run-mutants.ts`),
-  retention: choice('100,000 jobs over 90 days', `${node} test/simulation/run-retention.ts`),
+  faults: choice('all parts under random faults', `${node} test/proofs/simulation/main.ts`),
+  mutants: choice(
+    'whether it catches deliberate bugs',
+    `${node} test/proofs/simulation/run-mutants.ts`,
+  ),
+  retention: choice('100,000 jobs over 90 days', `${node} test/proofs/simulation/run-retention.ts`),
 };
 
 const benchmarks = {
@@ -67,17 +74,17 @@ const benchmarks = {
 const docs = {
   site: choice(
     'build the site from docs/ and the docstrings',
-    'typedoc && npm ci --prefix site && npm run build --prefix site',
+    `${typedoc} && npm ci --prefix docs/site && npm run build --prefix docs/site`,
   ),
   preview: choice('serve the built site', 'node scripts/docs/preview.ts'),
   costs: choice('recalculate the cost page', `${node} scripts/costs/main.ts`),
   telemetry: choice(
     'rewrite the page of logs and metrics',
-    'vitest run test/docs/telemetry.test.ts --update',
+    'vitest run test/project/docs/telemetry.test.ts --update',
   ),
   pictures: choice(
     "remake the screenshots, the demo's recording and the diagram of a job's life",
-    `node scripts/docs/job-life.ts && node scripts/docs/record-demo.ts && ${node} test/browser/take-pictures.ts`,
+    `node scripts/docs/job-life.ts && node scripts/docs/record-demo.ts && ${node} test/tools/console/browser/take-pictures.ts`,
   ),
 };
 
@@ -86,8 +93,8 @@ const checks = {
     'the linter, the types, npm test and the next three',
     'npm run lint && npm run types && npm test && npm run check -- docstrings && npm run check -- unused && npm run build && npm run check -- package',
   ),
-  docstrings: choice('every export is documented', 'typedoc --emit none'),
-  unused: choice('no file, export or dependency is unused', 'knip'),
+  docstrings: choice('every export is documented', `${typedoc} --emit none`),
+  unused: choice('no file, export or dependency is unused', 'knip --config scripts/knip.json'),
   // Both tools pack the package, which would build it again each time.
   package: choice(
     'the result of "npm run build" resolves in every module system',

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { type Progress, withProgress } from '../lib/cli/progress.ts';
+import { type Progress, withProgress } from '../lib/tools/cli/progress.ts';
 
 /** Returns a child's exit code, or 1 if a signal ended it. Rejects if it can't be started or is aborted. */
 export async function waitForExit(child: ChildProcess): Promise<number> {

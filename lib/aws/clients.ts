@@ -1,8 +1,8 @@
-import { permanent } from '../core/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../core/invocation-scope.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { HttpHandler } from './http-handler.ts';
 import { RequestPool } from './request-pool.ts';
-import { chooseSqsHost } from './sqs-client.ts';
+import { chooseSqsHost } from './sqs/sqs-client.ts';
 
 /** Overrides for the endpoint and region that the SDK finds in the environment, and for the size of a client's pool. */
 export interface Connection {

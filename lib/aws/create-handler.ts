@@ -1,11 +1,11 @@
 import type { SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { type Failure, permanent } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { type Failure, permanent } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
-import { createHandler as createOnBackend } from '../definitions/create-handler.ts';
-import type { Definition } from '../definitions/definition.ts';
-import type { Backend } from '../ports/backend.ts';
+import { createHandler as createOnBackend } from '../queues/create-handler.ts';
+import type { Definition } from '../queues/definition.ts';
 import { onAws } from './on-aws.ts';
 
 /**

@@ -3,11 +3,11 @@
 //
 //   {"greet":"defaults","export":"retentionDays=30 schedules=nightly","payout":"limit=bank concurrency=3 intervalMs=100"}
 
-import { unavailable } from '../core/failure.ts';
-import { mapValues } from '../core/json.ts';
-import { durations, environmentVariables } from '../core/resources.ts';
+import { unavailable } from '../core/failures/failure.ts';
+import type { DeployedJob, DeployedJobs } from '../core/ports/backend.ts';
+import { durations, environmentVariables } from '../core/resources/resources.ts';
 import { days, milliseconds } from '../core/time.ts';
-import type { DeployedJob, DeployedJobs } from '../ports/backend.ts';
+import { mapValues } from '../core/values/json.ts';
 import type { NameMap } from './settings.ts';
 
 const noSettings = 'defaults';

@@ -1,17 +1,17 @@
 // Decides which telemetry events count towards an alarm, and writes their metrics. plan/alarms.ts has the alarms.
 
 import { parseJobName } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
+import type { Observer } from '../core/ports/backend.ts';
+import { environmentVariables } from '../core/resources/resources.ts';
 import {
   type MetricDimensions,
   type MetricName,
   metricsNamespace,
   thresholds,
-} from '../core/metrics.ts';
-import { environmentVariables } from '../core/resources.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+} from '../core/telemetry/metric-names.ts';
+import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type Duration, formatIsoTime, type Instant } from '../core/time.ts';
-import type { Observer } from '../ports/backend.ts';
+import { tryParseJson } from '../core/values/json.ts';
 
 /** Marks an event, because it can pass several wrapped observers, such as those of a handler and its backend. */
 const measured: unique symbol = Symbol.for('lanekeeper.measured');

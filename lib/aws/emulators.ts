@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
 
 /** The values of `LANEKEEPER_EMULATOR`. */
 export const emulators = ['localstack', 'ministack'] as const;

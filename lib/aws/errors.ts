@@ -1,6 +1,6 @@
 // Decides whether a failed AWS request may have taken effect. core/classify/classify-own-error.ts decides what is an outage.
-import { markAsOwn } from '../core/own-errors.ts';
-import type { Contention } from '../ports/store.ts';
+import { markAsOwn } from '../core/failures/own-errors.ts';
+import type { Contention } from '../core/ports/store.ts';
 import type { HasMiddleware } from './clients.ts';
 
 const conflictErrors: ReadonlySet<string> = new Set([

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
-import { durations } from '../core/resources.ts';
+import { durations } from '../core/resources/resources.ts';
 import type { Duration } from '../core/time.ts';
 
 type Handle = NodeHttpHandler['handle'];

@@ -4,7 +4,7 @@
  */
 
 export { createHandler } from './create-handler.ts';
-export { type BackoffSettings, exponentialBackoff } from './exponential-backoff.ts';
+export { transactItems } from './dynamodb/transact-items.ts';
 export { onAws } from './on-aws.ts';
 export type { AwsSettings } from './settings.ts';
-export { transactItems } from './transact-items.ts';
+export { type BackoffSettings, exponentialBackoff } from './sqs/exponential-backoff.ts';

@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { monotonicFactory } from 'ulid';
-import { permanent, settingFailure } from '../core/failure.ts';
-import type { FunctionLimits } from '../core/queue-limits.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { systemClock } from '../core/invocation/system-clock.ts';
+import type { Backend, DeployedJobs, Observer } from '../core/ports/backend.ts';
+import type { Clock, Random } from '../core/ports/clock.ts';
+import { getOpenLocals } from '../core/ports/open-locals.ts';
+import type { FunctionLimits } from '../core/resources/queue-limits.ts';
+import { environmentVariables } from '../core/resources/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import { jsonLinesObserver } from '../core/telemetry/log-lines.ts';
 import { seconds } from '../core/time.ts';
-import { systemClock } from '../invocation/system-clock.ts';
-import type { Backend, DeployedJobs, Observer } from '../ports/backend.ts';
-import type { Clock, Random } from '../ports/clock.ts';
-import { getOpenLocals } from '../ports/open-locals.ts';
-import { jsonLinesObserver } from '../telemetry/log-lines.ts';
 import { createClientConfig, withPool } from './clients.ts';
 import { parseDeployedJobs } from './deployed-jobs.ts';
-import { DynamoStore } from './dynamo-store.ts';
+import { DynamoStore } from './dynamodb/dynamo-store.ts';
 import { withMetrics } from './embedded-metrics.ts';
 import { HttpHandler } from './http-handler.ts';
 import { onDev } from './on-dev.ts';
-import { S3Bucket } from './s3-bucket.ts';
+import { S3Bucket } from './s3/s3-bucket.ts';
 import {
   type AwsSettings,
   readFunctionLimits,
@@ -26,7 +26,7 @@ import {
   resolveTables,
   resolveTargets,
 } from './settings.ts';
-import { createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
+import { createSqsVisibility, loadSqs, type Sqs } from './sqs/sqs-client.ts';
 import { loadNames } from './stored-names.ts';
 import { createAwsSender } from './targets/targets.ts';
 

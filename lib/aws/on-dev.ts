@@ -1,8 +1,8 @@
 // Every function's bundle contains this file, so it only forwards calls to a client that it loads at the first one.
-import { permanent } from '../core/failure.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
-import type { DevPorts } from '../dev-client/ports.ts';
-import type { Backend } from '../ports/backend.ts';
+import { permanent } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import { environmentVariables, targets } from '../core/resources/resources.ts';
+import type { DevPorts } from './dev-client/ports.ts';
 import type { AwsSettings } from './settings.ts';
 
 /**
@@ -65,7 +65,7 @@ function checkDevUrl(url: string): void {
 }
 
 /** The name is computed, so that bundlers leave the client out. A bundled app then finds it in `node_modules`. */
-function importClient(): Promise<typeof import('../dev-client/index.ts')> {
+function importClient(): Promise<typeof import('./dev-client/index.ts')> {
   return import(
     /* webpackIgnore: true */ /* @vite-ignore */ ['lanekeeper', 'dev-client'].join('/')
   );

@@ -1,9 +1,9 @@
-import { type Failure, unavailable } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import type { FunctionLimits } from '../core/queue-limits.ts';
-import { environmentVariables, tables } from '../core/resources.ts';
-import type { Observer } from '../ports/backend.ts';
-import type { Emulator } from './emulator/emulators.ts';
+import { type Failure, unavailable } from '../core/failures/failure.ts';
+import type { Observer } from '../core/ports/backend.ts';
+import type { FunctionLimits } from '../core/resources/queue-limits.ts';
+import { environmentVariables, tables } from '../core/resources/resources.ts';
+import { tryParseJson } from '../core/values/json.ts';
+import type { Emulator } from './emulators.ts';
 
 /** Options of `onAws`. The constructs of `lanekeeper/infra` set the `LANEKEEPER_…` variables for you. */
 export interface AwsSettings {

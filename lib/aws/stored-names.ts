@@ -1,10 +1,10 @@
 // Lambda allows 4 KB of environment variables, which the queues of about 15 jobs would fill. So a map in a
 // variable may have an entry such as `"*": "settings/1f3a….json"`: the key of an object with further entries.
 
-import { unavailable } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import { storedNames } from '../core/resources.ts';
-import { type Bucket, readText } from '../ports/bucket.ts';
+import { unavailable } from '../core/failures/failure.ts';
+import { type Bucket, readText } from '../core/ports/bucket.ts';
+import { storedNames } from '../core/resources/resources.ts';
+import { tryParseJson } from '../core/values/json.ts';
 import { isNameMap, type NameMap } from './settings.ts';
 
 /**

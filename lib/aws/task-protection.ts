@@ -1,7 +1,7 @@
-import { transient } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import { durations } from '../core/resources.ts';
+import { transient } from '../core/failures/failure.ts';
+import { durations } from '../core/resources/resources.ts';
 import { type Duration, minutes } from '../core/time.ts';
+import { tryParseJson } from '../core/values/json.ts';
 
 /** Returns the URI of the ECS agent, or `undefined` outside ECS. */
 export function findEcsAgent(): string | undefined {

@@ -1,6 +1,6 @@
-import { type Failure, permanent, settingFailure } from '../core/failure.ts';
+import { type Failure, permanent, settingFailure } from '../core/failures/failure.ts';
 import type { brand } from '../core/ids.ts';
-import { durations } from '../core/resources.ts';
+import { durations } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { type Duration, formatDuration } from '../core/time.ts';
 import type { Outcome } from './run-batch.ts';

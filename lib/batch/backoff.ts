@@ -1,15 +1,15 @@
 import type { Context } from 'aws-lambda';
-import { classifyError } from '../core/classify/classify-error.ts';
-import { settingFailure } from '../core/failure.ts';
-import { durations } from '../core/resources.ts';
-import { add, type Duration, max, seconds, zero } from '../core/time.ts';
+import { classifyError } from '../core/failures/classify-error.ts';
+import { settingFailure } from '../core/failures/failure.ts';
 import {
   findHandBackReason,
   type RunResult,
   runWithDeadline,
   timeoutFailure,
-} from '../invocation/handler-context.ts';
-import type { Visibility } from '../ports/visibility.ts';
+} from '../core/invocation/handler-context.ts';
+import type { Visibility } from '../core/ports/visibility.ts';
+import { durations } from '../core/resources/resources.ts';
+import { add, type Duration, max, seconds, zero } from '../core/time.ts';
 import type { Outcome } from './run-batch.ts';
 import type { ProcessMessage } from './sqs-handler.ts';
 import { type Message, readReceiveCount } from './sqs-messages.ts';

@@ -1,8 +1,8 @@
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { type HandlerContext, hasTimeLeft } from '../core/invocation/handler-context.ts';
+import type { Observer } from '../core/ports/backend.ts';
 import { checkSettingNames, isClassInstance } from '../core/setting-names.ts';
-import { type HandlerContext, hasTimeLeft } from '../invocation/handler-context.ts';
-import type { Observer } from '../ports/backend.ts';
-import { consoleObserver } from '../telemetry/log-lines.ts';
+import { consoleObserver } from '../core/telemetry/log-lines.ts';
 import { decidePlainOutcome } from './answers.ts';
 import { type Backoff, checkBackoff, withBackoff } from './backoff.ts';
 import { createBatchProcessor } from './handle-batch.ts';

@@ -3,15 +3,15 @@
 // queue, where each message is its own group, the first one calls it for the whole batch.
 
 import type { SQSRecord } from 'aws-lambda';
-import { type ClassifyError, classifyError } from '../core/classify/classify-error.ts';
-import { Failure } from '../core/failure.ts';
-import { durations } from '../core/resources.ts';
+import { type ClassifyError, classifyError } from '../core/failures/classify-error.ts';
+import { Failure } from '../core/failures/failure.ts';
+import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
+import { findClock } from '../core/invocation/system-clock.ts';
+import type { Observer } from '../core/ports/backend.ts';
+import type { Clock } from '../core/ports/clock.ts';
+import { durations } from '../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import { min, seconds } from '../core/time.ts';
-import { hasTimeLeft, type MessageContext } from '../invocation/handler-context.ts';
-import { findClock } from '../invocation/system-clock.ts';
-import type { Observer } from '../ports/backend.ts';
-import type { Clock } from '../ports/clock.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 import {
   type BatchResult,
   type CheckedAnswer,

@@ -1,4 +1,4 @@
-import type { MessageContext } from '../invocation/handler-context.ts';
+import type { MessageContext } from '../core/invocation/handler-context.ts';
 import type { BatchPromise, CheckedAnswer, HandlerPromise, MessageAnswer } from './answers.ts';
 import type { Outcome } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';

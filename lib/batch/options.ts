@@ -1,11 +1,11 @@
-import { settingFailure } from '../core/failure.ts';
-import { assertRules, type FunctionLimits, marginRules } from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import type { Observer } from '../core/ports/backend.ts';
+import type { Clock } from '../core/ports/clock.ts';
+import { assertRules, type FunctionLimits, marginRules } from '../core/resources/queue-limits.ts';
+import { durations } from '../core/resources/resources.ts';
 import type { SettingNames } from '../core/setting-names.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Duration } from '../core/time.ts';
-import type { Observer } from '../ports/backend.ts';
-import type { Clock } from '../ports/clock.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
 
 /** How a handler runs its batches. */
 export interface BatchSettings {

@@ -1,10 +1,10 @@
-import { type ClassifyError, classifyError } from '../core/classify/classify-error.ts';
-import { listErrors } from '../core/error-chain.ts';
-import { permanent, settingFailure } from '../core/failure.ts';
-import { redactMessage } from '../core/failure-text.ts';
-import { type ParseJson, parseForeignJson, tryParseJson } from '../core/json.ts';
-import { formatIssues, type Schema } from '../core/schema.ts';
+import { type ClassifyError, classifyError } from '../core/failures/classify-error.ts';
+import { listErrors } from '../core/failures/error-chain.ts';
+import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { redactMessage } from '../core/failures/failure-text.ts';
 import type { SettingNames } from '../core/setting-names.ts';
+import { type ParseJson, parseForeignJson, tryParseJson } from '../core/values/json.ts';
+import { formatIssues, type Schema } from '../core/values/schema.ts';
 import type { Message } from './sqs-messages.ts';
 
 /**

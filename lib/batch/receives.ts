@@ -2,10 +2,10 @@
 // behind another, can use them up without ever failing. So the more of its receives it has used, the later it returns.
 
 import type { SQSRecord } from 'aws-lambda';
-import { type FunctionLimits, sqsMaximum } from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
+import type { WorkerLink } from '../core/invocation/worker-link.ts';
+import { type FunctionLimits, sqsMaximum } from '../core/resources/queue-limits.ts';
+import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, max, multiply, seconds } from '../core/time.ts';
-import type { WorkerLink } from '../invocation/worker-link.ts';
 import { readReceiveCount } from './sqs-messages.ts';
 
 /** A worker reads the limit from its queue, and a function gets it from its construct. Otherwise it is assumed. */

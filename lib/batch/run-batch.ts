@@ -1,11 +1,24 @@
 import type { Context } from 'aws-lambda';
-import { classifyError } from '../core/classify/classify-error.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
-import { type Failure, permanent, transient } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { onAbort } from '../core/on-abort.ts';
-import { marginLeavesTimeRule } from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
+import { classifyError } from '../core/failures/classify-error.ts';
+import { type Failure, permanent, transient } from '../core/failures/failure.ts';
+import {
+  type ClosableContext,
+  createMessageContext,
+  findHandBackReason,
+  getRemainingTime,
+  LambdaInvocationScope,
+  type MessageContext,
+  timeoutFailure,
+} from '../core/invocation/handler-context.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import { onAbort } from '../core/invocation/on-abort.ts';
+import { Pace } from '../core/invocation/pace.ts';
+import { findClock } from '../core/invocation/system-clock.ts';
+import { findWorkerLink } from '../core/invocation/worker-link.ts';
+import type { Clock } from '../core/ports/clock.ts';
+import { marginLeavesTimeRule } from '../core/resources/queue-limits.ts';
+import { durations } from '../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -15,19 +28,6 @@ import {
   multiply,
   subtractDuration,
 } from '../core/time.ts';
-import {
-  type ClosableContext,
-  createMessageContext,
-  findHandBackReason,
-  getRemainingTime,
-  LambdaInvocationScope,
-  type MessageContext,
-  timeoutFailure,
-} from '../invocation/handler-context.ts';
-import { Pace } from '../invocation/pace.ts';
-import { findClock } from '../invocation/system-clock.ts';
-import { findWorkerLink } from '../invocation/worker-link.ts';
-import type { Clock } from '../ports/clock.ts';
 import type { BatchPolicy } from './options.ts';
 import { emitMessageOutcome, type MessageInfo, traceMessage } from './telemetry.ts';
 

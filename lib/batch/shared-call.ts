@@ -1,5 +1,5 @@
-import { settingFailure } from '../core/failure.ts';
-import { hasTimeLeft, type MessageContext } from '../invocation/handler-context.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
 import { type BatchResult, requireBatchResults } from './answers.ts';
 
 /** A parsed message, and how `handleBatch` ended for it. */

@@ -1,10 +1,10 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
-import { type Failure, permanent } from '../core/failure.ts';
-import { type Handler, traceInvocation } from '../invocation/handler.ts';
-import type { MessageContext } from '../invocation/handler-context.ts';
-import { findClock } from '../invocation/system-clock.ts';
-import { findWorkerLink } from '../invocation/worker-link.ts';
-import type { Visibility } from '../ports/visibility.ts';
+import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Handler, traceInvocation } from '../core/invocation/handler.ts';
+import type { MessageContext } from '../core/invocation/handler-context.ts';
+import { findClock } from '../core/invocation/system-clock.ts';
+import { findWorkerLink } from '../core/invocation/worker-link.ts';
+import type { Visibility } from '../core/ports/visibility.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';
 import { findMaxReceiveCount, isLastReceive } from './receives.ts';
 import { type Outcome, runBatch } from './run-batch.ts';

@@ -1,10 +1,10 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { type Failure, permanent } from '../core/failure.ts';
+import { type Failure, permanent } from '../core/failures/failure.ts';
 import type { GroupId } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
+import type { Carrier } from '../core/ports/backend.ts';
+import type { MessageAttributes } from '../core/ports/sender.ts';
 import type { Instant } from '../core/time.ts';
-import type { Carrier } from '../ports/backend.ts';
-import type { MessageAttributes } from '../ports/sender.ts';
+import { tryParseJson } from '../core/values/json.ts';
 
 /** An SQS message, as your handler receives it. */
 export interface Message<Body> {

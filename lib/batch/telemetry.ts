@@ -1,10 +1,10 @@
 import type { Context } from 'aws-lambda';
 import { assertNever } from '../core/assert-never.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
-import type { MessageFields, TelemetryEvent } from '../core/telemetry-event.ts';
+import type { Backend, Carrier, Observer } from '../core/ports/backend.ts';
+import { instrument } from '../core/telemetry/instrument.ts';
+import type { MessageFields, TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../core/time.ts';
-import type { Backend, Carrier, Observer } from '../ports/backend.ts';
-import { instrument } from '../telemetry/instrument.ts';
 import type { Outcome } from './run-batch.ts';
 import { isRedriven } from './sqs-messages.ts';
 

@@ -1,11 +1,11 @@
 import type { Context } from 'aws-lambda';
-import { type Failure, transient } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { durations } from '../core/resources.ts';
+import { type Failure, transient } from '../core/failures/failure.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import type { WorkerLink } from '../core/invocation/worker-link.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import type { Visibility, VisibilityChange } from '../core/ports/visibility.ts';
+import { durations } from '../core/resources/resources.ts';
 import { add, type Duration, min, zero } from '../core/time.ts';
-import type { WorkerLink } from '../invocation/worker-link.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Visibility, VisibilityChange } from '../ports/visibility.ts';
 import { spaceOutFollowers } from './receives.ts';
 import type { StoppedGroup } from './run-batch.ts';
 import type { Message } from './sqs-messages.ts';

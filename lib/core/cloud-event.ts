@@ -1,6 +1,6 @@
-import { permanent } from './failure.ts';
-import type { Json } from './json.ts';
+import { permanent } from './failures/failure.ts';
 import { formatIsoTime, type Instant, parseIsoTime } from './time.ts';
+import type { Json } from './values/json.ts';
 
 /** An event from a job's row. jobs/row-format.ts packs it for DynamoDB. */
 export interface StoredEvent extends Partial<TraceContext> {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { permanent } from './failure.ts';
-import { countBytes, isWellFormed } from './json.ts';
+import { permanent } from './failures/failure.ts';
+import { countBytes, isWellFormed } from './values/json.ts';
 
 /** The key of a field that exists only for the compiler. */
 export declare const brand: unique symbol;

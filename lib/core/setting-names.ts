@@ -1,6 +1,6 @@
 // Node and tsx don't check types, so without these checks a misspelled setting would be silently ignored.
 
-import { permanent, settingFailure } from './failure.ts';
+import { permanent, settingFailure } from './failures/failure.ts';
 
 /** Maps each setting to `true`, or to the names of its nested settings. The compiler ensures that none is missing. */
 export type SettingNames<Settings> = {

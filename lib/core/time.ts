@@ -1,4 +1,4 @@
-import { permanent } from './failure.ts';
+import { permanent } from './failures/failure.ts';
 import type { Branded } from './ids.ts';
 
 /** A length of time in milliseconds. Create it with {@link seconds} or similar: a bare number doesn't compile. */

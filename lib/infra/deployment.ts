@@ -14,10 +14,10 @@ import {
   storedNames,
   tables,
   targets,
-} from '../core/resources.ts';
+} from '../core/resources/resources.ts';
+import { allowIndexes, type Statement } from '../plan/access/statements.ts';
 import { formatEnvironment, listMappings } from '../plan/environment.ts';
 import type { Plan, PlannedFunction } from '../plan/plan.ts';
-import { allowIndexes, type Statement } from '../plan/statements.ts';
 import { grantStatements, type Resources } from './access/resources.ts';
 import { Addresses } from './lambda/addresses.ts';
 import { createRelay, createTimer, type Reader } from './lambda/engine.ts';

@@ -18,8 +18,8 @@ import {
   emulators,
   hasCustomEndpoint,
   readEmulator,
-} from '../aws/emulator/emulators.ts';
-import { permanent } from '../core/failure.ts';
+} from '../aws/emulators.ts';
+import { permanent } from '../core/failures/failure.ts';
 import { isInstalled } from '../plan/own-files.ts';
 import type { MonitoringProps } from './props.ts';
 

@@ -9,9 +9,9 @@ import {
   Token,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { permanent, settingFailure } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import { assertRules } from '../core/queue-limits.ts';
+import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { assertRules } from '../core/resources/queue-limits.ts';
+import { tryParseJson } from '../core/values/json.ts';
 import {
   buildSubmitEnvironment,
   type CallerResources,

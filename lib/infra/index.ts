@@ -3,7 +3,7 @@
  * @module lanekeeper/infra
  */
 
-export type { MetricName } from '../core/metrics.ts';
+export type { MetricName } from '../core/telemetry/metric-names.ts';
 export type { ILanekeeper } from './access/callers.ts';
 export type { FunctionOptions } from './lambda/function-options.ts';
 export { Lanekeeper } from './lanekeeper.ts';

@@ -11,12 +11,12 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import { permanent } from '../core/failure.ts';
-import type { MetricName } from '../core/metrics.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { environmentVariables, targets } from '../core/resources/resources.ts';
+import type { MetricName } from '../core/telemetry/metric-names.ts';
+import type { Project } from '../plan/config/project.ts';
 import { formatEnvironment, listOperatedResources } from '../plan/environment.ts';
 import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
-import type { Project } from '../plan/project.ts';
 import {
   buildSubmitEnvironment,
   type CallerResources,

@@ -1,6 +1,6 @@
 import { CfnOutput, type aws_cloudwatch as cloudwatch, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { readEmulator } from '../aws/emulator/emulators.ts';
+import { readEmulator } from '../aws/emulators.ts';
 import type { ConstructResources } from '../aws/settings.ts';
 import { readAlarmName } from './monitoring/alarms.ts';
 import { getConstructName } from './monitoring/metrics.ts';

@@ -1,7 +1,7 @@
 import type { aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
 import type { ImportOptions } from '../plan/bundler.ts';
-import type { Project } from '../plan/project.ts';
-import { readProject } from '../plan/read-project.ts';
+import type { Project } from '../plan/config/project.ts';
+import { readProject } from '../plan/config/read-project.ts';
 import type { LanekeeperProps } from './props.ts';
 
 /**

@@ -5,8 +5,8 @@ import type {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
+import { allowReceiving } from '../plan/access/queue-access.ts';
 import { planFifoHandlerAlarms } from '../plan/alarms.ts';
-import { allowReceiving } from '../plan/queue-access.ts';
 import { grantStatements } from './access/resources.ts';
 import { checkQueueFunctionProps } from './checks/check-props.ts';
 import { addRules, listKeyRules } from './checks/existing-resources.ts';

@@ -1,9 +1,9 @@
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import type { Clock } from '../core/ports/clock.ts';
 import { createJobs, type JobClient } from '../jobs/client/client.ts';
 import type { Job } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Clock } from '../ports/clock.ts';
 import type { LocalParts } from './assemble.ts';
 import { findCallingSandbox } from './time/test-clock.ts';
 import type { TimeDriver } from './time/time-driver.ts';

@@ -1,7 +1,7 @@
 // PostgreSQL is the one part of a local environment that is not in memory: the user's own client runs its statements.
 import { randomUUID } from 'node:crypto';
-import { targets } from '../core/resources.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { targets } from '../core/resources/resources.ts';
+import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type Duration, seconds } from '../core/time.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import type { Host } from '../postgres/database.ts';

@@ -1,12 +1,12 @@
+import { parseDeadLetterReason } from '../batch/retries/dead-letter.ts';
 import { readDeadLetterReason } from '../batch/sqs-messages.ts';
-import { permanent } from '../core/failure.ts';
-import type { Json } from '../core/json.ts';
-import { targets } from '../core/resources.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { targets } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
-import { checkValue, type Jsonable } from '../core/values.ts';
-import type { Consumer, Queue } from '../definitions/definition.ts';
+import type { Json } from '../core/values/json.ts';
+import { checkValue, type Jsonable } from '../core/values/values.ts';
 import { planQueue } from '../plan/topology.ts';
-import { parseDeadLetterReason } from '../queue/dead-letter.ts';
+import type { Consumer, Queue } from '../queues/definition.ts';
 import type { LocalParts } from './assemble.ts';
 import { MemoryQueue } from './sqs/fifo-queue.ts';
 

@@ -1,11 +1,11 @@
-import { permanent } from '../core/failure.ts';
-import type { Backend } from '../ports/backend.ts';
-import { outageError } from '../store/commit.ts';
-import { commitWithSubmissions } from '../store/submissions.ts';
-import { describeRefusal, prepareWrites } from '../tables/prepare-writes.ts';
-import { createTables, type Tables } from '../tables/reader.ts';
-import type { Usable } from '../tables/uses.ts';
-import type { Writes } from '../tables/writes.ts';
+import { permanent } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import { outageError } from '../core/ports/commit.ts';
+import { commitWithSubmissions } from '../jobs/client/commit-submissions.ts';
+import { describeRefusal, prepareWrites } from '../jobs/tables/prepare-writes.ts';
+import { createTables, type Tables } from '../jobs/tables/reader.ts';
+import type { Usable } from '../jobs/tables/uses.ts';
+import type { Writes } from '../jobs/tables/writes.ts';
 
 /** Lets a test fill and read every table, whatever the `uses` of its jobs allow them. */
 export interface LocalTables extends Tables {

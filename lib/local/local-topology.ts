@@ -1,10 +1,10 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { permanent } from '../core/failure.ts';
-import { resolveFunctionSettings } from '../core/function-settings.ts';
-import { fifoHandlerReceiveCount, sqsMaximum } from '../core/queue-limits.ts';
-import type { Queue } from '../definitions/definition.ts';
-import { describeDefinitions } from '../plan/describe-config.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
+import { fifoHandlerReceiveCount, sqsMaximum } from '../core/resources/queue-limits.ts';
+import { describeDefinitions } from '../plan/config/describe-config.ts';
 import { createTopology, type PlannedQueue, type Topology } from '../plan/topology.ts';
+import type { Queue } from '../queues/definition.ts';
 import type { SharedParts } from './assemble.ts';
 
 export const toFunctionName = (queueName: string): string => queueName.replace(/\.fifo$/, '');

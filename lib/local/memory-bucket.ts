@@ -1,11 +1,16 @@
 import { createHash } from 'node:crypto';
-import { compareUtf8 } from '../core/compare-utf8.ts';
-import { permanent } from '../core/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../core/invocation-scope.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
+import type {
+  Bucket,
+  CreateResult,
+  ObjectMetadata,
+  StoredObjectInfo,
+} from '../core/ports/bucket.ts';
+import { checkContentType, checkExpiresIn, isOwnUpload } from '../core/ports/bucket.ts';
+import type { Clock } from '../core/ports/clock.ts';
 import { addDuration, type Duration, formatIsoTime } from '../core/time.ts';
-import type { Bucket, CreateResult, ObjectMetadata, StoredObjectInfo } from '../ports/bucket.ts';
-import { checkContentType, checkExpiresIn, isOwnUpload } from '../ports/bucket.ts';
-import type { Clock } from '../ports/clock.ts';
+import { compareUtf8 } from '../core/values/compare-utf8.ts';
 
 /** Larger objects go to S3 as multipart uploads. */
 const partSize = 5 * 1024 * 1024;

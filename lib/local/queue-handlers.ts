@@ -1,13 +1,13 @@
 import type { SQSEvent } from 'aws-lambda';
 import { assertNever } from '../core/assert-never.ts';
-import { createHandler } from '../definitions/create-handler.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import { type Job, wrapRun } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import { findDefinition } from '../plan/describe-config.ts';
+import { findDefinition } from '../plan/config/describe-config.ts';
 import type { WorkerQueue } from '../plan/topology.ts';
-import type { Backend } from '../ports/backend.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
+import { createHandler } from '../queues/create-handler.ts';
 import type { SharedParts } from './assemble.ts';
 import type { CreateHandler } from './compute/lambda-function.ts';
 import type { FaultGate } from './faults/fault-gate.ts';

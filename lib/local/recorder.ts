@@ -1,12 +1,12 @@
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import type { Backend, Observer } from '../core/ports/backend.ts';
+import type { Bucket, CreateResult } from '../core/ports/bucket.ts';
+import type { Clock } from '../core/ports/clock.ts';
+import type { OutgoingMessage, SendResult } from '../core/ports/sender.ts';
+import type { CommitResult, Row, Store, Write } from '../core/ports/store.ts';
+import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../core/time.ts';
 import type { Attempt } from '../jobs/define/define-job.ts';
 import type { StepContext, Steps } from '../jobs/steps/api.ts';
-import type { Backend, Observer } from '../ports/backend.ts';
-import type { Bucket, CreateResult } from '../ports/bucket.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { OutgoingMessage, SendResult } from '../ports/sender.ts';
-import type { CommitResult, Row, Store, Write } from '../ports/store.ts';
 import type { MemoryStore } from './dynamodb/memory-store.ts';
 import type { CommitHooks } from './dynamodb/open-transaction.ts';
 

@@ -1,6 +1,6 @@
 import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { incrementBase32, ulid } from 'ulid';
-import type { Clock, Random } from '../ports/clock.ts';
+import type { Clock, Random } from '../core/ports/clock.ts';
 
 /** Returns the same values for the same seed and the same sequence of calls. */
 export class SeededRandom implements Random {

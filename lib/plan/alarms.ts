@@ -2,8 +2,9 @@
  * All alarms, as data that the constructs and the Terraform module both render. An alarm means that the user's work
  * fails or is late. Causes, such as throttling, get none. aws/embedded-metrics.ts decides what our own metrics count.
  */
-import { type MetricName, metricsNamespace, thresholds } from '../core/metrics.ts';
-import { targets } from '../core/resources.ts';
+
+import { targets } from '../core/resources/resources.ts';
+import { type MetricName, metricsNamespace, thresholds } from '../core/telemetry/metric-names.ts';
 import { type Duration, hours, minutes, multiply } from '../core/time.ts';
 import type { Plan, PlannedWorker } from './plan.ts';
 

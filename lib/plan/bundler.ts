@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
 import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
 
 /** The options of esbuild that decide how a project's imports are resolved and loaded. */
 export type ImportOptions = Pick<

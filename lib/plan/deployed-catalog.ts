@@ -4,10 +4,10 @@ import {
   type NameMap,
   resolveTargets,
 } from '../aws/settings.ts';
-import { tryParseJson } from '../core/json.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import type { Backend, DeployedJob } from '../core/ports/backend.ts';
+import { environmentVariables, targets } from '../core/resources/resources.ts';
 import type { Duration } from '../core/time.ts';
-import type { Backend, DeployedJob } from '../ports/backend.ts';
+import { tryParseJson } from '../core/values/json.ts';
 import type { Catalog, CatalogJob, CatalogQueue } from './catalog.ts';
 import { formatQueueId } from './topology.ts';
 

@@ -1,12 +1,12 @@
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type Failure, permanent } from '../core/failure.ts';
-import { environmentVariables, targets } from '../core/resources.ts';
+import { type Failure, permanent } from '../core/failures/failure.ts';
+import { environmentVariables, targets } from '../core/resources/resources.ts';
 import { formatSpecifier } from './bundler.ts';
-import type { Inspection, Location } from './describe-config.ts';
-import type { ConfigSource } from './inspect-config.ts';
+import type { Inspection, Location } from './config/describe-config.ts';
+import type { ConfigSource } from './config/inspect-config.ts';
+import type { PostgresDescription, Project, WorkerDescription } from './config/project.ts';
 import { getBuiltInEntry } from './own-files.ts';
-import type { PostgresDescription, Project, WorkerDescription } from './project.ts';
 
 /**
  * Writes an entry for each worker that has no hand-written one, one for all schedules, and one for the relay of

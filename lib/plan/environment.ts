@@ -1,10 +1,15 @@
 // What a function is told about its deployment. The construct fills in references, and the manifest placeholders.
 
 import type { NameMap } from '../aws/settings.ts';
-import { containerMapping, environmentVariables, tables, targets } from '../core/resources.ts';
+import {
+  containerMapping,
+  environmentVariables,
+  tables,
+  targets,
+} from '../core/resources/resources.ts';
+import type { Targets } from './access/statements.ts';
 import { listTopicTargets } from './built-ins.ts';
 import type { Plan } from './plan.ts';
-import type { Targets } from './statements.ts';
 
 export const sourceMapEnvironment = { NODE_OPTIONS: '--enable-source-maps' } as const;
 

@@ -1,10 +1,13 @@
 // A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
 
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import { jobIndexes, relayStreamFilter, tables, targets } from '../core/resources.ts';
+import { type KeyAttribute, type ResolvedTable, resolveTable } from '../core/ports/table.ts';
+import { jobIndexes, relayStreamFilter, tables, targets } from '../core/resources/resources.ts';
 import { minutes } from '../core/time.ts';
-import { type KeyAttribute, type ResolvedTable, resolveTable } from '../ports/table.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
+import { allowAllCalls, listCommandTargets } from './access/job-access.ts';
+import { shareConcurrency } from './access/queue-access.ts';
+import { allowSends } from './access/statements.ts';
 import { describeAlarm, formatAlarmId, planAlarms } from './alarms.ts';
 import { relayMapping, timerMapping } from './built-ins.ts';
 import { formatCatalogJobs } from './deployed-catalog.ts';
@@ -14,7 +17,6 @@ import {
   listOperatedResources,
   sourceMapEnvironment,
 } from './environment.ts';
-import { allowAllCalls, listCommandTargets } from './job-access.ts';
 import { formatAddresses, formatStatement, formatTableNames, refer } from './placeholders.ts';
 import {
   countSharingFunctions,
@@ -23,8 +25,6 @@ import {
   type PlannedWorker,
 } from './plan.ts';
 import { wakeUpTargets } from './postgres.ts';
-import { shareConcurrency } from './queue-access.ts';
-import { allowSends } from './statements.ts';
 
 export function createManifest(plan: Plan) {
   const onLambda = plan.workers.filter(({ runOn }) => runOn === 'lambda');

@@ -8,7 +8,7 @@ export function getOwnFile(path: string): string {
 }
 
 export function getBuiltInEntry(name: string): string {
-  return getOwnFile(`infra/functions/${name}`);
+  return getOwnFile(`aws/functions/${name}`);
 }
 
 /** Whether lanekeeper finds one of its optional peer dependencies. */

@@ -2,8 +2,8 @@
 // That is the syntax of Terraform's `templatestring`, and a regular expression finds them too.
 
 import { assertNever } from '../core/assert-never.ts';
-import { mapValues } from '../core/json.ts';
-import { ownQueueName, type Resource, type Statement, type Targets } from './statements.ts';
+import { mapValues } from '../core/values/json.ts';
+import { ownQueueName, type Resource, type Statement, type Targets } from './access/statements.ts';
 
 export const refer = (...path: readonly string[]): string => `\${${path.join('.')}}`;
 

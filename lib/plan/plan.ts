@@ -1,23 +1,23 @@
-import { tables, targets } from '../core/resources.ts';
+import { tables, targets } from '../core/resources/resources.ts';
 import type { Duration } from '../core/time.ts';
-import { planBusConsumer, planEngine } from './built-ins.ts';
 import {
   allowCalls,
   allowWork,
   findWorkerReach,
   jobRows,
   listCommandTargets,
-} from './job-access.ts';
-import { planPostgresRelay, wakeUpTargets } from './postgres.ts';
-import type { Project, WorkerDescription } from './project.ts';
-import { allowHandling, allowMessageRows } from './queue-access.ts';
+} from './access/job-access.ts';
+import { allowHandling, allowMessageRows } from './access/queue-access.ts';
 import {
   allowSends,
   allowTable,
   allowUserTable,
   type Statement,
   type Targets,
-} from './statements.ts';
+} from './access/statements.ts';
+import { planBusConsumer, planEngine } from './built-ins.ts';
+import type { Project, WorkerDescription } from './config/project.ts';
+import { planPostgresRelay, wakeUpTargets } from './postgres.ts';
 import {
   createTopology,
   hasWorker,

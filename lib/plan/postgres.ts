@@ -1,11 +1,11 @@
 // The part of a plan for a config with `postgres`: the relay, and the right to wake it.
 
-import { tables, targets } from '../core/resources.ts';
-import { allowAllChanges, listCommandTargets } from './job-access.ts';
+import { tables, targets } from '../core/resources/resources.ts';
+import { allowAllChanges, listCommandTargets } from './access/job-access.ts';
+import { allowHandling } from './access/queue-access.ts';
+import { allowSends, type Statement, type Targets } from './access/statements.ts';
+import type { Project } from './config/project.ts';
 import type { PlannedWorker, PlanSettings } from './plan.ts';
-import type { Project } from './project.ts';
-import { allowHandling } from './queue-access.ts';
-import { allowSends, type Statement, type Targets } from './statements.ts';
 import { listQueueTargets, type PlannedQueue, type WorkerQueue } from './topology.ts';
 
 /** What a producer sends to: the queue that wakes the relay. */

@@ -1,12 +1,21 @@
 // Which queues and topics a config has, and under which names functions send to them. The stack, the manifest,
 // `startLocal` and `dev` all create what is listed here, so this is the place to add a kind of queue.
 
-import type { FunctionLimits } from '../core/queue-limits.ts';
-import { busConsumerName, durations, postgresRelayLimits, targets } from '../core/resources.ts';
+import type { FunctionLimits } from '../core/resources/queue-limits.ts';
+import {
+  busConsumerName,
+  durations,
+  postgresRelayLimits,
+  targets,
+} from '../core/resources/resources.ts';
 import { add, type Duration, seconds } from '../core/time.ts';
-import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
-import { buildFunctionLimits, containerLimits } from './queue-access.ts';
-import type { Targets } from './statements.ts';
+import { buildFunctionLimits, containerLimits } from './access/queue-access.ts';
+import type { Targets } from './access/statements.ts';
+import type {
+  ConfigDescription,
+  PostgresDescription,
+  WorkerDescription,
+} from './config/project.ts';
 
 /** The part of a plan that is the same on AWS, in an emulator and in memory. It survives JSON. */
 export interface Topology extends Omit<ConfigDescription, 'workers'> {

@@ -1,6 +1,6 @@
 // No adapter imports its driver. Each names the methods that it calls, and TypeScript infers `Tx` from the user's client.
-import { listErrors } from '../core/error-chain.ts';
-import { permanent } from '../core/failure.ts';
+import { listErrors } from '../core/failures/error-chain.ts';
+import { permanent } from '../core/failures/failure.ts';
 
 /**
  * Connects lanekeeper to a PostgreSQL client whose transactions have the type `Tx`. Write one yourself if your client has

@@ -1,7 +1,13 @@
-import { listErrors } from '../core/error-chain.ts';
-import { type Failure, isFailure, permanent, transient, unavailable } from '../core/failure.ts';
-import { describeError } from '../core/failure-text.ts';
-import type { Backend } from '../ports/backend.ts';
+import { listErrors } from '../core/failures/error-chain.ts';
+import {
+  type Failure,
+  isFailure,
+  permanent,
+  transient,
+  unavailable,
+} from '../core/failures/failure.ts';
+import { describeError } from '../core/failures/failure-text.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import type { PostgresAdapter } from './adapters.ts';
 import { postgresSchemaVersion } from './sql/schema.ts';
 

@@ -1,15 +1,15 @@
 // Sends the rows of one read: the groups in parallel, and the rows of each group one after the other.
-import { classifyOwnError } from '../core/classify/classify-own-error.ts';
-import { escapeControlCharacters } from '../core/control-characters.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { toWellFormed } from '../core/json.ts';
-import { targets } from '../core/resources.ts';
+import { classifyOwnError } from '../core/failures/classify-own-error.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import type { SendResult } from '../core/ports/sender.ts';
+import { targets } from '../core/resources/resources.ts';
+import { escapeControlCharacters } from '../core/values/control-characters.ts';
+import { toWellFormed } from '../core/values/json.ts';
 import { createEngine } from '../jobs/client/early-send.ts';
 import { readDeployedJobs } from '../jobs/define/deployment.ts';
-import type { Engine } from '../jobs/follow-up/engine.ts';
-import { Publisher } from '../outbox/publisher.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { SendResult } from '../ports/sender.ts';
+import type { Engine } from '../jobs/outbox/engine.ts';
+import { Publisher } from '../jobs/outbox/publisher.ts';
 import { applyJobRow } from './job-calls.ts';
 import { jobsTarget, type OutboxRow, toOutgoingMessage } from './outbox-rows.ts';
 

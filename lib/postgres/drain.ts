@@ -1,6 +1,6 @@
-import { transient } from '../core/failure.ts';
+import { transient } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import { formatIsoTime, type Instant, maxTime } from '../core/time.ts';
-import type { Backend } from '../ports/backend.ts';
 import { type Claim, type Database, requireOwnDatabase } from './database.ts';
 import { deliverGroups, type SendRow } from './deliver.ts';
 import type { OutboxRow } from './outbox-rows.ts';

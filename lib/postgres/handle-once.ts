@@ -1,14 +1,19 @@
 import { requireAnswer } from '../batch/answers.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { permanent, settingFailure } from '../core/failure.ts';
+import { permanent, settingFailure } from '../core/failures/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import { tryParseJson } from '../core/values/json.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
-import { inboxIdOfEvent } from '../queue/inbox.ts';
-import { checkConsumerName } from '../queue/options.ts';
-import { finishHandler, type QueueContext } from '../queue/queue-context.ts';
-import { findPermissions, type Permissions, requireUse, usedPostgres } from '../tables/uses.ts';
+import {
+  findPermissions,
+  type Permissions,
+  requireUse,
+  usedPostgres,
+} from '../jobs/tables/uses.ts';
+import { inboxIdOfEvent } from '../queues/inbox.ts';
+import { checkConsumerName } from '../queues/options.ts';
+import { finishHandler, type QueueContext } from '../queues/queue-context.ts';
 import type { Inbox } from './inbox.ts';
 import { outboxIdAttribute } from './outbox-rows.ts';
 

@@ -1,8 +1,8 @@
-import { Failure, permanent, settingFailure } from '../core/failure.ts';
+import { Failure, permanent, settingFailure } from '../core/failures/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
-import { durations } from '../core/resources.ts';
+import type { HandlerContext } from '../core/invocation/handler-context.ts';
+import { durations } from '../core/resources/resources.ts';
 import { minutes } from '../core/time.ts';
-import type { HandlerContext } from '../invocation/handler-context.ts';
 import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
 

@@ -1,18 +1,18 @@
 // The rows of `postgres.submit`, `notify` and `cancel`: how a producer writes them, and how the relay applies them.
 import { assertNever } from '../core/assert-never.ts';
-import { type Failure, isFailure, permanent } from '../core/failure.ts';
+import { type Failure, isFailure, permanent } from '../core/failures/failure.ts';
 import { checkKeyText, toMessageGroupId } from '../core/ids.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { checkRequest } from '../jobs/client/job-request.ts';
 import { changeJob, checkReason } from '../jobs/client/operator-actions.ts';
 import { createDraft, submitJob } from '../jobs/client/submit.ts';
 import type { Job, JobRequest } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import { type Engine, sendIfQueued } from '../jobs/follow-up/engine.ts';
-import { createJobId } from '../jobs/job-row.ts';
-import { notifyJob, prepareNotification } from '../jobs/steps/notifications.ts';
-import type { Backend } from '../ports/backend.ts';
+import { type Engine, sendIfQueued } from '../jobs/outbox/engine.ts';
+import { createJobId } from '../jobs/row/job-row.ts';
+import { notifyJob, prepareNotification } from '../jobs/steps/waits/notifications.ts';
 import { jobsTarget, type NewRow, type OutboxRow, readTrace } from './outbox-rows.ts';
 import { type JobCall, parseJobCall } from './parse-job-call.ts';
 

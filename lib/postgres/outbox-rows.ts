@@ -1,13 +1,13 @@
 // What producers write into the outbox, and what the relay makes of it.
 import type { TraceContext } from '../core/cloud-event.ts';
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, toMessageGroupId } from '../core/ids.ts';
-import { countBytes, parseForeignJson, tryParseJson } from '../core/json.ts';
-import { sizeLimits } from '../core/resources.ts';
-import { formatIssues, type Schema } from '../core/schema.ts';
+import type { OutgoingMessage } from '../core/ports/sender.ts';
+import { sizeLimits } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
-import { checkValue } from '../core/values.ts';
-import type { OutgoingMessage } from '../ports/sender.ts';
+import { countBytes, parseForeignJson, tryParseJson } from '../core/values/json.ts';
+import { formatIssues, type Schema } from '../core/values/schema.ts';
+import { checkValue } from '../core/values/values.ts';
 
 export interface OutboxRow {
   readonly id: string;

@@ -1,13 +1,13 @@
 // Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it needs,
 // and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved steps.
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
 import type { Instant } from '../core/time.ts';
+import { tryParseJson } from '../core/values/json.ts';
 import type { CheckedRequest } from '../jobs/client/job-request.ts';
-import { createJobId, type JobLimit } from '../jobs/job-row.ts';
 import { maxConcurrency } from '../jobs/lines/settings.ts';
-import type { Notification } from '../jobs/steps/notifications.ts';
+import { createJobId, type JobLimit } from '../jobs/row/job-row.ts';
+import type { Notification } from '../jobs/steps/waits/notifications.ts';
 
 /** What a row of the target `jobs` asks for. */
 export type JobCall = { readonly id: JobId; readonly name: string; readonly key: string } & (

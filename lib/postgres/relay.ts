@@ -1,9 +1,14 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
 import { parseSqsEvent } from '../batch/sqs-messages.ts';
-import { classifyError } from '../core/classify/classify-error.ts';
-import { settingFailure, unavailable } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { postgresRelayLimits, targets } from '../core/resources.ts';
+import { classifyError } from '../core/failures/classify-error.ts';
+import { settingFailure, unavailable } from '../core/failures/failure.ts';
+import { traceInvocation } from '../core/invocation/handler.ts';
+import { getRemainingTime } from '../core/invocation/handler-context.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import { findWorkerLink } from '../core/invocation/worker-link.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import { postgresRelayLimits, targets } from '../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import {
   addDuration,
   type Duration,
@@ -14,12 +19,7 @@ import {
   multiply,
   seconds,
 } from '../core/time.ts';
-import { traceInvocation } from '../invocation/handler.ts';
-import { getRemainingTime } from '../invocation/handler-context.ts';
-import { findWorkerLink } from '../invocation/worker-link.ts';
-import { Publisher } from '../outbox/publisher.ts';
-import type { Backend } from '../ports/backend.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import { Publisher } from '../jobs/outbox/publisher.ts';
 import type { PostgresDefinition } from './create-postgres.ts';
 import type { Database } from './database.ts';
 import { prepareSends } from './deliver.ts';

@@ -1,8 +1,8 @@
-import { settingFailure } from '../core/failure.ts';
-import type { Json } from '../core/json.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import type { Json } from '../core/values/json.ts';
 import type { Attempt } from '../jobs/define/define-job.ts';
 import { formatStepValue, parseStepValue } from '../jobs/steps/step-json.ts';
-import { findPermissions, requireUse, usedPostgres } from '../tables/uses.ts';
+import { findPermissions, requireUse, usedPostgres } from '../jobs/tables/uses.ts';
 import type { Inbox } from './inbox.ts';
 
 /**

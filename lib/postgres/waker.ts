@@ -1,12 +1,12 @@
-import { isFailure, permanent } from '../core/failure.ts';
+import { isFailure, permanent } from '../core/failures/failure.ts';
 import type { GroupId } from '../core/ids.ts';
-import { targets } from '../core/resources.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import type { OutgoingMessage } from '../core/ports/sender.ts';
+import { targets } from '../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
 import { createEarlySend } from '../jobs/client/early-send.ts';
-import type { Send } from '../jobs/follow-up/send-batches.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { OutgoingMessage } from '../ports/sender.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { Send } from '../jobs/outbox/send-batches.ts';
 import type { Host } from './database.ts';
 
 /** All wake-ups have one group, so that SQS starts one relay at a time, which needs one connection. */

@@ -5,7 +5,7 @@ import { isLastReceive } from '../batch/receives.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
-import { type Failure, permanent } from '../core/failure.ts';
+import { type Failure, permanent } from '../core/failures/failure.ts';
 import { type FailureRow, readFailureRow, updateFailureRow } from './failure-rows.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';

@@ -1,6 +1,6 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { permanent } from '../core/failure.ts';
-import type { Backend } from '../ports/backend.ts';
+import { permanent } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import type { Definition } from './definition.ts';
 
 /** `createHandler` of `lanekeeper/aws`, for code that has a backend and must not load the AWS SDK. */

@@ -6,24 +6,24 @@ import {
   checkBodyParser,
   createParser,
 } from '../batch/parse-body.ts';
+import { retryNames } from '../batch/retries/retry-policy.ts';
 import { checkHandleFunction } from '../batch/shared-call.ts';
 import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { settingFailure } from '../core/failure.ts';
-import type { Schema } from '../core/schema.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import type { Schema } from '../core/values/schema.ts';
+import type { Permissions, Usable } from '../jobs/tables/uses.ts';
 import {
   type DefinitionSettings,
   definitionSettingNames,
   type Queue,
   resolveDefinition,
-} from '../definitions/definition.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Permissions, Usable } from '../tables/uses.ts';
+} from './definition.ts';
 import { checkDeliverySettings, type DeliverySettings, resolveDeliveryPolicy } from './options.ts';
 import { createMessageProcessor } from './process-message.ts';
 import { bindCode, type QueueContext, type UsesSetting } from './queue-context.ts';
-import { retryNames } from './retry-policy.ts';
 
 /** Options of {@link defineQueue}, without those of its queue and its function. */
 export type QueueSettings<Body, Used = never> = BatchSettings &

@@ -1,16 +1,16 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { settingFailure } from '../core/failure.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import { isName } from '../core/ids.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import type { ResolvedTable } from '../core/ports/table.ts';
 import {
   type FunctionSettings,
   functionSettingNames,
   resolveFunctionSettings,
-} from '../core/function-settings.ts';
-import { isName } from '../core/ids.ts';
+} from '../core/resources/function-settings.ts';
 import type { SettingNames } from '../core/setting-names.ts';
 import type { DefinedJob } from '../jobs/define/declare-job.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { ResolvedTable } from '../ports/table.ts';
-import { checkUses, type Usable } from '../tables/uses.ts';
+import { checkUses, type Usable } from '../jobs/tables/uses.ts';
 
 /** What one function runs: a job, the jobs of a shared queue, a queue or a consumer. */
 export type Definition = DefinedJob | readonly DefinedJob[] | Queue | Consumer;

@@ -5,14 +5,14 @@
  */
 import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
 import { type Message, queueName, readReceiveCount } from '../batch/sqs-messages.ts';
-import { isOwnOutage } from '../core/classify/classify-own-error.ts';
-import type { Failure } from '../core/failure.ts';
-import { createFailureText, type FailureText } from '../core/failure-text.ts';
+import { isOwnOutage } from '../core/failures/classify-own-error.ts';
+import type { Failure } from '../core/failures/failure.ts';
+import { createFailureText, type FailureText } from '../core/failures/failure-text.ts';
 import { sha256 } from '../core/ids.ts';
-import { durations, shards, tables } from '../core/resources.ts';
+import { commitWithRetry } from '../core/ports/commit.ts';
+import type { Condition, Key, Row, Write } from '../core/ports/store.ts';
+import { durations, shards, tables } from '../core/resources/resources.ts';
 import { addDuration, type Instant, timeToLive, zero } from '../core/time.ts';
-import type { Condition, Key, Row, Write } from '../ports/store.ts';
-import { commitWithRetry } from '../store/commit.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
 

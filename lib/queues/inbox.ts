@@ -1,14 +1,18 @@
 import { type Message, queueName } from '../batch/sqs-messages.ts';
-import { findOwnFailure } from '../core/classify/classify-own-error.ts';
-import { type Failure, transient } from '../core/failure.ts';
+import { findOwnFailure } from '../core/failures/classify-own-error.ts';
+import { type Failure, transient } from '../core/failures/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
-import { durations, tables } from '../core/resources.ts';
+import { tryCommit } from '../core/ports/commit.ts';
+import type { Key, Write } from '../core/ports/store.ts';
+import { durations, tables } from '../core/resources/resources.ts';
 import { type Duration, type Instant, timeToLive } from '../core/time.ts';
+import { commitWithSubmissions } from '../jobs/client/commit-submissions.ts';
 import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { Key, Write } from '../ports/store.ts';
-import { tryCommit } from '../store/commit.ts';
-import { commitWithSubmissions } from '../store/submissions.ts';
-import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
+import {
+  describeRefusal,
+  type PreparedWrite,
+  prepareWrites,
+} from '../jobs/tables/prepare-writes.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
 

@@ -1,14 +1,23 @@
+import { requireDeadLetterTarget } from '../batch/retries/dead-letter.ts';
+import {
+  type RetryPolicy,
+  type RetrySettings,
+  resolveRetryPolicy,
+} from '../batch/retries/retry-policy.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { permanent, settingFailure } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
+import { permanent, settingFailure } from '../core/failures/failure.ts';
+import {
+  type Backend,
+  chooseObserver,
+  type Observer,
+  overrideBackend,
+} from '../core/ports/backend.ts';
+import { resolveTable, type TableReference } from '../core/ports/table.ts';
+import { tables } from '../core/resources/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Duration } from '../core/time.ts';
-import { type Backend, chooseObserver, type Observer, overrideBackend } from '../ports/backend.ts';
-import { resolveTable, type TableReference } from '../ports/table.ts';
-import type { Permissions } from '../tables/uses.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
-import { requireDeadLetterTarget } from './dead-letter.ts';
-import { type RetryPolicy, type RetrySettings, resolveRetryPolicy } from './retry-policy.ts';
+import type { Permissions } from '../jobs/tables/uses.ts';
 
 /** How failed messages are retried, and what happens to those that can't be processed. */
 export interface DeliverySettings<Body = unknown> {

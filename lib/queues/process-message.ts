@@ -2,32 +2,32 @@ import { shortestDelay } from '../batch/backoff.ts';
 import { type BatchHandler, createBatchProcessor } from '../batch/handle-batch.ts';
 import type { MessageHandler, NotProcessed } from '../batch/message-handler.ts';
 import { isLastReceive, lengthenDelay } from '../batch/receives.ts';
+import { sendToDeadLetterQueue } from '../batch/retries/dead-letter.ts';
+import {
+  deferredOutcome,
+  findUncountedDelay,
+  handleInfrastructureError,
+  retryDelay,
+} from '../batch/retries/delays.ts';
+import { Isolation } from '../batch/retries/isolation.ts';
 import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
 import type { ProcessMessage } from '../batch/sqs-handler.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { assertNever } from '../core/assert-never.ts';
-import { classifyError } from '../core/classify/classify-error.ts';
-import { findOwnFailure, isOwnOutage } from '../core/classify/classify-own-error.ts';
-import { type Failure, isFailure, permanent } from '../core/failure.ts';
-import { elapsed, type Instant } from '../core/time.ts';
+import { classifyError } from '../core/failures/classify-error.ts';
+import { findOwnFailure, isOwnOutage } from '../core/failures/classify-own-error.ts';
+import { type Failure, isFailure, permanent } from '../core/failures/failure.ts';
 import {
   findHandBackReason,
   hasTimeLeft,
   type MessageContext,
   runWithDeadline,
   timeoutFailure,
-} from '../invocation/handler-context.ts';
-import {
-  deferredOutcome,
-  findUncountedDelay,
-  handleInfrastructureError,
-  retryDelay,
-} from './backoff.ts';
+} from '../core/invocation/handler-context.ts';
+import { elapsed, type Instant } from '../core/time.ts';
 import { isSuspect, startRun } from './crashes.ts';
-import { sendToDeadLetterQueue } from './dead-letter.ts';
 import { type FailureRow, readFailureRow, saveOutcome } from './failure-rows.ts';
 import { type Completion, commitMessage, findInboxId, isDuplicate } from './inbox.ts';
-import { Isolation } from './isolation.ts';
 import type { DeliveryPolicy } from './options.ts';
 
 /** One message, and everything that is needed to process it. */

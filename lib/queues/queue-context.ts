@@ -9,16 +9,16 @@ import {
 import type { BatchHandler } from '../batch/handle-batch.ts';
 import type { MessageCode, MessageHandler } from '../batch/message-handler.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { copyArgument } from '../core/copy-argument.ts';
-import { AnswerTracker } from '../invocation/answer-tracker.ts';
-import type { HandlerContext } from '../invocation/handler-context.ts';
-import { Requests } from '../invocation/requests.ts';
+import { AnswerTracker } from '../core/invocation/answer-tracker.ts';
+import type { HandlerContext } from '../core/invocation/handler-context.ts';
+import { Requests } from '../core/invocation/requests.ts';
+import type { Backend } from '../core/ports/backend.ts';
+import { copyArgument } from '../core/values/copy-argument.ts';
 import type { JobClient } from '../jobs/client/client.ts';
 import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
-import type { Backend } from '../ports/backend.ts';
-import { createTables, type Tables } from '../tables/reader.ts';
-import { carryPermissions, type Permissions, requireUse } from '../tables/uses.ts';
-import type { Writes } from '../tables/writes.ts';
+import { createTables, type Tables } from '../jobs/tables/reader.ts';
+import { carryPermissions, type Permissions, requireUse } from '../jobs/tables/uses.ts';
+import type { Writes } from '../jobs/tables/writes.ts';
 
 // Not imported from answers.ts: a project that emits declarations can inline only a type that no module exports.
 /** An answer. With `void`, the compiler accepts a handler whose other branches return nothing. */

@@ -1,5 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
-import { durations } from '../core/resources.ts';
+import type { EntryResult } from '../core/ports/receiver.ts';
+import { durations } from '../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -9,7 +10,6 @@ import {
   minutes,
   subtractDuration,
 } from '../core/time.ts';
-import type { EntryResult } from '../ports/receiver.ts';
 import type { Poller } from './poll-queue.ts';
 
 /** This wait and the longest invocation together stay below the 12 hours for which SQS can hide a message. */

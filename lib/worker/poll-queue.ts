@@ -1,9 +1,9 @@
 import { isFifoRecord, parseSqsRecord, readReceiveCount } from '../batch/sqs-messages.ts';
-import { classifyOwnError } from '../core/classify/classify-own-error.ts';
-import { isFailure } from '../core/failure.ts';
-import type { TelemetryEvents } from '../core/telemetry-event.ts';
+import { classifyOwnError } from '../core/failures/classify-own-error.ts';
+import { isFailure } from '../core/failures/failure.ts';
+import type { VisibilityChange } from '../core/ports/visibility.ts';
+import type { TelemetryEvents } from '../core/telemetry/telemetry-event.ts';
 import { addDuration, multiply } from '../core/time.ts';
-import type { VisibilityChange } from '../ports/visibility.ts';
 import { HeldMessage } from './held-message.ts';
 import { maxMessagesPerRequest, RequestBatcher } from './request-batcher.ts';
 import { runGroup } from './run-group.ts';

@@ -1,4 +1,5 @@
-import { classifyOwnError } from '../core/classify/classify-own-error.ts';
+import { classifyOwnError } from '../core/failures/classify-own-error.ts';
+import type { Backend } from '../core/ports/backend.ts';
 import {
   addDuration,
   type Duration,
@@ -8,7 +9,6 @@ import {
   seconds,
   zero,
 } from '../core/time.ts';
-import type { Backend } from '../ports/backend.ts';
 
 type Ports = Pick<Backend, 'clock' | 'observe'>;
 

@@ -1,5 +1,5 @@
-import { transient } from '../core/failure.ts';
-import type { EntryResult } from '../ports/receiver.ts';
+import { transient } from '../core/failures/failure.ts';
+import type { EntryResult } from '../core/ports/receiver.ts';
 
 /** SQS takes and returns up to 10 messages in one request. */
 export const maxMessagesPerRequest = 10;

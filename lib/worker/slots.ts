@@ -1,5 +1,5 @@
-import { permanent } from '../core/failure.ts';
-import { onAbort } from '../core/on-abort.ts';
+import { permanent } from '../core/failures/failure.ts';
+import { onAbort } from '../core/invocation/on-abort.ts';
 import { addDuration, type Instant } from '../core/time.ts';
 import type { WorkerState } from './worker.ts';
 

@@ -1,17 +1,17 @@
-import { checkQueueSettings } from '../aws/check-queue.ts';
 import { createHandler } from '../aws/create-handler.ts';
 import { onAws } from '../aws/on-aws.ts';
-import { createReceiverClient, openReceiver } from '../aws/receiver.ts';
+import { checkQueueSettings } from '../aws/sqs/check-queue.ts';
+import { createReceiverClient, openReceiver } from '../aws/sqs/receiver.ts';
 import { findEcsAgent, setTaskProtection } from '../aws/task-protection.ts';
-import { settingFailure } from '../core/failure.ts';
-import { onAbort } from '../core/on-abort.ts';
-import type { QueueReader } from '../core/queue-rules.ts';
-import { durations } from '../core/resources.ts';
+import { settingFailure } from '../core/failures/failure.ts';
+import { onAbort } from '../core/invocation/on-abort.ts';
+import type { Backend, Observer } from '../core/ports/backend.ts';
+import type { QueueReader } from '../core/resources/queue-rules.ts';
+import { durations } from '../core/resources/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
+import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Duration } from '../core/time.ts';
-import type { Definition } from '../definitions/definition.ts';
-import type { Backend, Observer } from '../ports/backend.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { Definition } from '../queues/definition.ts';
 import { protectTask } from './protect-task.ts';
 import { type QueueHandler, Worker, type WorkerQueue } from './worker.ts';
 

@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { withProgress } from '../../lib/cli/progress.ts';
+import { withProgress } from '../../lib/tools/cli/progress.ts';
 import { runExports, vegaFolder } from './exports.ts';
 import { formatEvent, formatReport, introduction } from './format.ts';
 import { runPayouts } from './payouts.ts';

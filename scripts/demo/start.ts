@@ -3,8 +3,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { runCommand } from '../../lib/cli/commands.ts';
-import { withProgress } from '../../lib/cli/progress.ts';
+import { runCommand } from '../../lib/tools/cli/commands.ts';
+import { withProgress } from '../../lib/tools/cli/progress.ts';
 import { payoutRequests } from './requests.ts';
 
 const strong = { column: 'Horsepower', is: 'greater', value: 200 };

@@ -5,7 +5,7 @@ import { serve } from '@hono/node-server';
 import { serveStatic } from '@hono/node-server/serve-static';
 import { Hono } from 'hono';
 
-export const siteFolder = 'site/.vitepress/dist';
+export const siteFolder = 'docs/site/.vitepress/dist';
 
 /** Serves the built site on a free port of the loopback address. */
 export async function serveSite(): Promise<{ readonly url: string; close(): void }> {

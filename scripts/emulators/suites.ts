@@ -36,7 +36,7 @@ export function runAdapterTests(
   return waitForExit(child);
 }
 
-/** Deploys the sample, runs test/deployed and returns its exit code. The tests destroy the stack. */
+/** Deploys the sample, runs test/project/deployed and returns its exit code. The tests destroy the stack. */
 export async function runSampleTests(endpoint: string, signal: AbortSignal): Promise<number> {
   await runCdk(['bootstrap'], endpoint, signal);
   await runCdk(['deploy', '--require-approval', 'never'], endpoint, signal);
@@ -54,7 +54,7 @@ export async function runCdk(
   endpoint: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  const app = `${process.execPath} --conditions=lanekeeper-source test/deployed/app.ts`;
+  const app = `${process.execPath} --conditions=lanekeeper-source test/project/deployed/app.ts`;
   const child = spawn(
     process.execPath,
     ['node_modules/aws-cdk/bin/cdk', ...command, '--app', app, '--output', 'cdk.out/deployed'],

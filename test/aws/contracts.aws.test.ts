@@ -1,13 +1,13 @@
 import { beforeAll, describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
+import { isContentionFailure } from '../../lib/core/ports/store.ts';
 import { seconds } from '../../lib/index.ts';
-import { isContentionFailure } from '../../lib/ports/store.ts';
-import { bucketContract } from '../contract/bucket.contract.ts';
-import { limitsContract } from '../contract/limits.contract.ts';
-import { projectionContract } from '../contract/projection.contract.ts';
-import { queryContract } from '../contract/query.contract.ts';
-import { randomContract } from '../contract/random.contract.ts';
-import { storeContract } from '../contract/store.contract.ts';
+import { bucketContract } from '../support/contract/bucket.contract.ts';
+import { limitsContract } from '../support/contract/limits.contract.ts';
+import { projectionContract } from '../support/contract/projection.contract.ts';
+import { queryContract } from '../support/contract/query.contract.ts';
+import { randomContract } from '../support/contract/random.contract.ts';
+import { storeContract } from '../support/contract/store.contract.ts';
 import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 

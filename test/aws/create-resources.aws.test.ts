@@ -1,7 +1,7 @@
 import { DescribeTimeToLiveCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { describe, expect, it } from 'vitest';
-import { checkQueueName, createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { planQueue, planWakeUpQueue } from '../../lib/plan/topology.ts';
+import { checkQueueName, createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
 import { uniqueName } from './support/queues.ts';
 
 const commandQueueName = (length: number): string => `commands-${'a'.repeat(length)}.fifo`;

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
+import { overrideBackend } from '../../lib/core/ports/backend.ts';
 import { createJobs, seconds } from '../../lib/index.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';

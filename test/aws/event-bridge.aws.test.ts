@@ -6,9 +6,9 @@ import {
 } from '@aws-sdk/client-eventbridge';
 import { describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { sizeLimits } from '../../lib/core/resources.ts';
+import { sizeLimits } from '../../lib/core/resources/resources.ts';
 import { seconds } from '../../lib/index.ts';
-import { busContract } from '../contract/bus.contract.ts';
+import { busContract } from '../support/contract/bus.contract.ts';
 import {
   allowService,
   createStandardQueue,

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
-import type { InvocationScope } from '../../lib/core/invocation-scope.ts';
+import type { InvocationScope } from '../../lib/core/invocation/invocation-scope.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
 import type { Backend } from '../../lib/index.ts';
-import type { Write } from '../../lib/ports/store.ts';
 import { mebibytes } from './support/fixtures.ts';
 import { type FaultProxy, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { getFile } from '../support/job-file.ts';
 import { stopClock } from './support/clocks.ts';

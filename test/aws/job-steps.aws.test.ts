@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Store } from '../../lib/backend.ts';
+import { overrideBackend } from '../../lib/core/ports/backend.ts';
 import { createJobs, type Duration, hours } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { orderJob } from '../support/order-job.ts';
 import { stopClock } from './support/clocks.ts';

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import { candidateKey } from '../../lib/jobs/attempt/result-objects.ts';
-import { type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { type JobRow, jobRowKey } from '../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { context, mebibyte, mebibytes, multipartSize } from './support/fixtures.ts';

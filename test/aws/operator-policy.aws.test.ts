@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import * as z from 'zod';
-import { createApi } from '../../lib/console/routes.ts';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, minutes, permanent, transient } from '../../lib/index.ts';
-import { applyMessageAction } from '../../lib/operations/queues/failing-messages.ts';
-import { findUnneededGrants } from '../judges/grants.ts';
-import { type AccessRequest, findRefused, toRoleArn } from '../judges/iam.ts';
-import { readOperatorPolicies, recordCalls } from '../judges/operator.ts';
+import { createApi } from '../../lib/tools/console/routes.ts';
+import { applyMessageAction } from '../../lib/tools/operations/queues/failing-messages.ts';
+import { findUnneededGrants } from '../project/judges/grants.ts';
+import { type AccessRequest, findRefused, toRoleArn } from '../project/judges/iam.ts';
+import { readOperatorPolicies, recordCalls } from '../project/judges/operator.ts';
 import { followUpJob } from './support/command-record.ts';
 import { createMapping } from './support/mappings.ts';
 import { startRunningStack } from './support/running-stack.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { classifyError } from '../../lib/core/classify/classify-error.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
-import { readText } from '../../lib/ports/bucket.ts';
+import { classifyError } from '../../lib/core/failures/classify-error.ts';
+import type { Backend } from '../../lib/core/ports/backend.ts';
+import { readText } from '../../lib/core/ports/bucket.ts';
 import { startServer } from './support/stub-endpoint.ts';
 
 const readRow = ({ store }: Backend) => store.read('orders', { pk: 'a' });

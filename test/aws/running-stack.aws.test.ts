@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import * as z from 'zod';
 import { parseGroupId } from '../../lib/core/ids.ts';
 import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import { formatText } from '../../lib/operations/text.ts';
+import { readOverview } from '../../lib/tools/operations/overview.ts';
+import { formatText } from '../../lib/tools/operations/text.ts';
 import { runCli } from '../support/cli.ts';
 import { startRunningStack } from './support/running-stack.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { partSize, splitIntoParts } from '../../lib/aws/s3-upload.ts';
+import { partSize, splitIntoParts } from '../../lib/aws/s3/s3-upload.ts';
 import { mebibyte } from './support/fixtures.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { exportJob } from '../../functions/export/job.ts';
 import wrap from '../../functions/lambda.ts';
 import type { Backend, Handler } from '../../lib/index.ts';
-import { sendRequest as call, context } from '../functions/export/requests.ts';
+import { sendRequest as call, context } from '../project/functions/export/requests.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { createTestResources } from './support/resources.ts';

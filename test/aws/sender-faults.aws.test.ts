@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { importOptional } from '../../lib/aws/clients.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { sizeLimits } from '../../lib/core/resources.ts';
-import type { OutgoingMessage } from '../../lib/ports/sender.ts';
+import type { OutgoingMessage } from '../../lib/core/ports/sender.ts';
+import { sizeLimits } from '../../lib/core/resources/resources.ts';
 import { type StubResponse, startStubEndpoint } from './support/stub-endpoint.ts';
 
 const targets = {

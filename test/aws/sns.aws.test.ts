@@ -1,9 +1,9 @@
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { describe } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { sizeLimits } from '../../lib/core/resources.ts';
+import { sizeLimits } from '../../lib/core/resources/resources.ts';
 import { seconds } from '../../lib/index.ts';
-import { senderContract } from '../contract/sender.contract.ts';
+import { senderContract } from '../support/contract/sender.contract.ts';
 import {
   allowService,
   createFifoQueue,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import type { Store, Write } from '../../lib/ports/store.ts';
+import type { Store, Write } from '../../lib/core/ports/store.ts';
 import { type StubResponse, startServer, startStubEndpoint } from './support/stub-endpoint.ts';
 
 const errorResponse = (name: string, fields: object, status = 400): StubResponse => ({

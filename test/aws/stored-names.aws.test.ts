@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import type { CloudFormationCustomResourceEvent as ResourceEvent } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import { findResources } from '../../lib/aws/emulator/find-resources.ts';
+import { handler } from '../../lib/aws/functions/settings.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { handler } from '../../lib/infra/functions/settings.ts';
 import { planQueue } from '../../lib/plan/topology.ts';
+import { findResources } from '../../lib/tools/dev/emulator/find-resources.ts';
+import { runDoctor } from '../../lib/tools/doctor/doctor.ts';
 import { deploymentEnv, runCli } from '../support/cli.ts';
 import { createDeployment } from './support/deployment.ts';
 import { startProxy } from './support/proxy.ts';

@@ -1,7 +1,7 @@
 import { beforeAll, describe } from 'vitest';
-import { StreamSource } from '../../lib/aws/emulator/stream-source.ts';
 import { seconds } from '../../lib/index.ts';
-import { streamContract } from '../contract/stream.contract.ts';
+import { StreamSource } from '../../lib/tools/dev/emulator/stream-source.ts';
+import { streamContract } from '../support/contract/stream.contract.ts';
 import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 import { readAllRecords } from './support/stream-records.ts';

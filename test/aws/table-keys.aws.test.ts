@@ -1,12 +1,12 @@
 import { DynamoDBClient, TransactWriteItemsCommand } from '@aws-sdk/client-dynamodb';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { onAws, transactItems } from '../../lib/aws/index.ts';
+import type { TableReference } from '../../lib/core/ports/table.ts';
 import { defineTable } from '../../lib/index.ts';
-import type { TableReference } from '../../lib/ports/table.ts';
-import { keysContract } from '../contract/keys.contract.ts';
-import { tablesContract } from '../contract/tables.contract.ts';
+import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
+import { keysContract } from '../support/contract/keys.contract.ts';
+import { tablesContract } from '../support/contract/tables.contract.ts';
 import { uniqueName } from './support/queues.ts';
 import { endpoint } from './support/real-aws.ts';
 

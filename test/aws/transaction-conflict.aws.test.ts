@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { beforeAll, describe, it } from 'vitest';
+import type { Write } from '../../lib/core/ports/store.ts';
 import { createJobs, defineJob } from '../../lib/index.ts';
-import type { Write } from '../../lib/ports/store.ts';
 import { type DynamoError, startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 

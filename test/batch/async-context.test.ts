@@ -2,7 +2,6 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import middy from '@middy/core';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   defineJob,
@@ -11,6 +10,7 @@ import {
   type SqsHandler,
   streamHandler,
 } from '../../lib/index.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

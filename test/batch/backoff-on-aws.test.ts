@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { exponentialBackoff } from '../../lib/aws/index.ts';
+import { jsonLinesObserver } from '../../lib/core/telemetry/log-lines.ts';
 import { fifoHandler, minutes, seconds } from '../../lib/index.ts';
-import { jsonLinesObserver } from '../../lib/telemetry/log-lines.ts';
 import { contextWithTimeLeft, failedIds, sqsEvent, sqsRecord } from '../support/sqs-events.ts';
 
 interface Entry {

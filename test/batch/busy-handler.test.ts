@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { systemClock } from '../../lib/core/invocation/system-clock.ts';
 import { createJobs, defineJob, fifoHandler, seconds, streamHandler } from '../../lib/index.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
 import { withMargin } from '../support/margin.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import { contextWithTimeLeft, failedIds, QueueBackend, sqsEvent } from '../support/sqs-events.ts';
+import { kafkaEvent, kafkaRecord } from './streams/events.ts';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
 afterEach(() => void vi.useRealTimers());

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { classifyError } from '../../lib/core/classify/classify-error.ts';
-import { classifyOwnError } from '../../lib/core/classify/classify-own-error.ts';
-import { permanent, transient, unavailable } from '../../lib/core/failure.ts';
+import { classifyError } from '../../lib/core/failures/classify-error.ts';
+import { classifyOwnError } from '../../lib/core/failures/classify-own-error.ts';
+import { permanent, transient, unavailable } from '../../lib/core/failures/failure.ts';
 import { seconds } from '../../lib/core/time.ts';
 
 const errorNamed = (name: string) => Object.assign(new Error('request failed'), { name });

@@ -1,8 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Clock, Store } from '../../lib/backend/index.ts';
+import type { Clock, Store } from '../../lib/backend.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   createJobs,
@@ -13,7 +12,8 @@ import {
   seconds,
 } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { relayHandler } from '../../lib/outbox/relay.ts';
+import { relayHandler } from '../../lib/jobs/outbox/relay.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type Instant, seconds } from '../../lib/core/time.ts';
 import {
   createMessageContext,
   LambdaInvocationScope,
   withTimeout,
-} from '../../lib/invocation/handler-context.ts';
-import type { Clock } from '../../lib/ports/clock.ts';
+} from '../../lib/core/invocation/handler-context.ts';
+import type { Clock } from '../../lib/core/ports/clock.ts';
+import { type Instant, seconds } from '../../lib/core/time.ts';
 import { contextWithTimeLeft } from '../support/sqs-events.ts';
 
 function createSettableClock(): Clock & { time: number } {

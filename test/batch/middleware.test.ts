@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { fifoHandler, type SqsHandler, streamHandler } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { dynamodbEvent, kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
@@ -12,6 +11,7 @@ import {
   QueueBackend,
   sqsRecord,
 } from '../support/sqs-events.ts';
+import { dynamodbEvent, kafkaEvent, kafkaRecord, kinesisRecord } from './streams/events.ts';
 
 describe.each([
   [6, middy6 as unknown as typeof middy7],

@@ -15,7 +15,6 @@ import {
   unavailable,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
@@ -24,6 +23,7 @@ import {
   QueueBackend,
   sqsRecord,
 } from '../support/sqs-events.ts';
+import { kafkaEvent, kafkaRecord, kinesisRecord } from './streams/events.ts';
 
 /** Delivers one message with this text. Returns the bodies that the handler got, the failed ids and the failure. */
 async function deliver<Body>(parser: BodyParser<Body>, text: string) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { resolveBatchPolicy } from '../../lib/batch/options.ts';
 import { type Outcome, runBatch } from '../../lib/batch/run-batch.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
-import { transient } from '../../lib/core/failure.ts';
+import { transient } from '../../lib/core/failures/failure.ts';
 import {
   advanceTo,
   contextWithTimeLeft,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Outcome } from '../../lib/batch/run-batch.ts';
 import { createSqsHandler } from '../../lib/batch/sqs-handler.ts';
-import { transient } from '../../lib/core/failure.ts';
+import { transient } from '../../lib/core/failures/failure.ts';
+import { type MessageContext, runWithDeadline } from '../../lib/core/invocation/handler-context.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { type MessageContext, runWithDeadline } from '../../lib/invocation/handler-context.ts';
 import {
   advanceTo,
   contextWithoutDeadline,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, vi } from 'vitest';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { clockContract } from '../contract/clock.contract.ts';
+import { systemClock } from '../../lib/core/invocation/system-clock.ts';
+import { clockContract } from '../support/contract/clock.contract.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { systemClock } from '../../lib/core/invocation/system-clock.ts';
 import { addDuration, days, seconds } from '../../lib/core/time.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();

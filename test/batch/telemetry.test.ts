@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs, defineJob, hours, permanent } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

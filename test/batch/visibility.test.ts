@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { UnacknowledgedOutcome } from '../../lib/batch/run-batch.ts';
 import { parseSqsRecord } from '../../lib/batch/sqs-messages.ts';
 import { planVisibility } from '../../lib/batch/visibility.ts';
-import { transient } from '../../lib/core/failure.ts';
+import { transient } from '../../lib/core/failures/failure.ts';
 import { hours, seconds, zero } from '../../lib/core/time.ts';
 import { sqsRecord } from '../support/sqs-events.ts';
 

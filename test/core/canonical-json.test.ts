@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { canonicalJson } from '../../lib/core/canonical-json.ts';
+import { canonicalJson } from '../../lib/core/values/canonical-json.ts';
 
 // The hashes of these texts are stored, so no update of the package may change them.
 it.each<[unknown, string]>([

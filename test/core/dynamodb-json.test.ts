@@ -1,11 +1,11 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { AttributeValue } from '../../lib/core/dynamodb-json.ts';
-import { marshall, unmarshall } from '../../lib/core/dynamodb-json.ts';
-import { addDecimals, parseBigInt } from '../../lib/core/dynamodb-number.ts';
-import { isFailure } from '../../lib/core/failure.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import { isFailure } from '../../lib/core/failures/failure.ts';
+import type { Row } from '../../lib/core/ports/store.ts';
+import type { AttributeValue } from '../../lib/core/values/dynamodb-json.ts';
+import { marshall, unmarshall } from '../../lib/core/values/dynamodb-json.ts';
+import { addDecimals, parseBigInt } from '../../lib/core/values/dynamodb-number.ts';
 
 type Image = NonNullable<NonNullable<DynamoDBRecord['dynamodb']>['NewImage']>;
 

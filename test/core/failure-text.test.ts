@@ -1,9 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { FailureFacts } from '../../lib/core/failure.ts';
-import { permanent } from '../../lib/core/failure.ts';
-import { createFailureText, describeError, redactMessage } from '../../lib/core/failure-text.ts';
-import { countBytes } from '../../lib/core/json.ts';
+import type { FailureFacts } from '../../lib/core/failures/failure.ts';
+import { permanent } from '../../lib/core/failures/failure.ts';
+import {
+  createFailureText,
+  describeError,
+  redactMessage,
+} from '../../lib/core/failures/failure-text.ts';
+import { countBytes } from '../../lib/core/values/json.ts';
 
 function catchError(action: () => unknown): Error {
   try {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatIssues } from '../../lib/core/schema.ts';
+import { formatIssues } from '../../lib/core/values/schema.ts';
 
 describe('formatting the issues of a schema', () => {
   it.each([

@@ -2,7 +2,9 @@ import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { replayEvents } from '../../lib/backend/index.ts';
+import { replayEvents } from '../../lib/backend.ts';
+import { tracingObserver } from '../../lib/core/opentelemetry/index.ts';
+import { logObserver } from '../../lib/core/telemetry/index.ts';
 import {
   defineConsumer,
   defineJob,
@@ -13,8 +15,6 @@ import {
   streamHandler,
 } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
-import { tracingObserver } from '../../lib/opentelemetry/index.ts';
-import { logObserver } from '../../lib/telemetry/index.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { createQueueHandler } from '../support/queues.ts';
 

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { checkValue } from '../../lib/core/values.ts';
+import { checkValue } from '../../lib/core/values/values.ts';
 
 const check = (value: unknown) =>
   checkValue(value, { code: 'not-json', subject: 'the order', name: 'order' });

@@ -14,7 +14,7 @@ import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Config } from '../../lib/index.ts';
 import { Lanekeeper } from '../../lib/infra/index.ts';
-import { readProject } from '../../lib/plan/read-project.ts';
+import { readProject } from '../../lib/plan/config/read-project.ts';
 import { createStack, toTemplate } from './stacks.ts';
 
 const section = readFileSync('functions/README.md', 'utf8').split('## Add a job')[1] ?? '';

@@ -3,7 +3,7 @@
  * It throws on anything that it doesn't know, so an alarm can't pass a test because a part of it was ignored.
  */
 import type { Template } from 'aws-cdk-lib/assertions';
-import { canonicalJson } from '../../lib/core/canonical-json.ts';
+import { canonicalJson } from '../../lib/core/values/canonical-json.ts';
 import { type Alarm, listAlarms, type MetricStat } from './alarms.ts';
 
 /** The value of a dimension is text, or a reference in a template. */

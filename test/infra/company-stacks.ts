@@ -18,7 +18,7 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { Lanekeeper, QueueFunction } from '../../lib/infra/index.ts';
-import { archive, copy, defineAudit } from '../stacks/functions/jobs.ts';
+import { archive, copy, defineAudit } from '../project/stacks/functions/jobs.ts';
 import { formatValue } from './permissions.ts';
 import { createApp, memoize, type TestProps, toProject, toTemplate } from './stacks.ts';
 
@@ -32,8 +32,8 @@ export const keyArn = arn('kms', 'key/11111111-1111-4111-8111-111111111111');
 /** Makes the package's name lead to its sources. */
 export const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
 
-/** All these stacks have the same handlers, which test/stacks deploys and runs. */
-export const getEntry = (name: string): string => `test/stacks/functions/${name}.ts`;
+/** All these stacks have the same handlers, which test/project/stacks deploys and runs. */
+export const getEntry = (name: string): string => `test/project/stacks/functions/${name}.ts`;
 
 export function createRunnableLanekeeper(
   stack: Stack,

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Lanekeeper } from '../../lib/infra/index.ts';
-import { readProject } from '../../lib/plan/read-project.ts';
+import { readProject } from '../../lib/plan/config/read-project.ts';
 import { createStack, toTemplate } from './stacks.ts';
 
 type Files = Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@ import { aws_iam as iam, aws_kms as kms } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
-import { mapValues } from '../../lib/core/json.ts';
+import { mapValues } from '../../lib/core/values/json.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
   createLanekeeper,

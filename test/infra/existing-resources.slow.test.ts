@@ -10,7 +10,7 @@ import {
 } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../lib/core/resources.ts';
+import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
 import { type QueueSettings, queueCases } from '../support/queue-settings.ts';
 import { arn, env, existingStack, importQueues } from './company-stacks.ts';

@@ -1,7 +1,7 @@
 import { aws_lambda as lambda } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { parseStackOutputs } from '../../lib/aws/stack-outputs.ts';
 import { QueueFunction } from '../../lib/infra/index.ts';
+import { parseStackOutputs } from '../../lib/tools/operations/aws/stack-outputs.ts';
 import { formatValue, listPermissions } from './permissions.ts';
 import {
   createLanekeeper,

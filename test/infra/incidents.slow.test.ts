@@ -5,11 +5,11 @@
 import { Stack } from 'aws-cdk-lib';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withMetrics } from '../../lib/aws/embedded-metrics.ts';
+import { type Backend, overrideBackend } from '../../lib/core/ports/backend.ts';
 import { type Duration, milliseconds, minutes } from '../../lib/core/time.ts';
 import { readJobs } from '../../lib/local/start-local.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import { formatText } from '../../lib/operations/text.ts';
-import { type Backend, overrideBackend } from '../../lib/ports/backend.ts';
+import { readOverview } from '../../lib/tools/operations/overview.ts';
+import { formatText } from '../../lib/tools/operations/text.ts';
 import {
   defineShop,
   endIncident,
@@ -18,7 +18,7 @@ import {
   incidents,
   type Shop,
   startShop,
-} from '../operations/incidents.ts';
+} from '../tools/operations/incidents.ts';
 import { CloudWatch } from './cloudwatch.ts';
 import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
 

@@ -2,8 +2,8 @@ import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
-import { historyKey } from '../../lib/jobs/history.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { historyKey } from '../../lib/jobs/row/history.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import { listDataAccess } from './permissions.ts';
 import { createLanekeeper, customStack, defineEmptyJob, toTemplate } from './stacks.ts';
 

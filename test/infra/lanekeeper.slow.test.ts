@@ -3,15 +3,15 @@ import { Match } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { readFunctionLimits } from '../../lib/aws/settings.ts';
-import { relayStreamFilter } from '../../lib/core/resources.ts';
+import { relayStreamFilter } from '../../lib/core/resources/resources.ts';
 import { defineQueue } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
 import {
-  defaultStack,
   copyJob,
   createLanekeeper,
   createStack,
   customStack,
+  defaultStack,
   defineEmptyConsumer,
   queueStack,
   toTemplate,

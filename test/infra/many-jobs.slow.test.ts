@@ -1,6 +1,6 @@
 import { CfnResource, aws_ec2 as ec2, Stack } from 'aws-cdk-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { mapValues } from '../../lib/core/json.ts';
+import { mapValues } from '../../lib/core/values/json.ts';
 import { defineConsumer } from '../../lib/index.ts';
 import type { Lanekeeper } from '../../lib/infra/index.ts';
 import { formatTemplateValue, type TemplateValue } from '../../lib/infra/template-values.ts';

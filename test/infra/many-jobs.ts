@@ -1,5 +1,5 @@
 import { type App, NestedStack, Stack } from 'aws-cdk-lib';
-import { defineAudit, defineNumberedJob } from '../stacks/functions/jobs.ts';
+import { defineAudit, defineNumberedJob } from '../project/stacks/functions/jobs.ts';
 import { createRunnableLanekeeper } from './company-stacks.ts';
 import { createApp, memoize, toTemplate } from './stacks.ts';
 

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob } from '../../lib/index.ts';
 import { listPermissions } from './permissions.ts';
-import { defaultStack, createLanekeeper, customStack, toTemplate } from './stacks.ts';
+import { createLanekeeper, customStack, defaultStack, toTemplate } from './stacks.ts';
 
 const logs = (name: string) => [
   `logs:CreateLogStream on ${name}FunctionLogs`,

@@ -3,9 +3,9 @@ import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
 import { formatValue } from './permissions.ts';
 import {
-  defaultStack,
   createLanekeeper,
   createStack,
+  defaultStack,
   memoize,
   temporaryStack,
   toTemplate,

@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
-import { mapValues } from '../../lib/core/json.ts';
+import { mapValues } from '../../lib/core/values/json.ts';
 import { minutes } from '../../lib/index.ts';
 import { readDeployedCatalog } from '../../lib/plan/deployed-catalog.ts';
 import { formatValue, listDataAccess } from './permissions.ts';

@@ -15,7 +15,7 @@ import {
 import { Template } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { vi } from 'vitest';
-import type { FunctionSettings } from '../../lib/core/function-settings.ts';
+import type { FunctionSettings } from '../../lib/core/resources/function-settings.ts';
 import {
   type Config,
   defineConsumer,
@@ -32,9 +32,9 @@ import {
   QueueFunction,
   type QueueFunctionProps,
 } from '../../lib/infra/index.ts';
-import { describeConfig } from '../../lib/plan/describe-config.ts';
-import type { Project, WorkerDescription } from '../../lib/plan/project.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
+import { describeConfig } from '../../lib/plan/config/describe-config.ts';
+import type { Project, WorkerDescription } from '../../lib/plan/config/project.ts';
 
 type JobOptions = Omit<JobSettings<string, null, null, void, Usable>, 'name' | 'input' | 'run'>;
 

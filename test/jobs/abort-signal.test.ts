@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Attempt, createJobs, minutes, seconds } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

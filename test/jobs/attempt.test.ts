@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Bucket } from '../../lib/backend/index.ts';
+import type { Bucket } from '../../lib/backend.ts';
 import type { JobAnswer } from '../../lib/batch/answers.ts';
 import { type Attempt, createJobs, defineJob, seconds } from '../../lib/index.ts';
 import { encodeChunks } from '../../lib/jobs/attempt/result-objects.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { Write } from '../../lib/core/ports/store.ts';
 import { minutes } from '../../lib/index.ts';
 import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/attempt/claim.ts';
-import type { JobRow, RunningJob } from '../../lib/jobs/job-row.ts';
-import type { Write } from '../../lib/ports/store.ts';
+import type { JobRow, RunningJob } from '../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { advanceUntilSettled } from '../support/count-job.ts';
 import {

@@ -1,29 +1,29 @@
 import { describe, expect, it } from 'vitest';
-import { createFailureText } from '../../lib/core/failure-text.ts';
-import { durations } from '../../lib/core/resources.ts';
+import { createFailureText } from '../../lib/core/failures/failure-text.ts';
+import type { Row, Write } from '../../lib/core/ports/store.ts';
+import { durations } from '../../lib/core/resources/resources.ts';
 import { hours, seconds } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
 import { buildClaimWrite } from '../../lib/jobs/attempt/claim.ts';
-import type { Ending } from '../../lib/jobs/attempt/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending-write.ts';
+import type { Ending } from '../../lib/jobs/attempt/ending/end-attempt.ts';
+import { buildEnding } from '../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
-import type { Decision } from '../../lib/jobs/follow-up/engine.ts';
-import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/job-row.ts';
-import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/job-writes.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
+import type { Decision } from '../../lib/jobs/outbox/engine.ts';
+import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/row/job-row.ts';
+import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/row/job-writes.ts';
 import { buildCommitWrite } from '../../lib/jobs/steps/commit-step.ts';
-import { decideNotification } from '../../lib/jobs/steps/notifications.ts';
 import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
-import { createWaitingEnding, decideWaitOutcome } from '../../lib/jobs/steps/waits.ts';
+import { decideNotification } from '../../lib/jobs/steps/waits/notifications.ts';
+import { createWaitingEnding, decideWaitOutcome } from '../../lib/jobs/steps/waits/waits.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { Row, Write } from '../../lib/ports/store.ts';
-import { guardContract } from '../contract/guard.contract.ts';
+import { guardContract } from '../support/contract/guard.contract.ts';
 import {
   buildCrashWrite,
   claimRequest,

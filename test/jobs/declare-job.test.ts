@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { declareJob, defineJob, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
 
 const ping = declareJob({

@@ -2,12 +2,12 @@
 
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { tables } from '../../lib/core/resources.ts';
+import type { Fields, Key, Row } from '../../lib/core/ports/store.ts';
+import { tables } from '../../lib/core/resources/resources.ts';
 import { defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { Fields, Key, Row } from '../../lib/ports/store.ts';
 import { findLineRows } from '../support/tasks.ts';
 import { listKeys } from './helpers.ts';
 

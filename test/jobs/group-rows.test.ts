@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../lib/backend/index.ts';
+import { replayEvents } from '../../lib/backend.ts';
 import { createJobs, defineJob } from '../../lib/index.ts';
-import { isJobRow } from '../../lib/jobs/job-row.ts';
+import { isJobRow } from '../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 
 const grouped = defineJob({

@@ -1,8 +1,8 @@
 import type { SQSBatchResponse } from 'aws-lambda';
-import type { Bucket } from '../../lib/backend/index.ts';
+import type { Bucket } from '../../lib/backend.ts';
 import { addDuration, elapsed, type Instant } from '../../lib/core/time.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import type { Duration, Job } from '../../lib/index.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

@@ -1,6 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
 import {
   type Attempt,
   type Backend,
@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import type { Write } from '../../lib/ports/store.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

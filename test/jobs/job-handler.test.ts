@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { Failure } from '../../lib/core/failure.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { Failure } from '../../lib/core/failures/failure.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
 import {
   type Backend,
   createJobs,
@@ -11,8 +11,8 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import type { Write } from '../../lib/ports/store.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   type Attempt,
   createJobs,
@@ -12,6 +11,7 @@ import {
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 import { getFile } from '../support/job-file.ts';
 import type { HandlerFactory } from '../support/queues.ts';

@@ -4,7 +4,12 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
-import { createJobId, type JobRow, jobRowKey, type WaitReason } from '../../lib/jobs/job-row.ts';
+import {
+  createJobId,
+  type JobRow,
+  jobRowKey,
+  type WaitReason,
+} from '../../lib/jobs/row/job-row.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
 import { queuedJob, runningJob, testTime } from '../support/job-rows.ts';

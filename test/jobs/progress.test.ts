@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
 import { type Attempt, seconds } from '../../lib/index.ts';
-import type { Write } from '../../lib/ports/store.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Store } from '../../lib/backend.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import type { Write } from '../../lib/ports/store.ts';
+import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

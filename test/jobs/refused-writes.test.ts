@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Store } from '../../lib/backend.ts';
+import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../lib/index.ts';
-import { buildRefusalWrite } from '../../lib/jobs/history.ts';
+import { buildRefusalWrite } from '../../lib/jobs/row/history.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { Row, Write } from '../../lib/ports/store.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

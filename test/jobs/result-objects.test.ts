@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import type { CreateResult } from '../../lib/core/ports/bucket.ts';
 import {
   candidateKey,
   checkCandidateName,
@@ -8,9 +9,8 @@ import {
   parseCandidateKey,
   uploadCandidate,
 } from '../../lib/jobs/attempt/result-objects.ts';
-import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
-import { inputPrefix } from '../../lib/jobs/stored-input.ts';
-import type { CreateResult } from '../../lib/ports/bucket.ts';
+import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
+import { inputPrefix } from '../../lib/jobs/row/stored-input.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { runningJob } from '../support/job-rows.ts';
 

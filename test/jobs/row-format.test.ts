@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unpackJob } from '../../lib/jobs/row-format.ts';
+import { unpackJob } from '../../lib/jobs/row/row-format.ts';
 import { incarnation, queuedJob, testTime, toRow } from '../support/job-rows.ts';
 
 const { id } = queuedJob();

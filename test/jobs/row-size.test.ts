@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { countRowBytes } from '../../lib/core/dynamodb-json.ts';
 import { milliseconds } from '../../lib/core/time.ts';
+import { countRowBytes } from '../../lib/core/values/dynamodb-json.ts';
 import { defineJob } from '../../lib/index.ts';
 import { createEngine } from '../../lib/jobs/client/early-send.ts';
 import { checkRequest } from '../../lib/jobs/client/job-request.ts';

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import {
   createJobs,
   days,
@@ -13,6 +12,7 @@ import {
 } from '../../lib/index.ts';
 import { encodeChunks } from '../../lib/jobs/attempt/result-objects.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Json } from '../../lib/core/json.ts';
-import { shards, sizeLimits } from '../../lib/core/resources.ts';
+import type { Row } from '../../lib/core/ports/store.ts';
+import { shards, sizeLimits } from '../../lib/core/resources/resources.ts';
+import type { Json } from '../../lib/core/values/json.ts';
 import { interpretCommit } from '../../lib/jobs/attempt/write-results.ts';
-import { dueIn, listDueKeys } from '../../lib/jobs/due.ts';
-import { createJobId, type JobRow } from '../../lib/jobs/job-row.ts';
-import { buildTransition, fitsInEvent, hasSpaceForEvent } from '../../lib/jobs/job-writes.ts';
+import { dueIn, listDueKeys } from '../../lib/jobs/row/due.ts';
+import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
+import { buildTransition, fitsInEvent, hasSpaceForEvent } from '../../lib/jobs/row/job-writes.ts';
 import { end } from '../../lib/jobs/transitions.ts';
-import type { Row } from '../../lib/ports/store.ts';
 import { queuedJob, runningJob, testTime, toRow } from '../support/job-rows.ts';
 
 /** Returns a string whose JSON has this many bytes. */

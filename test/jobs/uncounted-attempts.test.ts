@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { defineJob, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import {
   advanceUntilSettled,

@@ -3,7 +3,7 @@ import { days, hours, milliseconds } from '../../lib/core/time.ts';
 import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { streamContract } from '../contract/stream.contract.ts';
+import { streamContract } from '../support/contract/stream.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceClock } from './clocks.ts';
 

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { commitWithRetry } from '../../lib/core/ports/commit.ts';
+import { contentionFailure } from '../../lib/core/ports/store.ts';
 import { defineJob, defineQueue, hours } from '../../lib/index.ts';
 import type { FaultPoint } from '../../lib/local/faults/fault-points.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { contentionFailure } from '../../lib/ports/store.ts';
-import { commitWithRetry } from '../../lib/store/commit.ts';
 import { own } from '../support/tables.ts';
 
 const mailJob = defineJob({

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { tables } from '../../lib/core/resources.ts';
+import type { Backend } from '../../lib/core/ports/backend.ts';
+import type { Write } from '../../lib/core/ports/store.ts';
+import { tables } from '../../lib/core/resources/resources.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
 import { minutes, seconds, zero } from '../../lib/core/time.ts';
 import { createSandboxBackend } from '../../lib/local/compute/sandbox.ts';
@@ -12,8 +14,6 @@ import {
 } from '../../lib/local/faults/fault-points.ts';
 import { FaultInjector, type FaultTarget, type Service } from '../../lib/local/faults/faults.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
-import type { Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceSync } from './queues.ts';

@@ -1,12 +1,12 @@
+import type { Handler } from '../../lib/core/invocation/handler.ts';
+import type { Backend } from '../../lib/core/ports/backend.ts';
 import { minutes } from '../../lib/core/time.ts';
-import type { Handler } from '../../lib/invocation/handler.ts';
 import {
   LambdaFunction,
   type LambdaFunctionSettings,
 } from '../../lib/local/compute/lambda-function.ts';
 import { FaultInjector } from '../../lib/local/faults/faults.ts';
 import { TimeDriver } from '../../lib/local/time/time-driver.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
 import { createTestBackend } from '../support/backend.ts';
 
 type Settings = LambdaFunctionSettings<string, string>;

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import type { Context } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
+import type { Backend } from '../../lib/core/ports/backend.ts';
 import { addDuration, hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { LambdaFunction } from '../../lib/local/compute/lambda-function.ts';
 import { FaultInjector } from '../../lib/local/faults/faults.ts';
 import { TimeDriver } from '../../lib/local/time/time-driver.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { createFunction, responseOrError } from './functions.ts';
 

@@ -1,4 +1,4 @@
-import { jobIndexes } from '../../lib/core/resources.ts';
+import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { minutes } from '../../lib/core/time.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
@@ -7,14 +7,14 @@ import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { createMemoryVisibility } from '../../lib/local/sqs/sender.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { bucketContract } from '../contract/bucket.contract.ts';
-import { limitsContract } from '../contract/limits.contract.ts';
-import { projectionContract } from '../contract/projection.contract.ts';
-import { queryContract } from '../contract/query.contract.ts';
-import { queueAdminContract } from '../contract/queue-admin.contract.ts';
-import { receiverContract } from '../contract/receiver.contract.ts';
-import { storeContract } from '../contract/store.contract.ts';
-import { visibilityContract } from '../contract/visibility.contract.ts';
+import { bucketContract } from '../support/contract/bucket.contract.ts';
+import { limitsContract } from '../support/contract/limits.contract.ts';
+import { projectionContract } from '../support/contract/projection.contract.ts';
+import { queryContract } from '../support/contract/query.contract.ts';
+import { queueAdminContract } from '../support/contract/queue-admin.contract.ts';
+import { receiverContract } from '../support/contract/receiver.contract.ts';
+import { storeContract } from '../support/contract/store.contract.ts';
+import { visibilityContract } from '../support/contract/visibility.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { TestWorker } from '../support/worker.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../lib/core/resources.ts';
+import type { Key, Row, Write } from '../../lib/core/ports/store.ts';
+import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { Key, Row, Write } from '../../lib/ports/store.ts';
-import { collect } from '../contract/store.contract.ts';
+import { collect } from '../support/contract/store.contract.ts';
 
 const limit = 400 * 1024;
 

@@ -13,7 +13,7 @@ import {
   streamHandler,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { kinesisEvent } from '../streams/events.ts';
+import { kinesisEvent } from '../batch/streams/events.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 const silent = { parse: String, observe: () => {} };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { OutgoingMessage } from '../../lib/core/ports/sender.ts';
 import { type Backend, hours, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { OutgoingMessage } from '../../lib/ports/sender.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 /** Each queue's handler counts down, and sends the rest to the queue that `routes` names. */

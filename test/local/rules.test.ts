@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
+import type { Instrument } from '../../lib/core/ports/backend.ts';
 import { days, defineJob } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { Instrument } from '../../lib/ports/backend.ts';
 
 it('the local environment invokes no function while a job waits for a year', async () => {
   const renew = defineJob({

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Condition, RowQuery, Write } from '../../lib/core/ports/store.ts';
 import { type Instant, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { createSandboxBackend } from '../../lib/local/compute/sandbox.ts';
 import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
@@ -8,7 +9,6 @@ import { FaultInjector } from '../../lib/local/faults/faults.ts';
 import { type Effect, recordEffects } from '../../lib/local/recorder.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { Condition, RowQuery, Write } from '../../lib/ports/store.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { advanceClock, flushPromises } from './clocks.ts';
 

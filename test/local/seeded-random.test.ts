@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { randomContract } from '../contract/random.contract.ts';
+import { randomContract } from '../support/contract/random.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 
 randomContract('SeededRandom', () => {

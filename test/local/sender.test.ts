@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { sizeLimits } from '../../lib/core/resources.ts';
+import { sizeLimits } from '../../lib/core/resources/resources.ts';
 import { addDuration, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
 import { createMemorySender, MemoryTopic } from '../../lib/local/sqs/sender.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { createMessage, senderContract } from '../contract/sender.contract.ts';
-import { standardQueueContract } from '../contract/standard-queue.contract.ts';
+import { createMessage, senderContract } from '../support/contract/sender.contract.ts';
+import { standardQueueContract } from '../support/contract/standard-queue.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceSync, createQueue, drainQueue, messageNamed } from './queues.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import { buildCursorKey, isCursorKey, resolveTable } from '../../lib/core/ports/table.ts';
 import {
   defineConsumer,
   defineJob,
@@ -10,9 +10,9 @@ import {
 } from '../../lib/index.ts';
 import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { buildCursorKey, isCursorKey, resolveTable } from '../../lib/ports/table.ts';
-import { keysContract } from '../contract/keys.contract.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
+import { keysContract } from '../support/contract/keys.contract.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
 
 const orders = defineTable({

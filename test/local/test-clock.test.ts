@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import * as v from 'valibot';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { Clock } from '../../lib/core/ports/clock.ts';
 import { defineJob, fifoHandler, hours, minutes } from '../../lib/index.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
 import { hostTimers } from '../../lib/local/time/time-driver.ts';
-import type { Clock } from '../../lib/ports/clock.ts';
 
 const now = new Date('2031-05-06T10:17:23.456Z');
 

@@ -2,10 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Backend } from '../../lib/core/ports/backend.ts';
 import { addDuration, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
 import { TimeDriver } from '../../lib/local/time/time-driver.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
 import { testTime } from '../support/job-rows.ts';
 import { createFunction, responseOrError } from './functions.ts';
 

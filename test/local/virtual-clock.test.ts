@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seconds } from '../../lib/core/time.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { clockContract } from '../contract/clock.contract.ts';
+import { clockContract } from '../support/contract/clock.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { advanceClock } from './clocks.ts';
 

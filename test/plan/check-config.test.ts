@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { checkConfig, listDefinitions, listTables } from '../../lib/config/check-config.ts';
 import {
   type Config,
   defineConsumer,
@@ -9,9 +8,10 @@ import {
   defineTable,
   deltaProjection,
 } from '../../lib/index.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
 import { simulate, startLocal } from '../../lib/local/index.ts';
-import { describeConfig } from '../../lib/plan/describe-config.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
+import { checkConfig, listDefinitions, listTables } from '../../lib/plan/config/check-config.ts';
+import { describeConfig } from '../../lib/plan/config/describe-config.ts';
 
 const item = z.object({ id: z.string(), other: z.string() });
 const sellers = defineTable({ name: 'sellers', item, partitionKey: 'id' });

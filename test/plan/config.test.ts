@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { loadConfig } from '../../lib/dev/load-config.ts';
 import { type Config, defineConfig } from '../../lib/index.ts';
+import { loadConfig } from '../../lib/tools/dev/load-config.ts';
 
 const asConfig = (config: object): Config => config as Config;
 

@@ -5,9 +5,12 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { minutes } from '../../lib/index.ts';
-import { type DatabaseFacts, listDatabaseFindings } from '../../lib/operations/postgres-health.ts';
 import { Drain } from '../../lib/postgres/drain.ts';
 import { createPostgres, fromPg, postgresSchema } from '../../lib/postgres/index.ts';
+import {
+  type DatabaseFacts,
+  listDatabaseFindings,
+} from '../../lib/tools/operations/postgres-health.ts';
 import { parseJsonLines, runCli, splitLines } from '../support/cli.ts';
 import { createDatabase } from './support/database.ts';
 import { createShop } from './support/shop-project.ts';

@@ -5,11 +5,10 @@ import type { SQSEvent } from 'aws-lambda';
 import type { Pool } from 'pg';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createResources } from '../../lib/aws/emulator/create-resources.ts';
 import { createHandler, onAws } from '../../lib/aws/index.ts';
+import { overrideBackend } from '../../lib/core/ports/backend.ts';
 import { type Backend, defineQueue } from '../../lib/index.ts';
 import { planQueue } from '../../lib/plan/topology.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
 import {
   createPostgres,
   fromPrisma,
@@ -17,9 +16,10 @@ import {
   postgresSchema,
 } from '../../lib/postgres/index.ts';
 import { wakeUpGroup } from '../../lib/postgres/waker.ts';
+import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
 import { startWorker } from '../../lib/worker/index.ts';
 import { startMiniStack } from '../../scripts/emulators/ministack.ts';
-import { waitUntil } from '../dev/project.ts';
+import { waitUntil } from '../tools/dev/project.ts';
 import { createDatabase } from './support/database.ts';
 import { openPrisma, prismaTables } from './support/prisma.ts';
 import { createShop } from './support/shop-project.ts';

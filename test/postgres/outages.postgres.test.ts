@@ -7,7 +7,7 @@ import { onAws } from 'lanekeeper/aws';
 import { startLocal } from 'lanekeeper/local';
 import { createPostgres, fromPg } from 'lanekeeper/postgres';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { classifyError } from '../../lib/core/classify/classify-error.ts';
+import { classifyError } from '../../lib/core/failures/classify-error.ts';
 import { serverClients } from './support/clients.ts';
 import { createDatabase, openPool } from './support/database.ts';
 import { drainTexts } from './support/relay.ts';

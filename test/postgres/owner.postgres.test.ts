@@ -4,7 +4,7 @@ import { startLocal } from 'lanekeeper/local';
 import { fromPg, postgresRelayHandler } from 'lanekeeper/postgres';
 import type { Pool } from 'pg';
 import { expect, it } from 'vitest';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
+import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import { sqsRecord } from '../support/sqs-events.ts';
 import { createDatabase, waitForBlockedSessions } from './support/database.ts';
 import { createBackend, readTexts } from './support/relay.ts';

@@ -3,54 +3,38 @@ import { dirname, join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 
-/** The parts of `lib/` in order. Each may import only the parts before it. */
-const layers = [
-  'core',
-  'ports',
-  'telemetry',
-  'opentelemetry',
-  'invocation',
-  'store',
-  'batch',
-  'streams',
-  'tables',
-  'definitions',
-  'queue',
-  'jobs',
-  'outbox',
-  'timer',
-  'consumers',
-  'postgres',
-  'config',
-  'index.ts',
-  'backend',
-  'dev-client',
-  'aws',
-  'worker',
-  'plan',
-  'infra',
-  'local',
-  'operations',
-  'dev',
-  'console',
-  'cli',
-].map((name) => `lib/${name}`);
-
-/** `uses` lists jobs, so these parts may name the types of `lib/jobs`. They get its code from the jobs that they are given. */
-const usersOfJobTypes = ['lib/tables', 'lib/definitions', 'lib/queue'];
+/** The folders of `lib/`, each with those that it may import. Types are no exception, and nothing imports `tools`. */
+const layers: Readonly<Record<string, readonly string[]>> = {
+  core: [],
+  batch: ['core'],
+  jobs: ['core', 'batch'],
+  queues: ['core', 'batch', 'jobs'],
+  postgres: ['core', 'batch', 'jobs', 'queues'],
+  aws: ['core', 'batch', 'jobs', 'queues'],
+  worker: ['core', 'batch', 'queues', 'aws'],
+  plan: ['core', 'batch', 'jobs', 'queues', 'postgres', 'aws'],
+  local: ['core', 'batch', 'jobs', 'queues', 'postgres', 'worker', 'plan'],
+  infra: ['core', 'jobs', 'postgres', 'aws', 'plan'],
+  tools: ['core', 'batch', 'jobs', 'queues', 'postgres', 'aws', 'worker', 'plan', 'local'],
+  // The entry points `lanekeeper` and `lanekeeper/backend` only export.
+  'index.ts': ['core', 'batch', 'jobs', 'queues', 'plan/config/config.ts'],
+  'backend.ts': ['core', 'jobs', 'queues'],
+};
 
 /** The files that folders outside `lib/` may import by path. For everything else they use the package, as users do. */
 const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   functions: [],
-  starter: [],
+  'lib/tools/starter': [],
   infra: ['functions'],
-  scripts: [
-    'functions',
-    'lib/cli/progress.ts',
-    'lib/cli/commands.ts',
-    'lib/console/bundle-page.ts',
+  scripts: ['functions', 'lib/tools'],
+  bench: [
+    'bench/peers',
+    'scripts',
+    'test',
+    ...Object.keys(layers)
+      .filter((name) => name !== 'tools')
+      .map((name) => `lib/${name}`),
   ],
-  bench: ['bench/peers', 'lib', 'scripts', 'test'],
   'bench/peers': [],
 };
 
@@ -61,48 +45,31 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:http': ['aws'],
   'node:stream': ['aws'],
   'node:util': ['local'],
-  'node:async_hooks': ['telemetry', 'jobs', 'local'],
+  'node:async_hooks': ['core/telemetry', 'jobs', 'local'],
   'node:worker_threads': ['local'],
   'node:v8': ['jobs'],
-  'node:': ['dev-client', 'plan', 'infra', 'dev', 'console', 'cli'],
-  'aws-lambda': [
-    'infra',
-    'ports',
-    'worker',
-    'invocation',
-    'batch',
-    'streams',
-    'queue',
-    'jobs',
-    'timer',
-    'outbox',
-    'consumers',
-    'operations',
-    'aws',
-    'local',
-    'dev',
-    'console',
-    'infra',
-  ],
-  '@aws-sdk/': ['aws'],
+  'node:': ['aws/dev-client', 'plan', 'infra', 'tools'],
+  // It has only types.
+  'aws-lambda': Object.keys(layers),
+  '@aws-sdk/': ['aws', 'tools/doctor', 'tools/dev/emulator', 'tools/operations/aws'],
   '@smithy/': ['aws'],
-  '@opentelemetry/api': ['opentelemetry'],
+  '@opentelemetry/api': ['core/opentelemetry'],
   'aws-cdk-lib': ['infra'],
   constructs: ['infra'],
-  esbuild: ['plan', 'console'],
-  croner: ['timer'],
+  esbuild: ['plan', 'tools'],
+  croner: ['jobs/schedules'],
   canonicalize: ['core'],
   ulid: ['aws', 'local'],
   'pure-rand': ['local'],
-  preact: ['console'],
-  'preact-iso': ['console'],
-  'lucide-preact': ['console'],
-  devalue: ['dev-client'],
-  hono: ['dev', 'console'],
-  '@hono/': ['dev', 'console'],
-  valibot: ['dev', 'console'],
-  'p-limit': ['dev'],
-  chokidar: ['dev'],
+  devalue: ['aws/dev-client'],
+  preact: ['tools/console'],
+  'preact-iso': ['tools/console'],
+  'lucide-preact': ['tools/console'],
+  hono: ['tools'],
+  '@hono/': ['tools'],
+  valibot: ['tools'],
+  'p-limit': ['tools'],
+  chokidar: ['tools'],
 };
 
 /** Imports that these folders must not have: the sample runs on AWS, and benchmark peers run without lanekeeper. */
@@ -118,7 +85,7 @@ const forbiddenPackages: Readonly<Record<string, readonly string[]>> = {
 };
 
 const sourceFiles = globSync('*/**/*.{ts,tsx}', {
-  exclude: ['**/node_modules', 'cdk.out', 'coverage', 'dist', 'reports', 'test'],
+  exclude: ['**/node_modules', 'cdk.out', 'coverage', 'dist', 'docs', 'reports', 'test'],
 }).map((path) => ({ path, text: readFileSync(path, 'utf8') }));
 
 describe('imports', () => {
@@ -128,16 +95,17 @@ describe('imports', () => {
   });
 
   it.each([
-    ['lib/batch/x.ts', "import { a } from '../queue/inbox.ts';"],
-    ['lib/core/x.ts', "import type { a } from '../ports/store.ts';"],
-    ['lib/queue/x.ts', "import { a } from '../jobs/client.ts';"],
-    ['lib/batch/x.ts', "import type { a } from '../jobs/client.ts';"],
+    ['lib/batch/x.ts', "import { a } from '../queues/inbox.ts';"],
+    ['lib/core/x.ts', "import type { a } from '../jobs/transitions.ts';"],
+    ['lib/local/x.ts', "import { a } from '../aws/on-aws.ts';"],
+    ['lib/infra/x.ts', "import type { a } from '../tools/cli/main.ts';"],
     ['lib/jobs/x.ts', "export { a } from '../index.ts';"],
-    ['lib/jobs/x.ts', "type A = import('../outbox/relay.ts').A;"],
+    ['lib/jobs/x.ts', "type A = import('../queues/inbox.ts').A;"],
+    ['bench/x.ts', "import { a } from '../lib/tools/cli/main.ts';"],
     ['lib/jobs/x.ts', "const a = await import('node:fs');"],
-    ['lib/queue/x.ts', "import { a } from '@aws-sdk/client-sqs';"],
+    ['lib/queues/x.ts', "import { a } from '@aws-sdk/client-sqs';"],
     ['lib/local/x.ts', "import { a } from 'ulid-fork';"],
-    ['lib/cli/x.ts', "import { a } from '../../test/a.ts';"],
+    ['lib/tools/x.ts', "import { a } from '../../test/a.ts';"],
     ['functions/export/x.ts', "import { a } from '../../lib/index.ts';"],
     ['functions/export/x.ts', "import { a } from 'lanekeeper/local';"],
     ['bench/peers/x.ts', "import { a } from 'lanekeeper';"],
@@ -166,7 +134,9 @@ describe('imports', () => {
 
 describe('mutable state at module level', () => {
   it('does not exist in lib/', () => {
-    const libraryFiles = sourceFiles.filter(({ path }) => path.startsWith('lib/'));
+    const libraryFiles = sourceFiles.filter(
+      ({ path }) => path.startsWith('lib/') && !isInside(path, 'lib/tools/starter'),
+    );
 
     expect(libraryFiles.flatMap(({ path, text }) => findMutableState(path, text))).toEqual([]);
   });
@@ -203,30 +173,36 @@ describe('mutable state at module level', () => {
 });
 
 function findForbiddenImports(path: string, text: string): readonly string[] {
-  const folder = [...layers, ...Object.keys(allowedPaths)].findLast((name) => isInside(path, name));
+  const folders = [
+    ...Object.keys(layers).map((name) => `lib/${name}`),
+    ...Object.keys(allowedPaths),
+  ];
+  const folder = folders.findLast((name) => isInside(path, name));
   if (folder === undefined) return [`${path} is in a folder that this test does not list`];
-  const jobTypes = /^import type \{[^}]*\} from '\.\.\/jobs\/.*$/gm;
   return ts
-    .preProcessFile(usersOfJobTypes.includes(folder) ? text.replace(jobTypes, '') : text)
+    .preProcessFile(text)
     .importedFiles.map(({ fileName }) => fileName)
     .filter((name) =>
       name.startsWith('.')
         ? !mayImportFile(folder, join(dirname(path), name))
-        : !mayImportPackage(folder, name),
+        : !mayImportPackage(folder, path, name),
     )
     .map((name) => `${path} imports ${name}`);
 }
 
 function mayImportFile(folder: string, file: string): boolean {
-  const allowed = allowedPaths[folder] ?? layers.slice(0, layers.indexOf(folder));
-  return [folder, ...allowed].some((parent) => isInside(file, parent));
+  const lower = layers[folder.replace('lib/', '')]?.map((name) => `lib/${name}`);
+  return [folder, ...(allowedPaths[folder] ?? lower ?? [])].some((parent) =>
+    isInside(file, parent),
+  );
 }
 
-function mayImportPackage(folder: string, name: string): boolean {
-  if (!layers.includes(folder))
+function mayImportPackage(folder: string, path: string, name: string): boolean {
+  if (folder in allowedPaths)
     return !forbiddenPackages[folder]?.some((parent) => isInside(name, parent));
   return Object.entries(allowedPackages).some(
-    ([parent, parts]) => isInside(name, parent) && parts.includes(folder.replace('lib/', '')),
+    ([parent, parts]) =>
+      isInside(name, parent) && parts.some((part) => isInside(path, `lib/${part}`)),
   );
 }
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { outageDelay, retryDelay } from '../../lib/batch/retries/delays.ts';
+import type { Random } from '../../lib/core/ports/clock.ts';
 import type { Duration } from '../../lib/core/time.ts';
 import { hours, minutes, seconds, zero } from '../../lib/core/time.ts';
-import type { Random } from '../../lib/ports/clock.ts';
-import { outageDelay, retryDelay } from '../../lib/queue/backoff.ts';
 import { createTestClock, sqsRecord } from '../support/sqs-events.ts';
 
 const policy = { baseDelay: seconds(5), maxDelay: minutes(15) };

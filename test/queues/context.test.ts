@@ -9,8 +9,8 @@ import {
   minutes,
   type QueueContext,
 } from '../../lib/index.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
 
 const item = z.object({ id: z.string() });
 const sellers = defineTable({ name: 'sellers', item, partitionKey: 'id' });

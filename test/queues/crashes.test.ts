@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { retryLater } from '../../lib/batch/answers.ts';
 import { type Backend, hours, minutes, seconds } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
-import type { DeliverySettings } from '../../lib/queue/options.ts';
+import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 
 /** Sends the bodies. Those that end in `!` kill their process until the bug is fixed. The first letter is the group. */

@@ -1,21 +1,21 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  buildDeadLetter,
+  buildRedrivenAttributes,
+  parseDeadLetterReason,
+  redrivenReason,
+} from '../../lib/batch/retries/dead-letter.ts';
+import {
   isRedriven,
   type Message,
   parseSqsRecord,
   readDeadLetterReason,
 } from '../../lib/batch/sqs-messages.ts';
-import { type Failure, permanent } from '../../lib/core/failure.ts';
-import { sizeLimits } from '../../lib/core/resources.ts';
+import { type Failure, permanent } from '../../lib/core/failures/failure.ts';
+import { countMessageBytes } from '../../lib/core/ports/sender.ts';
+import { sizeLimits } from '../../lib/core/resources/resources.ts';
 import type { Instant } from '../../lib/core/time.ts';
-import { countMessageBytes } from '../../lib/ports/sender.ts';
-import {
-  buildDeadLetter,
-  buildRedrivenAttributes,
-  parseDeadLetterReason,
-  redrivenReason,
-} from '../../lib/queue/dead-letter.ts';
 import { sqsRecord } from '../support/sqs-events.ts';
 
 interface MessageOptions {

@@ -15,7 +15,7 @@ import {
   unavailable,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
-import type { DeliverySettings } from '../../lib/queue/options.ts';
+import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { type OwnWrite, own } from '../support/tables.ts';
 import { hang } from '../support/worker.ts';

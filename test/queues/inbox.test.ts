@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
-import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queue/inbox.ts';
-import type { Inbox } from '../../lib/queue/options.ts';
-import { guardContract } from '../contract/guard.contract.ts';
+import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queues/inbox.ts';
+import type { Inbox } from '../../lib/queues/options.ts';
+import { guardContract } from '../support/contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { BatchSettings } from '../../lib/batch/options.ts';
-import type { FunctionLimits } from '../../lib/core/queue-limits.ts';
+import type { FunctionLimits } from '../../lib/core/resources/queue-limits.ts';
 import { milliseconds } from '../../lib/core/time.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { type Backend, hours, minutes, type RetrySettings, seconds } from '../../lib/index.ts';
-import type { Inbox } from '../../lib/queue/options.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
+import type { Inbox } from '../../lib/queues/options.ts';
 import { createTestBackend } from '../support/backend.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Backend, minutes, seconds } from '../../lib/index.ts';
 import type { Service } from '../../lib/local/faults/faults.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { PoisonPolicy } from '../../lib/queue/options.ts';
+import type { PoisonPolicy } from '../../lib/queues/options.ts';
 import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { own } from '../support/tables.ts';

@@ -10,7 +10,7 @@ import {
   seconds,
 } from '../../lib/index.ts';
 import { crashWorker, startLocal } from '../../lib/local/index.ts';
-import type { DeliverySettings } from '../../lib/queue/options.ts';
+import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createQueueHandler, defineQueues, type HandlerFactory } from '../support/queues.ts';
 
 const countTo = (length: number) => Array.from({ length }, (_, index) => index);

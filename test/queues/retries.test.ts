@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import { failureRowKey } from '../../lib/queue/failure-rows.ts';
+import { failureRowKey } from '../../lib/queues/failure-rows.ts';
 import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,

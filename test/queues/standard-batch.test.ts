@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { type BatchPromise, type MessageAnswer, retryLater } from '../../lib/batch/answers.ts';
 import { type Backend, type HandlerContext, minutes, permanent } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { DeliverySettings } from '../../lib/queue/options.ts';
+import type { DeliverySettings } from '../../lib/queues/options.ts';
 import { createContext, createTestBackend } from '../support/backend.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import { failedIds, sqsRecord, standardQueue } from '../support/sqs-events.ts';

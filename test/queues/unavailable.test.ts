@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { markAsOwn } from '../../lib/core/own-errors.ts';
+import { resolveRetryPolicy } from '../../lib/batch/retries/retry-policy.ts';
+import { markAsOwn } from '../../lib/core/failures/own-errors.ts';
 import {
   days,
   defineConsumer,
@@ -13,9 +14,8 @@ import {
   unavailable,
 } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import type { DeliverySettings } from '../../lib/queue/options.ts';
-import { resolveRetryPolicy } from '../../lib/queue/retry-policy.ts';
-import { kafkaEvent, kafkaRecord } from '../streams/events.ts';
+import type { DeliverySettings } from '../../lib/queues/options.ts';
+import { kafkaEvent, kafkaRecord } from '../batch/streams/events.ts';
 import { createQueueHandler, defineQueues } from '../support/queues.ts';
 import {
   contextWithoutDeadline,

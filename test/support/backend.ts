@@ -1,17 +1,17 @@
 import type { Context, SQSEvent, SQSRecord } from 'aws-lambda';
-import { jobIndexes, tables, targets } from '../../lib/core/resources.ts';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
+import type { DeployedJobs } from '../../lib/core/ports/backend.ts';
+import type { OutgoingMessage, SendResult } from '../../lib/core/ports/sender.ts';
+import type { Row } from '../../lib/core/ports/store.ts';
+import type { VisibilityChange } from '../../lib/core/ports/visibility.ts';
+import { jobIndexes, tables, targets } from '../../lib/core/resources/resources.ts';
+import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import { minutes } from '../../lib/core/time.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import { ChangeStream } from '../../lib/local/dynamodb/change-stream.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { DeployedJobs } from '../../lib/ports/backend.ts';
-import type { OutgoingMessage, SendResult } from '../../lib/ports/sender.ts';
-import type { Row } from '../../lib/ports/store.ts';
-import type { VisibilityChange } from '../../lib/ports/visibility.ts';
 import { testTime, unpackRow } from './job-rows.ts';
 
 /** Creates an in-memory backend that records sent messages, visibility changes and telemetry. */

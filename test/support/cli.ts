@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { vi } from 'vitest';
 import type { AwsSettings } from '../../lib/aws/settings.ts';
-import type { Shell } from '../../lib/cli/command.ts';
-import { runCommand } from '../../lib/cli/commands.ts';
-import type { Source } from '../../lib/operations/source.ts';
+import type { Shell } from '../../lib/tools/cli/command.ts';
+import { runCommand } from '../../lib/tools/cli/commands.ts';
+import type { Source } from '../../lib/tools/operations/source.ts';
 
 interface CliResult {
   readonly code: number | null;
@@ -64,7 +64,7 @@ export const createCli = (source: Source, ask?: Shell['ask']) => (line: string) 
 export function spawnCli(args: readonly string[], settings: CliSettings = {}) {
   const child = spawn(
     process.execPath,
-    ['--conditions=lanekeeper-source', resolve('lib/cli/main.ts'), ...args],
+    ['--conditions=lanekeeper-source', resolve('lib/tools/cli/main.ts'), ...args],
     { cwd: settings.cwd, env: buildEnv(settings) },
   );
   const output = { stdout: '', stderr: '' };

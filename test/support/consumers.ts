@@ -1,5 +1,5 @@
-import { resolveDefinition } from '../../lib/definitions/definition.ts';
 import type { Consumer } from '../../lib/index.ts';
+import { resolveDefinition } from '../../lib/queues/definition.ts';
 import type { HandlerFactory } from './queues.ts';
 
 /** Gives the events to any handler, such as one that records their raw bodies. */

@@ -1,9 +1,8 @@
 import * as v from 'valibot';
-import type { OnGap } from '../../lib/consumers/delta-projection.ts';
 import type { StoredEvent } from '../../lib/core/cloud-event.ts';
 import { createEnvelope, type Envelope } from '../../lib/core/cloud-event.ts';
 import type { JobId } from '../../lib/core/ids.ts';
-import { tables } from '../../lib/core/resources.ts';
+import { tables } from '../../lib/core/resources/resources.ts';
 import {
   type Backend,
   defineJob,
@@ -13,8 +12,9 @@ import {
   type SqsHandler,
   snapshotProjection,
 } from '../../lib/index.ts';
-import { createJobId, type JobRow, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { createJobId, type JobRow, jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import type { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
+import type { OnGap } from '../../lib/queues/consumers/delta-projection.ts';
 import { createContext, createRecord, createSqsEvent, type TestBackend } from './backend.ts';
 import { queuedJob, testTime, toRow } from './job-rows.ts';
 

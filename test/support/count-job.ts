@@ -1,11 +1,11 @@
 import type { SQSRecord } from 'aws-lambda';
 import * as v from 'valibot';
 import type { JobAnswer } from '../../lib/batch/answers.ts';
+import type { CommitResult, Store, Write } from '../../lib/core/ports/store.ts';
 import { type Attempt, createJobs, defineJob, type JobSettings } from '../../lib/index.ts';
-import { relayHandler } from '../../lib/outbox/relay.ts';
-import type { CommitResult, Store, Write } from '../../lib/ports/store.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
-import { timerHandler } from '../../lib/timer/timer-handler.ts';
+import { relayHandler } from '../../lib/jobs/outbox/relay.ts';
+import { timerHandler } from '../../lib/jobs/outbox/timer-handler.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
 import { createContext, createRecord, type TestBackend } from './backend.ts';
 import { own } from './tables.ts';
 

@@ -1,12 +1,12 @@
 import type { GroupId } from '../../lib/core/ids.ts';
+import type { Random } from '../../lib/core/ports/clock.ts';
+import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { addDuration, type Instant } from '../../lib/core/time.ts';
 import { minutes } from '../../lib/index.ts';
 import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
-import { buildCrash } from '../../lib/jobs/attempt/crash.ts';
-import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/job-row.ts';
-import { packEvent, packFields, unpackJob } from '../../lib/jobs/row-format.ts';
-import type { Random } from '../../lib/ports/clock.ts';
-import type { Row, Write } from '../../lib/ports/store.ts';
+import { buildCrash } from '../../lib/jobs/attempt/ending/crash.ts';
+import { createJobId, type JobRow, type RunningJob } from '../../lib/jobs/row/job-row.ts';
+import { packEvent, packFields, unpackJob } from '../../lib/jobs/row/row-format.ts';
 
 /** Returns the time that is `ms` milliseconds after the start of the tests' clocks. */
 export const testTime = (ms: number): Instant => (1_790_000_000_000 + ms) as Instant;

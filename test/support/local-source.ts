@@ -1,11 +1,11 @@
-import { listDefinitions, listTables } from '../../lib/config/check-config.ts';
-import type { ConsoleSource } from '../../lib/console/source.ts';
 import { assembleParts } from '../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
 import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
-import { createJobChecks } from '../../lib/operations/job-checks.ts';
-import type { Source } from '../../lib/operations/source.ts';
 import { createCatalog } from '../../lib/plan/catalog.ts';
+import { listDefinitions, listTables } from '../../lib/plan/config/check-config.ts';
+import type { ConsoleSource } from '../../lib/tools/console/source.ts';
+import { createJobChecks } from '../../lib/tools/operations/job-checks.ts';
+import type { Source } from '../../lib/tools/operations/source.ts';
 
 /**
  * Starts what `startLocal` starts, and presents it to the console as `lanekeeper dev` would, but on a manual clock.

@@ -1,6 +1,6 @@
-import { sqsMaximum } from '../../lib/core/queue-limits.ts';
+import { overrideBackend } from '../../lib/core/ports/backend.ts';
+import { sqsMaximum } from '../../lib/core/resources/queue-limits.ts';
 import { type Backend, type Duration, minutes } from '../../lib/index.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
 
 /** Gives a backend the margin that a construct would set. Its other limits fit every job. */
 export function withMargin(backend: Backend, margin: Duration): Backend {

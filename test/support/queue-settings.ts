@@ -1,6 +1,6 @@
 // Existing queues, and what synthesis, the doctor and `startWorker` must say about each.
 
-import type { QueueReader } from '../../lib/core/queue-rules.ts';
+import type { QueueReader } from '../../lib/core/resources/queue-rules.ts';
 
 const best = {
   VisibilityTimeout: 360,

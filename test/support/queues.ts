@@ -1,5 +1,3 @@
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { resolveDefinition } from '../../lib/definitions/definition.ts';
 import {
   type Backend,
   defineQueue,
@@ -7,7 +5,9 @@ import {
   type QueueSettings,
   type SqsHandler,
 } from '../../lib/index.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
+import type { Usable } from '../../lib/jobs/tables/uses.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
+import { resolveDefinition } from '../../lib/queues/definition.ts';
 
 export type HandlerFactory = (backend: Backend) => SqsHandler;
 

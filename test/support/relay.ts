@@ -1,7 +1,7 @@
 import type { Duration } from '../../lib/core/time.ts';
 import { addDuration } from '../../lib/core/time.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
 import { createJobs } from '../../lib/index.ts';
+import { createHandler } from '../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, type TestBackend } from './backend.ts';
 import { completeWithInput, countJob, findCommand, runRelay, runTimer } from './count-job.ts';
 

@@ -1,15 +1,15 @@
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
-import { tables, targets } from '../../lib/core/resources.ts';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
+import { systemClock } from '../../lib/core/invocation/system-clock.ts';
+import type { Backend } from '../../lib/core/ports/backend.ts';
+import type { Clock } from '../../lib/core/ports/clock.ts';
+import type { OutgoingMessage, Sender } from '../../lib/core/ports/sender.ts';
+import type { Visibility, VisibilityChange } from '../../lib/core/ports/visibility.ts';
+import { tables, targets } from '../../lib/core/resources/resources.ts';
+import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import type { Duration, Instant } from '../../lib/core/time.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
-import type { Clock } from '../../lib/ports/clock.ts';
-import type { OutgoingMessage, Sender } from '../../lib/ports/sender.ts';
-import type { Visibility, VisibilityChange } from '../../lib/ports/visibility.ts';
 
 export const fifoQueue = 'arn:aws:sqs:eu-central-1:000000000000:orders.fifo';
 export const standardQueue = 'arn:aws:sqs:eu-central-1:000000000000:orders';

@@ -1,6 +1,6 @@
-import { permanent } from '../../lib/core/failure.ts';
+import { permanent } from '../../lib/core/failures/failure.ts';
 import type { JobId } from '../../lib/core/ids.ts';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
+import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import { seconds } from '../../lib/core/time.ts';
 import { testTime } from './job-rows.ts';
 

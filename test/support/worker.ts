@@ -1,4 +1,5 @@
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
+import type { Receiver } from '../../lib/core/ports/receiver.ts';
+import type { TelemetryEvent } from '../../lib/core/telemetry/telemetry-event.ts';
 import { type Duration, seconds } from '../../lib/core/time.ts';
 import { fifoHandler, type HandlerContext } from '../../lib/index.ts';
 import { SeededRandom } from '../../lib/local/seeded-random.ts';
@@ -6,7 +7,6 @@ import { MemoryQueue } from '../../lib/local/sqs/fifo-queue.ts';
 import { createMemoryReceiver } from '../../lib/local/sqs/memory-receiver.ts';
 import { TimeDriver } from '../../lib/local/time/time-driver.ts';
 import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import type { Receiver } from '../../lib/ports/receiver.ts';
 import { type QueueHandler, Worker, type WorkerOptions } from '../../lib/worker/worker.ts';
 import { testTime } from './job-rows.ts';
 

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import type { SQSHandler } from 'aws-lambda';
 import { describe, expect, it, vi } from 'vitest';
+import { findWorkerLink } from '../../lib/core/invocation/worker-link.ts';
+import type { Receiver } from '../../lib/core/ports/receiver.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { type Duration, hours, minutes, permanent, seconds } from '../../lib/index.ts';
-import { findWorkerLink } from '../../lib/invocation/worker-link.ts';
-import type { Receiver } from '../../lib/ports/receiver.ts';
 import type { QueueHandler } from '../../lib/worker/worker.ts';
 import { hang, rejectOnAbort, TestWorker } from '../support/worker.ts';
 

@@ -5,7 +5,7 @@ import type { Plugin } from 'vitepress';
  *
  * The dialog calls itself a button, each result is a link inside an option, and the icons of keys have no role.
  * The title of a group in the sidebar calls itself a button, and contains the button that opens the group.
- * Remove this once test/site passes without it.
+ * Remove this once test/project/site passes without it.
  */
 export const accessibleTheme: Plugin = {
   name: 'accessible-theme',

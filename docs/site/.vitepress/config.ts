@@ -1,13 +1,13 @@
 import { fileURLToPath } from 'node:url';
 import { slug } from 'github-slugger';
 import { defineConfig, type MarkdownRenderer } from 'vitepress';
-import manifest from '../../package.json' with { type: 'json' };
-import { findGitHubRepository } from '../../scripts/release/problems.ts';
+import manifest from '../../../package.json' with { type: 'json' };
+import { findGitHubRepository } from '../../../scripts/release/problems.ts';
 import { accessibleTheme } from './accessible-theme.ts';
 import { linkToRepository } from './repository-links.ts';
 import { buildApiSidebar, buildSidebar } from './sidebar.ts';
 
-const docsFolder = fileURLToPath(new URL('../../docs', import.meta.url));
+const docsFolder = fileURLToPath(new URL('../..', import.meta.url));
 const repository = findGitHubRepository(manifest);
 const repositoryUrl = repository && `https://github.com/${repository}`;
 
@@ -15,6 +15,7 @@ export default defineConfig({
   title: manifest.name,
   description: manifest.description,
   srcDir: docsFolder,
+  srcExclude: ['site/**'],
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   metaChunk: true,
   markdown: {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { permanent, unavailable } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { permanent, unavailable } from '../../core/failures/failure.ts';
+import { environmentVariables } from '../../core/resources/resources.ts';
 import { decodeAnswer, encode, readVersion, versionHeader } from './encoding.ts';
 
 /** A part of a long result, such as that of a query. `cursor` leads to the next part, if there may be one. */
@@ -11,7 +11,7 @@ export interface Page<Item> {
   readonly cursor?: string;
 }
 
-/** Calls the services of a running `lanekeeper dev`. lib/dev/memory/calls.ts lists what it answers. */
+/** Calls the services of a running `lanekeeper dev`. lib/tools/dev/memory/calls.ts lists what it answers. */
 export class DevConnection {
   readonly #url: URL;
   readonly #headers = { [versionHeader]: readVersion() };

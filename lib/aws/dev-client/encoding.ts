@@ -1,14 +1,15 @@
 // How values travel between the processes of `lanekeeper dev`. The format is private, so both sides need the same version.
 import { readFileSync } from 'node:fs';
 import { parse, stringify } from 'devalue';
-import { LongDecimal } from '../core/dynamodb-number.ts';
-import { Failure, isFailure, transient } from '../core/failure.ts';
-import { isBytes } from '../core/json.ts';
+import { Failure, isFailure, transient } from '../../core/failures/failure.ts';
+import { LongDecimal } from '../../core/values/dynamodb-number.ts';
+import { isBytes } from '../../core/values/json.ts';
 
 export const versionHeader = 'lanekeeper-version';
 
 export function readVersion(): string {
-  return JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')).version;
+  return JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'))
+    .version;
 }
 
 /** Returns one line of text. Unlike JSON, it keeps `undefined`, bigints, bytes, long decimals and failures. */

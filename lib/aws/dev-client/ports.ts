@@ -1,13 +1,13 @@
-import { ensureScopeOpen } from '../core/invocation-scope.ts';
-import { targets } from '../core/resources.ts';
-import type { Backend, DeployedJobs } from '../ports/backend.ts';
-import type { Bucket } from '../ports/bucket.ts';
-import { checkWrites } from '../ports/check-writes.ts';
-import type { QueueAdmin } from '../ports/queue-admin.ts';
-import type { Receiver } from '../ports/receiver.ts';
-import { checkSendRequest, type Sender, type SendResult } from '../ports/sender.ts';
-import type { Store } from '../ports/store.ts';
-import type { Visibility } from '../ports/visibility.ts';
+import { ensureScopeOpen } from '../../core/invocation/invocation-scope.ts';
+import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
+import type { Bucket } from '../../core/ports/bucket.ts';
+import { checkWrites } from '../../core/ports/check-writes.ts';
+import type { QueueAdmin } from '../../core/ports/queue-admin.ts';
+import type { Receiver } from '../../core/ports/receiver.ts';
+import { checkSendRequest, type Sender, type SendResult } from '../../core/ports/sender.ts';
+import type { Store } from '../../core/ports/store.ts';
+import type { Visibility } from '../../core/ports/visibility.ts';
+import { targets } from '../../core/resources/resources.ts';
 import { DevConnection } from './connection.ts';
 
 /** The methods of a backend that send a request. */

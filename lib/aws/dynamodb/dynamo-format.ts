@@ -5,12 +5,12 @@ import type {
   AttributeValue as SdkValue,
   TransactWriteItem,
 } from '@aws-sdk/client-dynamodb';
-import { assertNever } from '../core/assert-never.ts';
-import { type AttributeValue, marshall, unmarshall } from '../core/dynamodb-json.ts';
-import { mapValues } from '../core/json.ts';
-import { jobIndexes } from '../core/resources.ts';
-import type { Condition, Row, RowQuery, Write } from '../ports/store.ts';
-import type { PrimaryKey } from '../ports/table.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import type { Condition, Row, RowQuery, Write } from '../../core/ports/store.ts';
+import type { PrimaryKey } from '../../core/ports/table.ts';
+import { jobIndexes } from '../../core/resources/resources.ts';
+import { type AttributeValue, marshall, unmarshall } from '../../core/values/dynamodb-json.ts';
+import { mapValues } from '../../core/values/json.ts';
 
 /** A row as the SDK sends and receives it. */
 export type Item = Record<string, SdkValue>;

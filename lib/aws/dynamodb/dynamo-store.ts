@@ -10,11 +10,11 @@ import {
   TransactWriteItemsCommand,
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb';
-import { isFailure, permanent, unavailable } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { systemClock } from '../invocation/system-clock.ts';
-import { checkWrites } from '../ports/check-writes.ts';
-import type { Random } from '../ports/clock.ts';
+import { isFailure, permanent, unavailable } from '../../core/failures/failure.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import { systemClock } from '../../core/invocation/system-clock.ts';
+import { checkWrites } from '../../core/ports/check-writes.ts';
+import type { Random } from '../../core/ports/clock.ts';
 import {
   type CommitResult,
   contentionFailure,
@@ -24,12 +24,12 @@ import {
   type RowQuery,
   type Store,
   type Write,
-} from '../ports/store.ts';
-import { checkKey, formatKeyTypes, type PrimaryKey } from '../ports/table.ts';
-import { bindToInvocation, type HasMiddleware, wrapEachRequest } from './clients.ts';
+} from '../../core/ports/store.ts';
+import { checkKey, formatKeyTypes, type PrimaryKey } from '../../core/ports/table.ts';
+import { bindToInvocation, type HasMiddleware, wrapEachRequest } from '../clients.ts';
+import { findContention, getErrorName, isUnconfirmed, markErrorsAsOwn } from '../errors.ts';
+import type { NameMap } from '../settings.ts';
 import { buildQueryInput, buildTransactItem, type Item, toItem, toRow } from './dynamo-format.ts';
-import { findContention, getErrorName, isUnconfirmed, markErrorsAsOwn } from './errors.ts';
-import type { NameMap } from './settings.ts';
 
 /** What all sends of one commit share. */
 interface Commit {

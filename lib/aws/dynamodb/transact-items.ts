@@ -1,10 +1,10 @@
 import type { TransactWriteItem } from '@aws-sdk/client-dynamodb';
-import { permanent } from '../core/failure.ts';
-import type { Backend } from '../ports/backend.ts';
-import { arrangeSubmissions } from '../store/submissions.ts';
-import { prepareWrites } from '../tables/prepare-writes.ts';
-import type { Usable } from '../tables/uses.ts';
-import type { Writes } from '../tables/writes.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { arrangeSubmissions } from '../../jobs/client/commit-submissions.ts';
+import { prepareWrites } from '../../jobs/tables/prepare-writes.ts';
+import type { Usable } from '../../jobs/tables/uses.ts';
+import type { Writes } from '../../jobs/tables/writes.ts';
 import { buildTransactItem } from './dynamo-format.ts';
 import type { DynamoStore } from './dynamo-store.ts';
 

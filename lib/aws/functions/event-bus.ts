@@ -1,4 +1,4 @@
-import { onAws } from '../../aws/on-aws.ts';
-import { eventBusHandler } from '../../consumers/event-bus.ts';
+import { eventBusHandler } from '../../queues/consumers/event-bus.ts';
+import { onAws } from '../on-aws.ts';
 
 export const handler = eventBusHandler(onAws());

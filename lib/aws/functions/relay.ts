@@ -1,4 +1,4 @@
-import { onAws } from '../../aws/on-aws.ts';
-import { relayHandler } from '../../outbox/relay.ts';
+import { relayHandler } from '../../jobs/outbox/relay.ts';
+import { onAws } from '../on-aws.ts';
 
 export const handler = relayHandler(onAws());

@@ -1,6 +1,6 @@
-import { onAws } from '../../aws/on-aws.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
-import { scheduleHandler } from '../../timer/schedule-handler.ts';
+import { scheduleHandler } from '../../jobs/schedules/schedule-handler.ts';
+import { onAws } from '../on-aws.ts';
 
 /** The generated entry of the function for schedules calls this with the jobs that have any. */
 export function createSchedulesHandler(jobs: readonly Job[]): ReturnType<typeof scheduleHandler> {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { CloudFormationCustomResourceEvent as ResourceEvent } from 'aws-lambda';
-import { onAws } from '../../aws/on-aws.ts';
-import { canonicalJson } from '../../core/canonical-json.ts';
-import { storedNames } from '../../core/resources.ts';
-import { readText } from '../../ports/bucket.ts';
+import { readText } from '../../core/ports/bucket.ts';
+import { storedNames } from '../../core/resources/resources.ts';
+import { canonicalJson } from '../../core/values/canonical-json.ts';
+import { onAws } from '../on-aws.ts';
 
 /** Stores the `Names` of a custom resource in the bucket, and reports the object's key as the resource's id. */
 export async function handler(event: ResourceEvent): Promise<void> {

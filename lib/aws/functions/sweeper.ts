@@ -1,4 +1,4 @@
-import { onAws } from '../../aws/on-aws.ts';
 import { sweepHandler } from '../../jobs/maintenance/sweeper.ts';
+import { onAws } from '../on-aws.ts';
 
 export const handler = sweepHandler(onAws());

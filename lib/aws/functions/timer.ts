@@ -1,4 +1,4 @@
-import { onAws } from '../../aws/on-aws.ts';
-import { timerHandler } from '../../timer/timer-handler.ts';
+import { timerHandler } from '../../jobs/outbox/timer-handler.ts';
+import { onAws } from '../on-aws.ts';
 
 export const handler = timerHandler(onAws());

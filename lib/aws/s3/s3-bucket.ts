@@ -1,12 +1,17 @@
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
-import { permanent } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { markAsOwn } from '../core/own-errors.ts';
-import type { Duration } from '../core/time.ts';
-import type { Bucket, CreateResult, ObjectMetadata, StoredObjectInfo } from '../ports/bucket.ts';
-import { checkContentType, checkExpiresIn, isOwnUpload } from '../ports/bucket.ts';
-import { bindToInvocation, type ClientConfig, withPool } from './clients.ts';
-import { getErrorName, markErrorsAsOwn } from './errors.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { markAsOwn } from '../../core/failures/own-errors.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type {
+  Bucket,
+  CreateResult,
+  ObjectMetadata,
+  StoredObjectInfo,
+} from '../../core/ports/bucket.ts';
+import { checkContentType, checkExpiresIn, isOwnUpload } from '../../core/ports/bucket.ts';
+import type { Duration } from '../../core/time.ts';
+import { bindToInvocation, type ClientConfig, withPool } from '../clients.ts';
+import { getErrorName, markErrorsAsOwn } from '../errors.ts';
 import { type S3, uploadIfAbsent } from './s3-upload.ts';
 
 /** The key in an object's user metadata that holds the `uploadId` of its writer. */

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type * as S3Sdk from '@aws-sdk/client-s3';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { isOwnError } from '../core/own-errors.ts';
-import type { UploadDigest } from '../ports/bucket.ts';
-import { bindToInvocation } from './clients.ts';
-import { getErrorName, isUnconfirmed } from './errors.ts';
+import { isOwnError } from '../../core/failures/own-errors.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { UploadDigest } from '../../core/ports/bucket.ts';
+import { bindToInvocation } from '../clients.ts';
+import { getErrorName, isUnconfirmed } from '../errors.ts';
 
 /** The size of a part in bytes. S3 accepts 10,000 parts, so an object can have 80 GB. */
 export const partSize: number = 8 * 1024 * 1024;

@@ -1,14 +1,14 @@
 import type { SQSClient } from '@aws-sdk/client-sqs';
-import { permanent } from '../core/failure.ts';
-import { sqsMaximum } from '../core/queue-limits.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { sqsMaximum } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
   findQueueProblems,
   type QueueProblem,
   type QueueReader,
   queueAttributes,
-} from '../core/queue-rules.ts';
-import { durations } from '../core/resources.ts';
+} from '../../core/resources/queue-rules.ts';
+import { durations } from '../../core/resources/resources.ts';
 import { findDeadLetterArn, readQueueAttributes, toQueueShape } from './queues.ts';
 
 /**

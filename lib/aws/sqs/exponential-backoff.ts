@@ -1,9 +1,9 @@
-import { type Backoff, shortestDelay } from '../batch/backoff.ts';
-import { findVisibility } from '../batch/visibility.ts';
-import { settingFailure } from '../core/failure.ts';
-import { durations } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import { type Duration, formatDuration, min, multiply } from '../core/time.ts';
+import { type Backoff, shortestDelay } from '../../batch/backoff.ts';
+import { findVisibility } from '../../batch/visibility.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import { type Duration, formatDuration, min, multiply } from '../../core/time.ts';
 import { chooseSqsHost, createSqsVisibility, loadSqs, type Sqs } from './sqs-client.ts';
 
 /** Options of {@link exponentialBackoff}. */

@@ -3,7 +3,7 @@ import {
   type QueueAttributeName,
   type SQSClient,
 } from '@aws-sdk/client-sqs';
-import type { QueueShape } from '../core/queue-rules.ts';
+import type { QueueShape } from '../../core/resources/queue-rules.ts';
 import { resolveQueueUrl } from './sqs-client.ts';
 
 export interface QueueAddress {

@@ -8,17 +8,17 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import type { SQSMessageAttribute, SQSRecord } from 'aws-lambda';
-import { isFailure, permanent, transient } from '../core/failure.ts';
-import { mapValues } from '../core/json.ts';
-import { durations } from '../core/resources.ts';
-import { add, addDuration, type Duration, elapsed, min, seconds, zero } from '../core/time.ts';
-import { systemClock } from '../invocation/system-clock.ts';
-import type { Clock } from '../ports/clock.ts';
-import type { EntryResult, ReceiveRequest, Receiver } from '../ports/receiver.ts';
-import type { VisibilityChange } from '../ports/visibility.ts';
-import { type Connection, createClientConfig } from './clients.ts';
-import { getErrorName } from './errors.ts';
-import { HttpHandler } from './http-handler.ts';
+import { isFailure, permanent, transient } from '../../core/failures/failure.ts';
+import { systemClock } from '../../core/invocation/system-clock.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import type { EntryResult, ReceiveRequest, Receiver } from '../../core/ports/receiver.ts';
+import type { VisibilityChange } from '../../core/ports/visibility.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { add, addDuration, type Duration, elapsed, min, seconds, zero } from '../../core/time.ts';
+import { mapValues } from '../../core/values/json.ts';
+import { type Connection, createClientConfig } from '../clients.ts';
+import { getErrorName } from '../errors.ts';
+import { HttpHandler } from '../http-handler.ts';
 import {
   findDeadLetterArn,
   type QueueAttributes,

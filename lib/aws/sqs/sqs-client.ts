@@ -2,7 +2,7 @@
 // queues.ts has the requests of the command line and the doctor.
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
-import type { Visibility } from '../ports/visibility.ts';
+import type { Visibility } from '../../core/ports/visibility.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;

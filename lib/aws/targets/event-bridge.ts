@@ -1,7 +1,7 @@
 import type { PutEventsResultEntry } from '@aws-sdk/client-eventbridge';
-import { countBytes, tryParseJson } from '../../core/json.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import type { OutgoingMessage, SendResult } from '../../ports/sender.ts';
+import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
+import { countBytes, tryParseJson } from '../../core/values/json.ts';
 import { bindToInvocation, type ClientConfig, importOptional, withPool } from '../clients.ts';
 import { missingResult, type Transport } from './transport.ts';
 

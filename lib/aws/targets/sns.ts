@@ -1,5 +1,5 @@
-import { sizeLimits } from '../../core/resources.ts';
-import { countMessageBytes, isUntraced } from '../../ports/sender.ts';
+import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 import { bindToInvocation, type ClientConfig, importOptional, withPool } from '../clients.ts';
 import {
   findEntryResult,

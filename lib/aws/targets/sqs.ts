@@ -1,7 +1,7 @@
-import { sizeLimits } from '../../core/resources.ts';
-import { countMessageBytes, isUntraced } from '../../ports/sender.ts';
+import { countMessageBytes, isUntraced } from '../../core/ports/sender.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 import { bindToInvocation } from '../clients.ts';
-import type { Sqs } from '../sqs-client.ts';
+import type { Sqs } from '../sqs/sqs-client.ts';
 import {
   findEntryResult,
   removeTraceHeader,

@@ -1,26 +1,26 @@
 // A target is a named destination for events, commands or dead letters: an SQS queue, an SNS topic or an event bus.
 // `LANEKEEPER_TARGETS` gives each name an address, and the form of the address decides which service is called.
-// `lib/outbox/targets.ts` chooses the name for each event, and `lib/infra/lanekeeper.ts` sets the addresses.
+// `lib/jobs/outbox/targets.ts` chooses the name for each event, and `lib/infra/lanekeeper.ts` sets the addresses.
 //
 // To support another service as a target:
 // 1. Write its Transport next to this file, like `sns.ts`, and add its permanent errors to `contentErrors`.
 // 2. Add it to `Target`, `parseTarget` and `createTransport` below.
-// 3. Add its check to `checkTarget` in `../doctor/check-resources.ts`.
+// 3. Add its check to `checkTarget` in `../../tools/doctor/check-resources.ts`.
 // 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/infra/access/grants.ts` and its users.
 
 import { assertNever } from '../../core/assert-never.ts';
-import { isFailure, permanent } from '../../core/failure.ts';
-import { storedNames, targets } from '../../core/resources.ts';
-import type { Bucket } from '../../ports/bucket.ts';
+import { isFailure, permanent } from '../../core/failures/failure.ts';
+import type { Bucket } from '../../core/ports/bucket.ts';
 import {
   checkSendRequest,
   findTimingProblem,
   type Sender,
   type TargetType,
-} from '../../ports/sender.ts';
+} from '../../core/ports/sender.ts';
+import { storedNames, targets } from '../../core/resources/resources.ts';
 import type { ClientConfig } from '../clients.ts';
 import type { NameMap } from '../settings.ts';
-import type { Sqs } from '../sqs-client.ts';
+import type { Sqs } from '../sqs/sqs-client.ts';
 import { loadNames } from '../stored-names.ts';
 import { loadEventBridgeTransport } from './event-bridge.ts';
 import { loadSnsTransport } from './sns.ts';

@@ -3,14 +3,14 @@ import type {
   MessageAttributeValue,
   SendMessageRequest,
 } from '@aws-sdk/client-sqs';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
-import { mapValues } from '../../core/json.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import {
   type MessageAttributes,
   type OutgoingMessage,
   type SendResult,
   toTypedAttribute,
-} from '../../ports/sender.ts';
+} from '../../core/ports/sender.ts';
+import { mapValues } from '../../core/values/json.ts';
 import type { HasMiddleware } from '../clients.ts';
 import { parseSdkError } from '../errors.ts';
 

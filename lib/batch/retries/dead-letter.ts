@@ -1,23 +1,23 @@
 import type { SQSRecord } from 'aws-lambda';
-import type { Outcome } from '../batch/run-batch.ts';
-import {
-  deadLetterAttribute,
-  type Message,
-  queueName,
-  readDeadLetterReason,
-} from '../batch/sqs-messages.ts';
-import { type Failure, permanent, transient } from '../core/failure.ts';
-import { countBytes, mapValues } from '../core/json.ts';
-import { sizeLimits, targets } from '../core/resources.ts';
-import { formatIsoTime, type Instant } from '../core/time.ts';
-import type { MessageContext } from '../invocation/handler-context.ts';
-import type { Backend } from '../ports/backend.ts';
+import { type Failure, permanent, transient } from '../../core/failures/failure.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import {
   countMessageBytes,
   type MessageAttributes,
   maxAttributes,
   type OutgoingMessage,
-} from '../ports/sender.ts';
+} from '../../core/ports/sender.ts';
+import { sizeLimits, targets } from '../../core/resources/resources.ts';
+import { formatIsoTime, type Instant } from '../../core/time.ts';
+import { countBytes, mapValues } from '../../core/values/json.ts';
+import type { Outcome } from '../run-batch.ts';
+import {
+  deadLetterAttribute,
+  type Message,
+  queueName,
+  readDeadLetterReason,
+} from '../sqs-messages.ts';
 
 interface Delivered {
   readonly backend: Backend;

@@ -1,8 +1,7 @@
-import { shortestDelay } from '../batch/backoff.ts';
-import type { Outcome } from '../batch/run-batch.ts';
-import type { Message } from '../batch/sqs-messages.ts';
-import { type Classification, classifyOwnError } from '../core/classify/classify-own-error.ts';
-import type { Failure } from '../core/failure.ts';
+import { type Classification, classifyOwnError } from '../../core/failures/classify-own-error.ts';
+import type { Failure } from '../../core/failures/failure.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Random } from '../../core/ports/clock.ts';
 import {
   type Duration,
   elapsed,
@@ -13,9 +12,10 @@ import {
   minutes,
   multiply,
   zero,
-} from '../core/time.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Random } from '../ports/clock.ts';
+} from '../../core/time.ts';
+import { shortestDelay } from '../backoff.ts';
+import type { Outcome } from '../run-batch.ts';
+import type { Message } from '../sqs-messages.ts';
 import type { RetryPolicy } from './retry-policy.ts';
 
 interface Retrying {

@@ -4,16 +4,16 @@
 //
 // This file keeps suspects apart. crashes.ts counts the crashes of messages, and jobs/attempt/crash.ts those of jobs.
 
-import { shortestDelay } from '../batch/backoff.ts';
-import { isLastReceive, spaceOutFollowers } from '../batch/receives.ts';
-import type { Outcome } from '../batch/run-batch.ts';
-import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
-import { durations } from '../core/resources.ts';
-import { type Duration, multiply, zero } from '../core/time.ts';
-import type { MessageContext } from '../invocation/handler-context.ts';
-import type { Random } from '../ports/clock.ts';
-import type { Visibility } from '../ports/visibility.ts';
-import { deferredOutcome } from './backoff.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
+import type { Random } from '../../core/ports/clock.ts';
+import type { Visibility } from '../../core/ports/visibility.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { type Duration, multiply, zero } from '../../core/time.ts';
+import { shortestDelay } from '../backoff.ts';
+import { isLastReceive, spaceOutFollowers } from '../receives.ts';
+import type { Outcome } from '../run-batch.ts';
+import { type Message, readReceiveCount } from '../sqs-messages.ts';
+import { deferredOutcome } from './delays.ts';
 
 /** The size of a FIFO batch and of a visibility request. It limits the extra requests for larger batches. */
 const maxMessages = 10;

@@ -1,14 +1,14 @@
-import type { ClassifyError } from '../core/classify/classify-error.ts';
-import { settingFailure } from '../core/failure.ts';
+import type { ClassifyError } from '../../core/failures/classify-error.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import {
   assertRules,
   type FunctionLimits,
   retryRules,
   unavailableRule,
-} from '../core/queue-limits.ts';
-import { durations } from '../core/resources.ts';
-import type { SettingNames } from '../core/setting-names.ts';
-import { type Duration, formatDuration, hours, minutes, seconds } from '../core/time.ts';
+} from '../../core/resources/queue-limits.ts';
+import { durations } from '../../core/resources/resources.ts';
+import type { SettingNames } from '../../core/setting-names.ts';
+import { type Duration, formatDuration, hours, minutes, seconds } from '../../core/time.ts';
 
 /** How often a failed message is retried, and after which delays. */
 export interface RetrySettings {

@@ -3,7 +3,7 @@
  * Protobuf message, and the MD5 of that message.
  * https://github.com/awslabs/amazon-kinesis-producer/blob/master/aggregation-format.md
  */
-import { md5 } from '../core/ids.ts';
+import { md5 } from '../../core/ids.ts';
 
 /** A record as its producer wrote it, with its data in base64. */
 interface UserRecord {

@@ -9,14 +9,14 @@ import type {
   MSKRecord,
   SelfManagedKafkaEvent,
 } from 'aws-lambda';
-import { type BodyParser, parseBody, validateBody } from '../batch/parse-body.ts';
-import type { Message } from '../batch/sqs-messages.ts';
-import { canonicalJson } from '../core/canonical-json.ts';
-import { unmarshall } from '../core/dynamodb-json.ts';
-import { parseNumber } from '../core/dynamodb-number.ts';
-import { type Failure, permanent } from '../core/failure.ts';
-import type { Schema } from '../core/schema.ts';
-import type { Instant } from '../core/time.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import type { Instant } from '../../core/time.ts';
+import { canonicalJson } from '../../core/values/canonical-json.ts';
+import { unmarshall } from '../../core/values/dynamodb-json.ts';
+import { parseNumber } from '../../core/values/dynamodb-number.ts';
+import type { Schema } from '../../core/values/schema.ts';
+import { type BodyParser, parseBody, validateBody } from '../parse-body.ts';
+import type { Message } from '../sqs-messages.ts';
 import { unpackRecords } from './aggregation.ts';
 
 /** A record of a stream, as your handler receives it. */

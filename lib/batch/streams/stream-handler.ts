@@ -1,30 +1,30 @@
+import { classifyError } from '../../core/failures/classify-error.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
+import type { Handler } from '../../core/invocation/handler.ts';
+import { traceInvocation } from '../../core/invocation/handler.ts';
+import {
+  type HandlerContext,
+  hasTimeLeft,
+  type MessageContext,
+} from '../../core/invocation/handler-context.ts';
+import { findClock } from '../../core/invocation/system-clock.ts';
+import type { Observer } from '../../core/ports/backend.ts';
+import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import { consoleObserver } from '../../core/telemetry/log-lines.ts';
+import type { Schema } from '../../core/values/schema.ts';
 import {
   type BatchPromise,
   type BatchResult,
   decidePlainOutcome,
   type HandlerPromise,
   requireBatchResults,
-} from '../batch/answers.ts';
-import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../batch/options.ts';
-import { type BodyParser, bodyParserNames, checkBodyParser } from '../batch/parse-body.ts';
-import { type Outcome, runBatch } from '../batch/run-batch.ts';
-import { checkHandleFunction, SharedCall } from '../batch/shared-call.ts';
-import { refusePipeEvent } from '../batch/sqs-messages.ts';
-import { describeMessage, type MessageInfo } from '../batch/telemetry.ts';
-import { classifyError } from '../core/classify/classify-error.ts';
-import { settingFailure } from '../core/failure.ts';
-import type { Schema } from '../core/schema.ts';
-import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
-import type { Handler } from '../invocation/handler.ts';
-import { traceInvocation } from '../invocation/handler.ts';
-import {
-  type HandlerContext,
-  hasTimeLeft,
-  type MessageContext,
-} from '../invocation/handler-context.ts';
-import { findClock } from '../invocation/system-clock.ts';
-import type { Observer } from '../ports/backend.ts';
-import { consoleObserver } from '../telemetry/log-lines.ts';
+} from '../answers.ts';
+import { type BatchSettings, batchSettingNames, resolveBatchPolicy } from '../options.ts';
+import { type BodyParser, bodyParserNames, checkBodyParser } from '../parse-body.ts';
+import { type Outcome, runBatch } from '../run-batch.ts';
+import { checkHandleFunction, SharedCall } from '../shared-call.ts';
+import { refusePipeEvent } from '../sqs-messages.ts';
+import { describeMessage, type MessageInfo } from '../telemetry.ts';
 import {
   eventParsers,
   type StreamMessage,

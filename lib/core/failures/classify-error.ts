@@ -1,10 +1,11 @@
 // Classifies the errors of the user's code. classify-own-error.ts classifies those of lanekeeper's own requests.
-import { type ErrorFields, listErrors } from '../error-chain.ts';
-import { Failure, type FailureFacts, isFailure, transient, unavailable } from '../failure.ts';
-import { describeError } from '../failure-text.ts';
-import { isOwnError } from '../own-errors.ts';
+
 import { type Classification, classifyFailure, classifyOwnError } from './classify-own-error.ts';
+import { type ErrorFields, listErrors } from './error-chain.ts';
+import { Failure, type FailureFacts, isFailure, transient, unavailable } from './failure.ts';
+import { describeError } from './failure-text.ts';
 import { showsOutage } from './outages.ts';
+import { isOwnError } from './own-errors.ts';
 
 /**
  * Classifies an error before lanekeeper does. `'outage'` has the effect of `unavailable(…)`. Return `undefined` to leave

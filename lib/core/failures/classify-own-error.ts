@@ -1,9 +1,9 @@
 // Classifies the errors of lanekeeper's own requests. classify-error.ts classifies those of the user's code.
-import { listErrors } from '../error-chain.ts';
-import { type Failure, isFailure, transient } from '../failure.ts';
-import { describeError } from '../failure-text.ts';
-import { isOwnError, ownOutage } from '../own-errors.ts';
+import { listErrors } from './error-chain.ts';
+import { type Failure, isFailure, transient } from './failure.ts';
+import { describeError } from './failure-text.ts';
 import { isAwsDown, isNetworkError } from './outages.ts';
+import { isOwnError, ownOutage } from './own-errors.ts';
 
 export interface Classification {
   /**

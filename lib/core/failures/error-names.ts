@@ -1,7 +1,7 @@
 // What operators call a failure. A thrown `TypeError` has the code `handler-threw`, which tells them nothing.
 
+import { sha256 } from '../ids.ts';
 import type { FailureText } from './failure-text.ts';
-import { sha256 } from './ids.ts';
 
 type Described = Pick<FailureText, 'code' | 'message'> & Partial<Pick<FailureText, 'facts'>>;
 

@@ -1,9 +1,9 @@
-import { rowFormat } from './dynamodb-json.ts';
+import { sizeLimits } from '../resources/resources.ts';
+import { rowFormat } from '../values/dynamodb-json.ts';
+import { countBytes, type Json, toWellFormed } from '../values/json.ts';
+import { formatIssues, type Issue } from '../values/schema.ts';
+import { checkValue, isPlainData, type ValueFormat } from '../values/values.ts';
 import { Failure, type FailureFacts } from './failure.ts';
-import { countBytes, type Json, toWellFormed } from './json.ts';
-import { sizeLimits } from './resources.ts';
-import { formatIssues, type Issue } from './schema.ts';
-import { checkValue, isPlainData, type ValueFormat } from './values.ts';
 
 /** The part of a {@link Failure} that is stored and logged. It has neither the cause nor the stack. */
 export interface FailureText {

@@ -1,6 +1,6 @@
-import type { Json } from './json.ts';
-import type { Duration } from './time.ts';
-import type { Jsonable } from './values.ts';
+import type { Duration } from '../time.ts';
+import type { Json } from '../values/json.ts';
+import type { Jsonable } from '../values/values.ts';
 
 /**
  * The only error class of this library. Create one with {@link permanent}, {@link transient} or {@link unavailable},

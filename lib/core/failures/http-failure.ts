@@ -1,6 +1,6 @@
+import { durations } from '../resources/resources.ts';
+import { type Duration, elapsed, min, parseIsoTime, seconds } from '../time.ts';
 import { expectedFailure, type Failure, permanent, transient, unavailable } from './failure.ts';
-import { durations } from './resources.ts';
-import { type Duration, elapsed, min, parseIsoTime, seconds } from './time.ts';
 
 /** The parts of a `fetch` response that {@link httpFailure} reads. */
 export interface HttpResponse {

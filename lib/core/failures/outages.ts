@@ -1,6 +1,6 @@
 // The signs by which an error shows that a system is down, so that any message would fail.
-import type { ErrorFields } from '../error-chain.ts';
-import { outageStatuses } from '../http-failure.ts';
+import type { ErrorFields } from './error-chain.ts';
+import { outageStatuses } from './http-failure.ts';
 
 /** Whether an error of the user's code shows an outage. A general name such as `TimeoutError` is never enough. */
 export function showsOutage(error: ErrorFields): boolean {

@@ -1,4 +1,4 @@
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../failures/failure.ts';
 
 /**
  * Remembers the answers that one run of the user's code has created, such as `done({ writes })`.

@@ -1,8 +1,8 @@
 import type { Context } from 'aws-lambda';
-import type { TraceContext } from '../core/cloud-event.ts';
-import { type Failure, transient } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { durations } from '../core/resources.ts';
+import type { TraceContext } from '../cloud-event.ts';
+import { type Failure, transient } from '../failures/failure.ts';
+import type { Clock } from '../ports/clock.ts';
+import { durations } from '../resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -11,8 +11,8 @@ import {
   type Instant,
   milliseconds,
   min,
-} from '../core/time.ts';
-import type { Clock } from '../ports/clock.ts';
+} from '../time.ts';
+import type { InvocationScope } from './invocation-scope.ts';
 import { findWorkerLink, type WorkerLink } from './worker-link.ts';
 
 /** The second argument of your handler. It shows how much time is left for the message. */

@@ -1,4 +1,4 @@
-import { Failure } from './failure.ts';
+import { Failure } from '../failures/failure.ts';
 
 /**
  * The invocation, or the part of one, that a request to AWS belongs to.

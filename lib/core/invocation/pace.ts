@@ -1,5 +1,5 @@
-import { type Duration, elapsed, max, zero } from '../core/time.ts';
 import type { Clock } from '../ports/clock.ts';
+import { type Duration, elapsed, max, zero } from '../time.ts';
 
 /**
  * Decides whether more work fits into an invocation, by how long the work before it took.

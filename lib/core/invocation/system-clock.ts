@@ -1,6 +1,6 @@
 import type { Context } from 'aws-lambda';
-import type { Instant } from '../core/time.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { Instant } from '../time.ts';
 
 /** The longest delay of a Node timer, about 24 days. With a longer one, the timer would fire at once. */
 const maxTimerDelay = 2 ** 31 - 1;

@@ -1,5 +1,5 @@
 import type { Context } from 'aws-lambda';
-import type { Duration, Instant } from '../core/time.ts';
+import type { Duration, Instant } from '../time.ts';
 
 /**
  * Connects a handler to the worker of `lanekeeper/worker` that invoked it for one message. On Lambda there is none.

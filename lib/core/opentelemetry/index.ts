@@ -16,13 +16,13 @@ import {
   type Tracer,
   trace,
 } from '@opentelemetry/api';
-import type { TraceContext } from '../core/cloud-event.ts';
-import { formatStack } from '../core/error-stack.ts';
-import { targets } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import type { TraceContext } from '../cloud-event.ts';
+import { formatStack } from '../failures/error-stack.ts';
 import type { Instrument, Observer, TracedWork } from '../ports/backend.ts';
+import { targets } from '../resources/resources.ts';
+import { checkSettingNames } from '../setting-names.ts';
 import { parseResourceName, telemetryFormats } from '../telemetry/formats.ts';
+import type { TelemetryEvent } from '../telemetry/telemetry-event.ts';
 import { findTraceContext } from '../telemetry/trace-context.ts';
 
 /** Options of {@link tracingObserver}. */

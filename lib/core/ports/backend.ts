@@ -1,7 +1,7 @@
-import type { TraceContext } from '../core/cloud-event.ts';
-import type { FunctionLimits } from '../core/queue-limits.ts';
-import type { MessageFields, TelemetryEvent } from '../core/telemetry-event.ts';
-import type { Duration } from '../core/time.ts';
+import type { TraceContext } from '../cloud-event.ts';
+import type { FunctionLimits } from '../resources/queue-limits.ts';
+import type { MessageFields, TelemetryEvent } from '../telemetry/telemetry-event.ts';
+import type { Duration } from '../time.ts';
 import type { Bucket } from './bucket.ts';
 import type { Clock, Random } from './clock.ts';
 import type { OpenLocal } from './open-locals.ts';

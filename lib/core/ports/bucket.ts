@@ -1,6 +1,6 @@
-import { isFailure, permanent, unavailable } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { type Duration, days, seconds } from '../core/time.ts';
+import { isFailure, permanent, unavailable } from '../failures/failure.ts';
+import type { InvocationScope } from '../invocation/invocation-scope.ts';
+import { type Duration, days, seconds } from '../time.ts';
 
 /** Stores results and large inputs: S3 on AWS. It never overwrites an object. */
 export interface Bucket {

@@ -1,8 +1,8 @@
-import { rowFormat } from '../core/dynamodb-json.ts';
-import { isNumeric } from '../core/dynamodb-number.ts';
-import { type Failure, permanent } from '../core/failure.ts';
-import { checkRequestFields } from '../core/setting-names.ts';
-import { checkValue } from '../core/values.ts';
+import { type Failure, permanent } from '../failures/failure.ts';
+import { checkRequestFields } from '../setting-names.ts';
+import { rowFormat } from '../values/dynamodb-json.ts';
+import { isNumeric } from '../values/dynamodb-number.ts';
+import { checkValue } from '../values/values.ts';
 import type { Condition, Write } from './store.ts';
 import { checkKey, isBuiltInTable, listKeyValues } from './table.ts';
 

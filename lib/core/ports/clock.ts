@@ -1,4 +1,4 @@
-import type { Duration, Instant } from '../core/time.ts';
+import type { Duration, Instant } from '../time.ts';
 
 /** The library's only source of time, so that tests can control it. */
 export interface Clock {

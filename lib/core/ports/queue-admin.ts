@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import { type Duration, minutes } from '../core/time.ts';
+import { type Duration, minutes } from '../time.ts';
 
 /**
  * What operators do with queues: count messages, take out dead letters, and pause the readers. To send a dead letter

@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import type { Duration } from '../core/time.ts';
+import type { Duration } from '../time.ts';
 import type { VisibilityChange } from './visibility.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { permanent } from '../core/failure.ts';
-import type { GroupId } from '../core/ids.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { countBytes } from '../core/json.ts';
-import { type Duration, minutes } from '../core/time.ts';
+import { permanent } from '../failures/failure.ts';
+import type { GroupId } from '../ids.ts';
+import type { InvocationScope } from '../invocation/invocation-scope.ts';
+import { type Duration, minutes } from '../time.ts';
+import { countBytes } from '../values/json.ts';
 
 /** Sends messages to SQS, SNS or EventBridge. A `target` is a logical name such as `events`, or a queue's ARN. */
 export interface Sender {

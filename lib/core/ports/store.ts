@@ -1,9 +1,9 @@
-import type { RowScalar, RowValue } from '../core/dynamodb-json.ts';
-import { type Failure, isFailure } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { ownOutage } from '../core/own-errors.ts';
-import { type Duration, milliseconds, multiply } from '../core/time.ts';
-import type { Jsonable } from '../core/values.ts';
+import { type Failure, isFailure } from '../failures/failure.ts';
+import { ownOutage } from '../failures/own-errors.ts';
+import type { InvocationScope } from '../invocation/invocation-scope.ts';
+import { type Duration, milliseconds, multiply } from '../time.ts';
+import type { RowScalar, RowValue } from '../values/dynamodb-json.ts';
+import type { Jsonable } from '../values/values.ts';
 import type { Random } from './clock.ts';
 import type { KeyValue, PrimaryKey } from './table.ts';
 

@@ -1,8 +1,8 @@
-import { compareUtf8 } from '../core/compare-utf8.ts';
-import { compareDecimals, formatNumber, isNumeric } from '../core/dynamodb-number.ts';
-import { permanent } from '../core/failure.ts';
-import { countBytes, isBytes } from '../core/json.ts';
-import { tables } from '../core/resources.ts';
+import { permanent } from '../failures/failure.ts';
+import { tables } from '../resources/resources.ts';
+import { compareUtf8 } from '../values/compare-utf8.ts';
+import { compareDecimals, formatNumber, isNumeric } from '../values/dynamodb-number.ts';
+import { countBytes, isBytes } from '../values/json.ts';
 
 /** What a store must know of one of the user's tables. */
 export interface TableDefinition {

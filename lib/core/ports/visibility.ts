@@ -1,4 +1,4 @@
-import type { Duration } from '../core/time.ts';
+import type { Duration } from '../time.ts';
 
 /** Controls when SQS redelivers messages. */
 export interface Visibility {

@@ -1,7 +1,7 @@
-import { settingFailure } from './failure.ts';
+import { settingFailure } from '../failures/failure.ts';
+import type { SettingNames } from '../setting-names.ts';
+import { type Duration, formatDuration, seconds } from '../time.ts';
 import { durations } from './resources.ts';
-import type { SettingNames } from './setting-names.ts';
-import { type Duration, formatDuration, seconds } from './time.ts';
 
 /** Where and for how long the code of a job, a queue or a consumer runs. */
 export interface FunctionSettings {

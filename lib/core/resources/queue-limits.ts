@@ -1,6 +1,6 @@
-import { permanent } from './failure.ts';
+import { permanent } from '../failures/failure.ts';
+import { type Duration, days, formatDuration, hours, min, multiply, seconds } from '../time.ts';
 import { durations } from './resources.ts';
-import { type Duration, days, formatDuration, hours, min, multiply, seconds } from './time.ts';
 
 /** How a Lambda function and its queue are configured. A handler refuses to start with conflicting settings. */
 export interface FunctionLimits {

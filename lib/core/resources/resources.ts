@@ -1,6 +1,6 @@
 // The names and fixed limits that handlers, adapters, CDK constructs and the command line must agree on.
 
-import { days, hours, milliseconds, minutes, seconds } from './time.ts';
+import { days, hours, milliseconds, minutes, seconds } from '../time.ts';
 
 /** The logical names of the tables. A backend maps them to real ones. */
 export const tables = { jobs: 'jobs', messages: 'messages' } as const;

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { JobFields } from '../core/telemetry-event.ts';
 import type { Instrument, TracedWork } from '../ports/backend.ts';
+import type { JobFields } from './telemetry-event.ts';
 import { findTraceContext } from './trace-context.ts';
 
 /** The fields that all log lines about one message share. */

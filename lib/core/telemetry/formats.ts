@@ -1,4 +1,4 @@
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import type { TelemetryEvent } from './telemetry-event.ts';
 
 /** The log level of a telemetry event. */
 export type Level = 'debug' | 'warn' | 'error';

@@ -1,6 +1,6 @@
-import type { TraceContext } from '../core/cloud-event.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import type { TraceContext } from '../cloud-event.ts';
 import type { Observer, TracedWork } from '../ports/backend.ts';
+import type { TelemetryEvent } from './telemetry-event.ts';
 
 /**
  * Runs work inside the observer's instrumentation, such as a span, and returns the result of the work.

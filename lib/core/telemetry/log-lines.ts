@@ -1,11 +1,11 @@
 // The default logging. Every handler's bundle contains this file, so the optional `logObserver` has a file of its own.
 
-import { escapeControlCharacters } from '../core/control-characters.ts';
-import { formatStack } from '../core/error-stack.ts';
-import { createFailureText } from '../core/failure-text.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
-import type { Instant } from '../core/time.ts';
+import { formatStack } from '../failures/error-stack.ts';
+import { createFailureText } from '../failures/failure-text.ts';
 import type { Observer } from '../ports/backend.ts';
+import type { Instant } from '../time.ts';
+import { escapeControlCharacters } from '../values/control-characters.ts';
+import type { TelemetryEvent } from './telemetry-event.ts';
 
 export const consoleObserver: Observer = jsonLinesObserver((line) => {
   process.stdout.write(`${line}\n`);

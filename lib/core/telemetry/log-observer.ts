@@ -1,5 +1,5 @@
-import { checkSettingNames } from '../core/setting-names.ts';
 import type { Observer } from '../ports/backend.ts';
+import { checkSettingNames } from '../setting-names.ts';
 import {
   addJobToCorrelation,
   getCorrelation,

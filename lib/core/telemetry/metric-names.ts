@@ -1,6 +1,6 @@
 // The metrics that functions write for the alarms and the dashboard.
 
-import { minutes } from './time.ts';
+import { minutes } from '../time.ts';
 
 export const metricsNamespace = 'lanekeeper';
 

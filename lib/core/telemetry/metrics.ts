@@ -1,7 +1,7 @@
-import { parseJobName } from '../core/ids.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
+import { parseJobName } from '../ids.ts';
 import type { Instrument, Observer } from '../ports/backend.ts';
 import { parseResourceName, type TelemetryFormat, telemetryFormats } from './formats.ts';
+import type { TelemetryEvent } from './telemetry-event.ts';
 
 /** A Powertools Metrics, or any other writer of CloudWatch's embedded metric format. */
 export interface Metrics {

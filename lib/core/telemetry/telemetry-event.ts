@@ -1,6 +1,6 @@
-import type { Failure } from './failure.ts';
-import type { JobId } from './ids.ts';
-import type { Duration, Instant } from './time.ts';
+import type { Failure } from '../failures/failure.ts';
+import type { JobId } from '../ids.ts';
+import type { Duration, Instant } from '../time.ts';
 
 /** An event that a handler reports to its observer. */
 export type TelemetryEvent = {

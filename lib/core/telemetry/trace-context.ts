@@ -1,6 +1,6 @@
-import type { TraceContext } from '../core/cloud-event.ts';
-import { tryParseJson } from '../core/json.ts';
+import type { TraceContext } from '../cloud-event.ts';
 import type { TracedWork } from '../ports/backend.ts';
+import { tryParseJson } from '../values/json.ts';
 
 /**
  * Finds the trace that work belongs to. An outer observer's trace comes first. Otherwise a message can carry one in its

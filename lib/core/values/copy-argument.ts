@@ -1,6 +1,6 @@
+import { fromDate, toDate } from '../time.ts';
 import { isBytes } from './json.ts';
 import { isSchema } from './schema.ts';
-import { fromDate, toDate } from './time.ts';
 import { isPlainData } from './values.ts';
 
 /**

@@ -1,3 +1,4 @@
+import { permanent } from '../failures/failure.ts';
 import {
   formatNumber,
   isNumeric,
@@ -7,7 +8,6 @@ import {
   parseJsonNumber,
   parseNumber,
 } from './dynamodb-number.ts';
-import { permanent } from './failure.ts';
 import { countBytes, isBytes, isWellFormed, mapValues } from './json.ts';
 import type { ValueFormat } from './values.ts';
 

@@ -1,4 +1,4 @@
-import { permanent } from './failure.ts';
+import { permanent } from '../failures/failure.ts';
 
 /**
  * A decimal from DynamoDB with more digits than a JavaScript number can hold.

@@ -2,7 +2,7 @@
  * The one rule for every value that a user hands to lanekeeper: it is kept without loss, or refused with the path of
  * its field and the reason. `checkValue` applies the rule at run time, and `Jsonable` at compile time.
  */
-import { permanent } from './failure.ts';
+import { permanent } from '../failures/failure.ts';
 import type { Json } from './json.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { type aws_iam as iam, aws_kms as kms, Resource } from 'aws-cdk-lib';
-import { type Failure, settingFailure } from '../../core/failure.ts';
+import { type Failure, settingFailure } from '../../core/failures/failure.ts';
 
 export interface FormerKeys {
   readonly formerEncryptionKeys?: readonly kms.IKey[] | undefined;

@@ -6,9 +6,9 @@ import type {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { assertNever } from '../../core/assert-never.ts';
-import { permanent } from '../../core/failure.ts';
-import { mapValues } from '../../core/json.ts';
-import { ownQueueName, type Resource, type Statement } from '../../plan/statements.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { mapValues } from '../../core/values/json.ts';
+import { ownQueueName, type Resource, type Statement } from '../../plan/access/statements.ts';
 import type { HandlerTable } from '../props.ts';
 import { acknowledgeResource, acknowledgeWildcard, allow, grantEncryption } from './grants.ts';
 

@@ -1,8 +1,12 @@
 // Node and tsx run a CDK app without checking its types, so a misspelled setting would be ignored without these checks.
 
-import { permanent, settingFailure } from '../../core/failure.ts';
-import { assertRules } from '../../core/queue-limits.ts';
-import { busConsumerName, durations, environmentVariables } from '../../core/resources.ts';
+import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { assertRules } from '../../core/resources/queue-limits.ts';
+import {
+  busConsumerName,
+  durations,
+  environmentVariables,
+} from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
 import { functionOptionNames } from '../lambda/function-options.ts';

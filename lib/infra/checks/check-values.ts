@@ -1,9 +1,9 @@
 // CDK puts most of these values into the template unchecked, so they would fail only in the middle of a deployment.
 
 import { RemovalPolicy, Token } from 'aws-cdk-lib';
-import { settingFailure } from '../../core/failure.ts';
-import { assertRules, type Rule } from '../../core/queue-limits.ts';
-import { durations } from '../../core/resources.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
+import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
+import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import { aliasFailure, findImportedAlias } from '../access/keys.ts';
 import type { FunctionOptions } from '../lambda/function-options.ts';

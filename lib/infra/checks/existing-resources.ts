@@ -12,8 +12,8 @@ import {
   Token,
 } from 'aws-cdk-lib';
 import type { Construct, IConstruct } from 'constructs';
-import { findLostPrefixes } from '../../core/lifecycle-rules.ts';
-import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
+import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import type { Plan } from '../../plan/plan.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import type { ExistingQueueProps, LanekeeperProps, SharedProps } from '../props.ts';

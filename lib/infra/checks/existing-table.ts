@@ -1,12 +1,12 @@
 import { aws_dynamodb as dynamodb } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
-import type { Rule } from '../../core/queue-limits.ts';
+import type { Rule } from '../../core/resources/queue-limits.ts';
 import {
   findJobsTableProblems,
   findTimeToLiveProblem,
   type TableProblem,
   type TableShape,
-} from '../../core/table-rules.ts';
+} from '../../core/resources/table-rules.ts';
 
 interface DescribedTable extends TableShape {
   readonly timeToLiveAttribute: string | undefined;

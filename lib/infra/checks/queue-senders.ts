@@ -12,7 +12,7 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { Rule } from '../../core/queue-limits.ts';
+import type { Rule } from '../../core/resources/queue-limits.ts';
 import { resolveAlias } from '../access/keys.ts';
 import type { HandlerQueue } from '../queues/handler-queue.ts';
 import { addRules, buildQueueKeyRule, mayBeFifo } from './existing-resources.ts';

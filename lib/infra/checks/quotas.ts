@@ -10,8 +10,8 @@ import {
   Stack,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { countBytes, mapValues } from '../../core/json.ts';
-import { assertRules } from '../../core/queue-limits.ts';
+import { assertRules } from '../../core/resources/queue-limits.ts';
+import { countBytes, mapValues } from '../../core/values/json.ts';
 import { formatTemplateValue, readEnvironment } from '../template-values.ts';
 
 /** From "Understand CloudFormation quotas" and "Lambda quotas". None can be raised. */

@@ -1,6 +1,6 @@
 import { type IResource, Resource, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 
 /** What goes wrong if two constructs use the same resource for a setting, and the way out. */
 const conflicts = {

@@ -1,8 +1,8 @@
 import type { aws_iam as iam } from 'aws-cdk-lib';
 import type { NameMap } from '../../aws/settings.ts';
-import { mapValues } from '../../core/json.ts';
+import { mapValues } from '../../core/values/json.ts';
+import type { Targets } from '../../plan/access/statements.ts';
 import type { Plan } from '../../plan/plan.ts';
-import type { Targets } from '../../plan/statements.ts';
 import { listQueueTargets } from '../../plan/topology.ts';
 import { findResource, getAddress, type Resources } from '../access/resources.ts';
 import { maxEntries, type Settings } from './settings.ts';

@@ -1,5 +1,5 @@
 import { Annotations, type aws_lambda as lambda, aws_lambda_nodejs as nodejs } from 'aws-cdk-lib';
-import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import { defineCommonJsGlobals } from '../../plan/bundler.ts';
 import type { FunctionOptions } from './function-options.ts';
 

@@ -1,7 +1,7 @@
 import { Duration, aws_lambda as lambda, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { assertRules } from '../../core/queue-limits.ts';
-import { relayStreamFilter } from '../../core/resources.ts';
+import { assertRules } from '../../core/resources/queue-limits.ts';
+import { relayStreamFilter } from '../../core/resources/resources.ts';
 import { relayMapping, timerMapping } from '../../plan/built-ins.ts';
 import type { PlannedFunction } from '../../plan/plan.ts';
 import { planWakeUpQueue } from '../../plan/topology.ts';

@@ -6,11 +6,11 @@ import {
   type aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { readEmulator } from '../../aws/emulator/emulators.ts';
+import { readEmulator } from '../../aws/emulators.ts';
 import type { NameMap } from '../../aws/settings.ts';
-import { storedNames } from '../../core/resources.ts';
+import { storedNames } from '../../core/resources/resources.ts';
+import { allowObjects } from '../../plan/access/statements.ts';
 import { getBuiltInEntry } from '../../plan/own-files.ts';
-import { allowObjects } from '../../plan/statements.ts';
 import { grantStatements } from '../access/resources.ts';
 import type { LanekeeperProps } from '../props.ts';
 import { denyToAll } from '../storage/storage.ts';

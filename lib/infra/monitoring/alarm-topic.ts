@@ -11,7 +11,7 @@ import {
   aws_sns as sns,
 } from 'aws-cdk-lib';
 import type { Construct, IConstruct } from 'constructs';
-import { assertRules, type Rule } from '../../core/queue-limits.ts';
+import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import { addRules, isKnown, listLocationRules } from '../checks/existing-resources.ts';
 

@@ -4,7 +4,7 @@ import {
   Duration,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { mapValues } from '../../core/json.ts';
+import { mapValues } from '../../core/values/json.ts';
 import { describeAlarm, formatAlarmId, type PlannedAlarm } from '../../plan/alarms.ts';
 import type { MonitoringProps } from '../props.ts';
 import type { HandlerQueue } from '../queues/handler-queue.ts';

@@ -1,7 +1,7 @@
 import { aws_cloudwatch as cloudwatch, Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { metricsNamespace, thresholds } from '../../core/metrics.ts';
-import { durations } from '../../core/resources.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { metricsNamespace, thresholds } from '../../core/telemetry/metric-names.ts';
 import type { Deployment } from '../deployment.ts';
 import { readAlarmName } from './alarms.ts';
 import { getConstructName } from './metrics.ts';

@@ -1,12 +1,12 @@
 import { aws_cloudwatch as cloudwatch, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { settingFailure } from '../../core/failure.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import {
   type MetricDimensions,
   type MetricName,
   metricsByName,
   metricsOfDeployment,
-} from '../../core/metrics.ts';
+} from '../../core/telemetry/metric-names.ts';
 import { type WatchedMetric, watchOwn } from '../../plan/alarms.ts';
 import type { Plan } from '../../plan/plan.ts';
 

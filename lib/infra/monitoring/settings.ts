@@ -1,6 +1,6 @@
 import { Annotations, RemovalPolicy } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { assertRules } from '../../core/queue-limits.ts';
+import { assertRules } from '../../core/resources/queue-limits.ts';
 import type { LanekeeperProps, MonitoringProps, SharedProps } from '../props.ts';
 
 /**

@@ -1,14 +1,14 @@
 import { Annotations, aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { permanent } from '../../core/failure.ts';
-import type { FunctionLimits, Rule } from '../../core/queue-limits.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { FunctionLimits, Rule } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
   findQueueProblems,
   type QueueProblem,
   type QueueReader,
   type QueueShape,
-} from '../../core/queue-rules.ts';
+} from '../../core/resources/queue-rules.ts';
 import {
   addRules,
   findDeadLetterQueue,

@@ -1,8 +1,8 @@
 import { Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import type { FunctionLimits } from '../../core/queue-limits.ts';
-import type { QueueReader } from '../../core/queue-rules.ts';
-import { targets } from '../../core/resources.ts';
+import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
+import type { QueueReader } from '../../core/resources/queue-rules.ts';
+import { targets } from '../../core/resources/resources.ts';
 import { formatEnvironment } from '../../plan/environment.ts';
 import { checkExistingQueues, useExistingQueue } from './existing-queue.ts';
 import { QueuePair, type QueuePairProps } from './queue-pair.ts';

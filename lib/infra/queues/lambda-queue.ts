@@ -1,8 +1,8 @@
 import { Duration, aws_lambda as lambda } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { FunctionLimits } from '../../core/queue-limits.ts';
-import { environmentVariables } from '../../core/resources.ts';
-import { chooseBatchingWindow } from '../../plan/queue-access.ts';
+import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
+import { environmentVariables } from '../../core/resources/resources.ts';
+import { chooseBatchingWindow } from '../../plan/access/queue-access.ts';
 import { NestedFunctionScope } from '../lambda/nested-stacks.ts';
 import { createFunction, type FunctionProps } from '../lambda/node-function.ts';
 import { HandlerQueue, type HandlerQueueProps } from './handler-queue.ts';

@@ -1,7 +1,7 @@
 // What the relay of `lanekeeper/postgres` needs beyond a worker: its schedule, and the targets that the app provides.
 
 import { Duration, aws_events as events, aws_iam as iam, Stack } from 'aws-cdk-lib';
-import { settingFailure } from '../../core/failure.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import type { Duration as Interval } from '../../core/time.ts';
 import { wakeUpGroup } from '../../postgres/waker.ts';
 import type { OutsideTarget } from '../access/resources.ts';

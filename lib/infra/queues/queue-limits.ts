@@ -9,9 +9,9 @@ import {
   type Rule,
   retentionRule,
   sqsMaximum,
-} from '../../core/queue-limits.ts';
+} from '../../core/resources/queue-limits.ts';
 import { formatDuration, milliseconds } from '../../core/time.ts';
-import { buildFunctionLimits, shareConcurrency } from '../../plan/queue-access.ts';
+import { buildFunctionLimits, shareConcurrency } from '../../plan/access/queue-access.ts';
 import { defaultTimeout } from '../lambda/node-function.ts';
 import type { FunctionSize, QueueOptions } from '../props.ts';
 

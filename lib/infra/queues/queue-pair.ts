@@ -1,6 +1,6 @@
 import { Duration, aws_iam as iam, RemovalPolicy, aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct, Dependable } from 'constructs';
-import type { FunctionLimits } from '../../core/queue-limits.ts';
+import type { FunctionLimits } from '../../core/resources/queue-limits.ts';
 import type { ExistingQueueProps, QueueFunctionProps, SharedProps } from '../props.ts';
 
 export interface QueuePairProps

@@ -10,9 +10,9 @@ import {
   aws_s3 as s3,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { readEmulator } from '../../aws/emulator/emulators.ts';
-import { permanent } from '../../core/failure.ts';
-import { jobIndexes } from '../../core/resources.ts';
+import { readEmulator } from '../../aws/emulators.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { jobIndexes } from '../../core/resources/resources.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
 

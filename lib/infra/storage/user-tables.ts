@@ -1,9 +1,9 @@
 import { aws_dynamodb as dynamodb } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { Rule } from '../../core/queue-limits.ts';
-import { formatKeys } from '../../core/table-rules.ts';
-import type { TableDescription } from '../../plan/project.ts';
-import { type KeyAttribute, listKeyAttributes } from '../../ports/table.ts';
+import { type KeyAttribute, listKeyAttributes } from '../../core/ports/table.ts';
+import type { Rule } from '../../core/resources/queue-limits.ts';
+import { formatKeys } from '../../core/resources/table-rules.ts';
+import type { TableDescription } from '../../plan/config/project.ts';
 import { addRules, listLocationRules } from '../checks/existing-resources.ts';
 import { describeTable } from '../checks/existing-table.ts';
 import type { HandlerTable, LanekeeperProps } from '../props.ts';

@@ -1,18 +1,18 @@
 import type { Candidate } from '../../batch/answers.ts';
-import { Failure } from '../../core/failure.ts';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
-import { durations, tables } from '../../core/resources.ts';
+import { Failure } from '../../core/failures/failure.ts';
+import { AnswerTracker } from '../../core/invocation/answer-tracker.ts';
+import type { MessageContext } from '../../core/invocation/handler-context.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { ObjectInfo } from '../../core/ports/bucket.ts';
+import { type CommitResult, isContentionFailure } from '../../core/ports/store.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
-import { AnswerTracker } from '../../invocation/answer-tracker.ts';
-import type { MessageContext } from '../../invocation/handler-context.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { ObjectInfo } from '../../ports/bucket.ts';
-import { type CommitResult, isContentionFailure } from '../../ports/store.ts';
-import { buildRefusalWrite } from '../history.ts';
-import { jobRowKey, type RunningJob } from '../job-row.ts';
+import { buildRefusalWrite } from '../row/history.ts';
+import { jobRowKey, type RunningJob } from '../row/job-row.ts';
 import { listRecords } from '../steps/records.ts';
 import { emitRefusedWrite } from '../telemetry.ts';
-import type { Ending } from './end-attempt.ts';
+import type { Ending } from './ending/end-attempt.ts';
 import { Lease } from './lease.ts';
 import {
   type Bytes,

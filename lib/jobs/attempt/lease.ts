@@ -1,6 +1,10 @@
-import { classifyOwnError, isOwnOutage } from '../../core/classify/classify-own-error.ts';
-import { Failure } from '../../core/failure.ts';
-import { durations, tables } from '../../core/resources.ts';
+import { classifyOwnError, isOwnOutage } from '../../core/failures/classify-own-error.ts';
+import { Failure } from '../../core/failures/failure.ts';
+import type { WorkerLink } from '../../core/invocation/worker-link.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import { outageError } from '../../core/ports/commit.ts';
+import type { CommitResult, Write } from '../../core/ports/store.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
 import {
   add,
   addDuration,
@@ -11,11 +15,7 @@ import {
   multiply,
   subtractDuration,
 } from '../../core/time.ts';
-import type { WorkerLink } from '../../invocation/worker-link.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { CommitResult, Write } from '../../ports/store.ts';
-import { outageError } from '../../store/commit.ts';
-import { jobRowKey, type RunningJob, sameOwnerConditions } from '../job-row.ts';
+import { jobRowKey, type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
 import { emitDelayedWrite, emitExpiredLease } from '../telemetry.ts';
 import type { AttemptState } from './attempt.ts';
 import { interpretCommit, type Superseded } from './write-results.ts';

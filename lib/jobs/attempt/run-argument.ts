@@ -1,20 +1,20 @@
 import { createCompletion, retryLater } from '../../batch/answers.ts';
-import { copyArgument } from '../../core/copy-argument.ts';
+import { checkContentType } from '../../core/ports/bucket.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
-import { checkContentType } from '../../ports/bucket.ts';
-import { createTables, type Tables } from '../../tables/reader.ts';
-import { carryPermissions } from '../../tables/uses.ts';
+import { copyArgument } from '../../core/values/copy-argument.ts';
 import { createChildSteps } from '../children/child-steps.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import { getPermissions } from '../define/get-definition.ts';
-import type { Engine } from '../follow-up/engine.ts';
+import type { Engine } from '../outbox/engine.ts';
 import type { Steps } from '../steps/api.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
+import { createTables, type Tables } from '../tables/reader.ts';
+import { carryPermissions } from '../tables/uses.ts';
 import type { AttemptState } from './attempt.ts';
 import { createAttemptClient } from './attempt-client.ts';
+import { prepareJobWrites } from './ending/user-writes.ts';
 import { ProgressWriter } from './progress.ts';
 import { checkCandidateName } from './result-objects.ts';
-import { prepareJobWrites } from './user-writes.ts';
 
 /** Creates the argument of the job's `run` function. */
 export function createRunArgument(

@@ -3,10 +3,10 @@
  * children and gets the outcome of each. So 100,000 children never write to the same row, nor to their parent's.
  */
 import { type JobId, sha256 } from '../../core/ids.ts';
-import { tables } from '../../core/resources.ts';
-import type { EntryKey } from '../../core/table-keys.ts';
-import type { Row, Store, Write } from '../../ports/store.ts';
-import type { JobRow } from '../job-row.ts';
+import type { Row, Store, Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import type { EntryKey } from '../../core/resources/table-keys.ts';
+import type { JobRow } from '../row/job-row.ts';
 
 /** With this many, the row stays below 1 KB, so a child's report costs one write unit. */
 export const batchSize = 20;

@@ -6,18 +6,18 @@
  *
  * We fail one of the children. Its parent then fails too, and the other transfer goes on.
  */
-import { permanent } from '../../core/failure.ts';
-import { createFailureText } from '../../core/failure-text.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
-import { tables } from '../../core/resources.ts';
-import type { Store } from '../../ports/store.ts';
-import { tryCommit } from '../../store/commit.ts';
-import { recordFailure } from '../errors.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import type { JobRow } from '../job-row.ts';
-import { buildTransition, extendChange } from '../job-writes.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Store } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { parseHolder, slotKey } from '../lines/line.ts';
-import { readWellFormedJob } from '../malformed-rows.ts';
+import type { Engine } from '../outbox/engine.ts';
+import { recordFailure } from '../row/errors.ts';
+import type { JobRow } from '../row/job-row.ts';
+import { buildTransition, extendChange } from '../row/job-writes.ts';
+import { readWellFormedJob } from '../row/malformed-rows.ts';
 import { emitEnding } from '../telemetry.ts';
 import { end } from '../transitions.ts';
 import { readBatches } from './batches.ts';

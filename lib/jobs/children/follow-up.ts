@@ -1,12 +1,12 @@
 // The parts of a follow-up that let a parent go on when its children have ended.
 
-import { tables } from '../../core/resources.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Condition, Key, Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Condition, Key, Write } from '../../ports/store.ts';
-import { tryCommit } from '../../store/commit.ts';
-import { type Engine, updateJob } from '../follow-up/engine.ts';
-import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../job-row.ts';
-import { buildConfirmation, buildTransition, extendChange } from '../job-writes.ts';
+import { type Engine, updateJob } from '../outbox/engine.ts';
+import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../row/job-row.ts';
+import { buildConfirmation, buildTransition, extendChange } from '../row/job-writes.ts';
 import { findRecord, recordField } from '../steps/records.ts';
 import { type Change, wake } from '../transitions.ts';
 import { batchKey, haveAllEnded, isComplete, outcomeField, parseBatch } from './batches.ts';

@@ -1,10 +1,10 @@
 // A parent waits until each of its children has reported. After a manual edit or a deployment, one may never do so.
 
 import type { JobId } from '../../core/ids.ts';
-import { tryCommit } from '../../store/commit.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import { type JobRow, jobRowKey, type Parent } from '../job-row.ts';
-import { readJobOrThrow } from '../malformed-rows.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Engine } from '../outbox/engine.ts';
+import { type JobRow, jobRowKey, type Parent } from '../row/job-row.ts';
+import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { emitRepair, emitStuckJob } from '../telemetry.ts';
 import { type Batch, batchPartition, countBatches, isComplete, readBatches } from './batches.ts';
 import { buildReport, confirmDeleted } from './follow-up.ts';

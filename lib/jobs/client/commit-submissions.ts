@@ -2,12 +2,17 @@
  * A transaction can submit jobs beside its other writes. jobs/client/submit.ts builds such writes: a put of the job's row, and a
  * put of its entry if it has to wait in a line. This file commits them, so that they behave like `jobs.submit`.
  */
-import { permanent } from '../core/failure.ts';
-import { sha256 } from '../core/ids.ts';
-import { tables } from '../core/resources.ts';
-import { type EntryKey, isGroupLine, parseTicket, ticketKey } from '../core/table-keys.ts';
-import type { CommitResult, Condition, Row, Write } from '../ports/store.ts';
-import { outageError } from './commit.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { sha256 } from '../../core/ids.ts';
+import { outageError } from '../../core/ports/commit.ts';
+import type { CommitResult, Condition, Row, Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import {
+  type EntryKey,
+  isGroupLine,
+  parseTicket,
+  ticketKey,
+} from '../../core/resources/table-keys.ts';
 
 /** How often the entry of an existing job is checked, because that job can change before each check. */
 const maxChecks = 8;

@@ -1,12 +1,12 @@
-import { isFailure } from '../../core/failure.ts';
-import { redactMessage } from '../../core/failure-text.ts';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import { redactMessage } from '../../core/failures/failure-text.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
+import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';
-import type { Backend, DeployedJobs } from '../../ports/backend.ts';
-import type { OutgoingMessage, SendResult } from '../../ports/sender.ts';
-import { ignoreObserverErrors } from '../../telemetry/instrument.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import { batchSends, failAll, type Send } from '../follow-up/send-batches.ts';
+import type { Engine } from '../outbox/engine.ts';
+import { batchSends, failAll, type Send } from '../outbox/send-batches.ts';
 
 /** The relay has usually sent the message within this time, so a longer wait would only hold up the caller. */
 const timeout = milliseconds(500);

@@ -1,16 +1,16 @@
-import { canonicalJson } from '../../core/canonical-json.ts';
-import { isFailure, permanent } from '../../core/failure.ts';
+import { isFailure, permanent } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
-import { countBytes } from '../../core/json.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { formatIssues } from '../../core/schema.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { fromDate, type Instant } from '../../core/time.ts';
-import { checkValue } from '../../core/values.ts';
-import { requireSameJob } from '../../store/submissions.ts';
+import { canonicalJson } from '../../core/values/canonical-json.ts';
+import { countBytes } from '../../core/values/json.ts';
+import { formatIssues } from '../../core/values/schema.ts';
+import { checkValue } from '../../core/values/values.ts';
 import type { JobDefinition, JobRequest } from '../define/define-job.ts';
-import { createJobId, type JobRow, type JobState } from '../job-row.ts';
 import { chooseLines } from '../lines/settings.ts';
+import { createJobId, type JobRow, type JobState } from '../row/job-row.ts';
+import { requireSameJob } from './commit-submissions.ts';
 
 /** A request that is known to be valid, with its input as canonical JSON. */
 export type CheckedRequest = { readonly json: string } & Pick<

@@ -1,5 +1,7 @@
-import { settingFailure } from '../../core/failure.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import { checkKeyText, type JobId } from '../../core/ids.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Row, Store } from '../../core/ports/store.ts';
 import {
   dueIndex,
   errorsIndex,
@@ -7,16 +9,14 @@ import {
   listIndex,
   shards,
   tables,
-} from '../../core/resources.ts';
+} from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Row, Store } from '../../ports/store.ts';
-import { type DuePartition, listDueKeys } from '../due.ts';
-import { listErrorKeys } from '../errors.ts';
-import { type JobRow, jobRowKey, parseJobId } from '../job-row.ts';
-import { formatListKey } from '../job-writes.ts';
 import { formatLine } from '../lines/settings.ts';
-import { parseJobRowOrReport } from '../malformed-rows.ts';
+import { type DuePartition, listDueKeys } from '../row/due.ts';
+import { listErrorKeys } from '../row/errors.ts';
+import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
+import { formatListKey } from '../row/job-writes.ts';
+import { parseJobRowOrReport } from '../row/malformed-rows.ts';
 
 /** Selects the jobs of `jobs.list`. */
 export interface JobFilter {

@@ -1,7 +1,7 @@
+import type { Backend } from '../../core/ports/backend.ts';
+import { checkExpiresIn, type ObjectInfo, openExisting } from '../../core/ports/bucket.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { type Duration, minutes } from '../../core/time.ts';
-import type { Backend } from '../../ports/backend.ts';
-import { checkExpiresIn, type ObjectInfo, openExisting } from '../../ports/bucket.ts';
 
 /** The file with which a job has succeeded. */
 export interface ResultFile extends ObjectInfo {

@@ -1,5 +1,5 @@
-import type { PreparedWrite, Submitter, WriteContext } from '../../tables/prepare-writes.ts';
 import { buildSubmissions } from '../lines/advance-line.ts';
+import type { PreparedWrite, Submitter, WriteContext } from '../tables/prepare-writes.ts';
 import { type CheckedRequest, checkRequest, isOwnJob } from './job-request.ts';
 import { createDraft } from './submit.ts';
 

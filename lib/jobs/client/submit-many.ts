@@ -1,9 +1,9 @@
 import type { TraceContext } from '../../core/cloud-event.ts';
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { splitIntoChunks } from '../../core/cursor.ts';
-import type { Backend } from '../../ports/backend.ts';
-import { type Engine, sendIfQueued } from '../follow-up/engine.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import { findFirstLine } from '../lines/advance-line.ts';
+import { type Engine, sendIfQueued } from '../outbox/engine.ts';
 import type { CheckedRequest } from './job-request.ts';
 import { createDraft, type SubmittedJob, submitJob, submitJobs } from './submit.ts';
 

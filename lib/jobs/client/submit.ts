@@ -1,18 +1,18 @@
 import type { TraceContext } from '../../core/cloud-event.ts';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
-import { ownOutage } from '../../core/own-errors.ts';
-import { schemaVersion } from '../../core/resources.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Row, Write } from '../../ports/store.ts';
-import { commitWithRetry } from '../../store/commit.ts';
-import { commitWithSubmissions } from '../../store/submissions.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import type { JobRow } from '../job-row.ts';
+import { ownOutage } from '../../core/failures/own-errors.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { commitWithRetry } from '../../core/ports/commit.ts';
+import type { Row, Write } from '../../core/ports/store.ts';
+import { schemaVersion } from '../../core/resources/resources.ts';
 import { buildSubmissions, takeFreeSlot } from '../lines/advance-line.ts';
 import type { Counting } from '../lines/counter.ts';
-import { parseJobRowOrThrow } from '../malformed-rows.ts';
-import { storeInput } from '../stored-input.ts';
+import type { Engine } from '../outbox/engine.ts';
+import type { JobRow } from '../row/job-row.ts';
+import { parseJobRowOrThrow } from '../row/malformed-rows.ts';
+import { storeInput } from '../row/stored-input.ts';
 import { emitSubmission } from '../telemetry.ts';
+import { commitWithSubmissions } from './commit-submissions.ts';
 import type { CheckedRequest } from './job-request.ts';
 
 export interface SubmittedJob {

@@ -1,13 +1,13 @@
 // The checks of `defineJob` and `declareJob`.
 
-import { permanent, settingFailure } from '../../core/failure.ts';
-import { functionSettingNames } from '../../core/function-settings.ts';
+import { retryNames } from '../../batch/retries/retry-policy.ts';
+import { permanent, settingFailure } from '../../core/failures/failure.ts';
 import { checkKeyText, isName } from '../../core/ids.ts';
-import { durations } from '../../core/resources.ts';
-import { isSchema, type Schema } from '../../core/schema.ts';
+import { functionSettingNames } from '../../core/resources/function-settings.ts';
+import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import type { Duration } from '../../core/time.ts';
-import { retryNames } from '../../queue/retry-policy.ts';
+import { isSchema, type Schema } from '../../core/values/schema.ts';
 import type { NotificationSchemas } from '../steps/api.ts';
 import type { JobContract } from './declare-job.ts';
 import type { CodeSettings, JobDefinition } from './define-job.ts';

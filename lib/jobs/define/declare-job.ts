@@ -1,10 +1,10 @@
 import { type CompleteAnswer, isAnswer } from '../../batch/answers.ts';
-import { permanent } from '../../core/failure.ts';
-import { resolveFunctionSettings } from '../../core/function-settings.ts';
-import type { Json } from '../../core/json.ts';
-import { formatIssues, type Schema } from '../../core/schema.ts';
-import type { Jsonable } from '../../core/values.ts';
-import { resolveRetryPolicy } from '../../queue/retry-policy.ts';
+import { resolveRetryPolicy } from '../../batch/retries/retry-policy.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { resolveFunctionSettings } from '../../core/resources/function-settings.ts';
+import type { Json } from '../../core/values/json.ts';
+import { formatIssues, type Schema } from '../../core/values/schema.ts';
+import type { Jsonable } from '../../core/values/values.ts';
 import { createClient } from '../client/client.ts';
 import { submitter } from '../client/submission-writes.ts';
 import {

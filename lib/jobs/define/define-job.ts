@@ -5,28 +5,31 @@ import type {
   OutputOf,
   RetryLaterAnswer,
 } from '../../batch/answers.ts';
-import { type FunctionSettings, resolveFunctionSettings } from '../../core/function-settings.ts';
-import type { brand, GroupId, JobId } from '../../core/ids.ts';
-import type { Json } from '../../core/json.ts';
-import type { Schema } from '../../core/schema.ts';
-import type { Duration } from '../../core/time.ts';
-import type { Jsonable } from '../../core/values.ts';
-import type { HandlerContext } from '../../invocation/handler-context.ts';
-import type { Backend } from '../../ports/backend.ts';
 import {
   type RetryPolicy,
   type RetrySettings,
   resolveRetryPolicy,
-} from '../../queue/retry-policy.ts';
-import type { Tables } from '../../tables/reader.ts';
-import { checkUses, type Permissions, type Usable } from '../../tables/uses.ts';
-import type { Writes } from '../../tables/writes.ts';
+} from '../../batch/retries/retry-policy.ts';
+import type { brand, GroupId, JobId } from '../../core/ids.ts';
+import type { HandlerContext } from '../../core/invocation/handler-context.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import {
+  type FunctionSettings,
+  resolveFunctionSettings,
+} from '../../core/resources/function-settings.ts';
+import type { Duration } from '../../core/time.ts';
+import type { Json } from '../../core/values/json.ts';
+import type { Schema } from '../../core/values/schema.ts';
+import type { Jsonable } from '../../core/values/values.ts';
 import { createJobHandler } from '../attempt/job-handler.ts';
 import type { Bytes } from '../attempt/result-objects.ts';
 import type { ChildSteps } from '../children/api.ts';
 import type { JobClient } from '../client/client.ts';
 import type { Group, Limit } from '../lines/settings.ts';
 import type { Steps } from '../steps/api.ts';
+import type { Tables } from '../tables/reader.ts';
+import { checkUses, type Permissions, type Usable } from '../tables/uses.ts';
+import type { Writes } from '../tables/writes.ts';
 import {
   checkCode,
   checkCodeVersion,

@@ -1,9 +1,9 @@
 // The settings that the jobs of one deployment must agree on, and that functions without their definitions need.
 
-import { canonicalJson } from '../../core/canonical-json.ts';
-import { permanent, settingFailure } from '../../core/failure.ts';
+import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import type { Backend, DeployedJob, DeployedJobs } from '../../core/ports/backend.ts';
 import type { Duration } from '../../core/time.ts';
-import type { Backend, DeployedJob, DeployedJobs } from '../../ports/backend.ts';
+import { canonicalJson } from '../../core/values/canonical-json.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 import { getDefinition } from './get-definition.ts';
 

@@ -1,5 +1,5 @@
-import { permanent } from '../../core/failure.ts';
-import type { Permissions } from '../../tables/uses.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Permissions } from '../tables/uses.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 
 /** @throws Failure `job-not-defined` unless `defineJob` or `declareJob` created the job */

@@ -1,4 +1,4 @@
-import { settingFailure } from '../../core/failure.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
 import type { Job } from './define-job.ts';
 import { getDefinition } from './get-definition.ts';

@@ -1,15 +1,15 @@
 import type { JobId } from '../../core/ids.ts';
-import { tables } from '../../core/resources.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Bucket } from '../../ports/bucket.ts';
-import { tryCommit } from '../../store/commit.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Bucket } from '../../core/ports/bucket.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { createEngine } from '../client/early-send.ts';
 import { changeJob } from '../client/operator-actions.ts';
-import { historyKey } from '../history.ts';
-import type { JobRow } from '../job-row.ts';
-import { readJobOrThrow } from '../malformed-rows.ts';
-import { getIncarnationPrefix } from '../row-format.ts';
-import { inputPrefix } from '../stored-input.ts';
+import { historyKey } from '../row/history.ts';
+import type { JobRow } from '../row/job-row.ts';
+import { readJobOrThrow } from '../row/malformed-rows.ts';
+import { getIncarnationPrefix } from '../row/row-format.ts';
+import { inputPrefix } from '../row/stored-input.ts';
 
 export type EraseResult =
   | { readonly kind: 'missing' }

@@ -1,19 +1,19 @@
 // Finds the lines and parents that have stopped, so that none does so in silence.
 
-import { forEachConcurrently } from '../core/concurrency.ts';
-import { type JobId, parseJobName } from '../core/ids.ts';
-import { dueIndex, durations, tables } from '../core/resources.ts';
-import type { EntryKey } from '../core/table-keys.ts';
-import { type Instant, subtractDuration } from '../core/time.ts';
-import { breakDeadlock } from '../jobs/children/deadlock.ts';
-import { repairChildren } from '../jobs/children/repair-children.ts';
-import { listDueKeys } from '../jobs/due.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
-import { parseJobId } from '../jobs/job-row.ts';
-import { repairLine } from '../jobs/lines/repair-line.ts';
-import { readWellFormedJob } from '../jobs/malformed-rows.ts';
-import type { Row } from '../ports/store.ts';
-import { reportFailure } from './timer-run.ts';
+import { forEachConcurrently } from '../../core/concurrency.ts';
+import { type JobId, parseJobName } from '../../core/ids.ts';
+import type { Row } from '../../core/ports/store.ts';
+import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
+import type { EntryKey } from '../../core/resources/table-keys.ts';
+import { type Instant, subtractDuration } from '../../core/time.ts';
+import { breakDeadlock } from '../children/deadlock.ts';
+import { repairChildren } from '../children/repair-children.ts';
+import { repairLine } from '../lines/repair-line.ts';
+import { listDueKeys } from '../row/due.ts';
+import { parseJobId } from '../row/job-row.ts';
+import { readWellFormedJob } from '../row/malformed-rows.ts';
+import { reportFailure } from '../schedules/timer-run.ts';
+import { type FollowUpRun, followUp } from './follow-up.ts';
 
 /** Leaves most sockets to the jobs that are due. */
 const concurrency = 8;

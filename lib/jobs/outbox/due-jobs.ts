@@ -1,7 +1,10 @@
 // The timer's work of every minute. jobs/due.ts says which jobs are in each partition of the index that it reads.
 
-import { forEachConcurrently } from '../core/concurrency.ts';
-import { dueIndex, durations, shards, tables, targets } from '../core/resources.ts';
+import { forEachConcurrently } from '../../core/concurrency.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Sender } from '../../core/ports/sender.ts';
+import type { Row } from '../../core/ports/store.ts';
+import { dueIndex, durations, shards, tables, targets } from '../../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -12,21 +15,18 @@ import {
   multiply,
   seconds,
   zero,
-} from '../core/time.ts';
-import { type DuePartition, findNextTry, listDueKeys } from '../jobs/due.ts';
-import { sendWakeUp } from '../jobs/follow-up/engine.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
-import type { WakeUp } from '../jobs/follow-up/messages.ts';
-import type { Send } from '../jobs/follow-up/send-batches.ts';
-import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
-import { buildPostponement } from '../jobs/job-writes.ts';
-import { repairLine } from '../jobs/lines/repair-line.ts';
-import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
-import { emitStuckJob, reportFailedFollowUp } from '../jobs/telemetry.ts';
-import type { Sender } from '../ports/sender.ts';
-import type { Row } from '../ports/store.ts';
-import { tryCommit } from '../store/commit.ts';
-import { reportFailure } from './timer-run.ts';
+} from '../../core/time.ts';
+import { repairLine } from '../lines/repair-line.ts';
+import { type DuePartition, findNextTry, listDueKeys } from '../row/due.ts';
+import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
+import { buildPostponement } from '../row/job-writes.ts';
+import { parseJobRowOrReport } from '../row/malformed-rows.ts';
+import { reportFailure } from '../schedules/timer-run.ts';
+import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
+import { sendWakeUp } from './engine.ts';
+import { type FollowUpRun, followUp } from './follow-up.ts';
+import type { WakeUp } from './messages.ts';
+import type { Send } from './send-batches.ts';
 
 /** The 8 shards of a busy partition stay within the 50 sockets of an AWS SDK client. */
 const concurrencyPerShard = 6;

@@ -1,14 +1,14 @@
+import { ownOutage } from '../../core/failures/own-errors.ts';
 import type { JobId } from '../../core/ids.ts';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
-import { ownOutage } from '../../core/own-errors.ts';
-import { targets } from '../../core/resources.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
+import { commitWithRetry } from '../../core/ports/commit.ts';
+import type { SendResult } from '../../core/ports/sender.ts';
+import { targets } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Backend, DeployedJobs } from '../../ports/backend.ts';
-import type { SendResult } from '../../ports/sender.ts';
-import { commitWithRetry } from '../../store/commit.ts';
-import type { JobRow, JobState } from '../job-row.ts';
-import type { Transition } from '../job-writes.ts';
-import { parseJobRowOrThrow, readJobOrThrow } from '../malformed-rows.ts';
+import type { JobRow, JobState } from '../row/job-row.ts';
+import type { Transition } from '../row/job-writes.ts';
+import { parseJobRowOrThrow, readJobOrThrow } from '../row/malformed-rows.ts';
 import { createCommand, createWakeUp } from './messages.ts';
 import type { Send } from './send-batches.ts';
 

@@ -16,26 +16,26 @@
  * is left, it sends a wake-up, so that the timer goes on within seconds.
  */
 import { assertNever } from '../../core/assert-never.ts';
-import { thresholds } from '../../core/metrics.ts';
-import { durations, tables } from '../../core/resources.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { addDuration, elapsed, max, multiply, seconds } from '../../core/time.ts';
-import { tryCommit } from '../../store/commit.ts';
-import { endCrashedAttempt } from '../attempt/crash.ts';
+import { endCrashedAttempt } from '../attempt/ending/crash.ts';
 import { cancelChildren } from '../children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from '../children/follow-up.ts';
 import { findRetention } from '../define/deployment.ts';
-import { isDueForCheck, wakesSoon } from '../due.ts';
+import { noteStart, releaseSlots } from '../lines/advance-line.ts';
+import { findCurrentLimit, getLine } from '../lines/line.ts';
+import type { SharedFills } from '../lines/shared-fills.ts';
+import { isDueForCheck, wakesSoon } from '../row/due.ts';
 import {
   getLeaseCutoff,
   hasEnded,
   type JobRow,
   type RunningJob,
   type WaitingJob,
-} from '../job-row.ts';
-import { buildMark, buildTransition, extendChange } from '../job-writes.ts';
-import { noteStart, releaseSlots } from '../lines/advance-line.ts';
-import { findCurrentLimit, getLine } from '../lines/line.ts';
-import type { SharedFills } from '../lines/shared-fills.ts';
+} from '../row/job-row.ts';
+import { buildMark, buildTransition, extendChange } from '../row/job-writes.ts';
 import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
 import { type Change, wake } from '../transitions.ts';
 import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from './engine.ts';

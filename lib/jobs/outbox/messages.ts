@@ -3,10 +3,10 @@
 
 import { createEnvelope, type Envelope, type StoredEvent } from '../../core/cloud-event.ts';
 import { type GroupId, type JobId, sha256, toMessageGroupId } from '../../core/ids.ts';
-import { tryParseJson } from '../../core/json.ts';
+import type { OutgoingMessage } from '../../core/ports/sender.ts';
 import { elapsed, type Instant, seconds } from '../../core/time.ts';
-import type { OutgoingMessage } from '../../ports/sender.ts';
-import type { JobRow, JobState } from '../job-row.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import type { JobRow, JobState } from '../row/job-row.ts';
 
 /**
  * Creates the message that says "run this job".

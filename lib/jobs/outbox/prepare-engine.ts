@@ -1,11 +1,11 @@
 import type { Context } from 'aws-lambda';
-import { permanent } from '../core/failure.ts';
-import { targets } from '../core/resources.ts';
-import { LambdaInvocationScope } from '../invocation/handler-context.ts';
-import { readDeployedJobs } from '../jobs/define/deployment.ts';
-import type { Engine } from '../jobs/follow-up/engine.ts';
-import type { Backend } from '../ports/backend.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { targets } from '../../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { readDeployedJobs } from '../define/deployment.ts';
+import type { Engine } from './engine.ts';
 import { Publisher } from './publisher.ts';
 
 /**

@@ -1,9 +1,9 @@
-import { targets } from '../../core/resources.ts';
 import type { StoredEvent } from '../../core/cloud-event.ts';
-import { permanent, transient } from '../../core/failure.ts';
+import { permanent, transient } from '../../core/failures/failure.ts';
+import type { SendResult } from '../../core/ports/sender.ts';
+import { targets } from '../../core/resources/resources.ts';
 import { elapsed, minutes } from '../../core/time.ts';
-import type { SendResult } from '../../ports/sender.ts';
-import type { JobRow } from '../job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 import type { Engine } from './engine.ts';
 import { createEventMessage } from './messages.ts';
 

@@ -1,9 +1,9 @@
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { addDuration, type Instant, seconds } from '../core/time.ts';
-import { batchSends, failAll, type Send } from '../jobs/follow-up/send-batches.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { OutgoingMessage, SendResult } from '../ports/sender.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { addDuration, type Instant, seconds } from '../../core/time.ts';
+import { batchSends, failAll, type Send } from './send-batches.ts';
 
 /** A target that has not responded twice is skipped for this long, so that it doesn't use up the time of the others. */
 const pause = seconds(5);

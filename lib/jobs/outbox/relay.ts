@@ -1,20 +1,20 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import { type Failure, permanent } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
-import { tables, targets } from '../core/resources.ts';
-import { addDuration, elapsed, type Instant, seconds } from '../core/time.ts';
-import type { Handler } from '../invocation/handler.ts';
-import { traceInvocation } from '../invocation/handler.ts';
-import type { Engine } from '../jobs/follow-up/engine.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
-import type { Send } from '../jobs/follow-up/send-batches.ts';
-import { type JobRow, jobRowKey, parseJobId } from '../jobs/job-row.ts';
-import { SharedFills } from '../jobs/lines/shared-fills.ts';
-import { parseJobRowOrReport } from '../jobs/malformed-rows.ts';
-import { reportFailedFollowUp } from '../jobs/telemetry.ts';
-import type { Backend } from '../ports/backend.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Handler } from '../../core/invocation/handler.ts';
+import { traceInvocation } from '../../core/invocation/handler.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { tables, targets } from '../../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { addDuration, elapsed, type Instant, seconds } from '../../core/time.ts';
+import { SharedFills } from '../lines/shared-fills.ts';
+import { type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
+import { parseJobRowOrReport } from '../row/malformed-rows.ts';
+import { reportFailedFollowUp } from '../telemetry.ts';
+import type { Engine } from './engine.ts';
+import { type FollowUpRun, followUp } from './follow-up.ts';
 import { prepareEngine } from './prepare-engine.ts';
+import type { Send } from './send-batches.ts';
 
 /** The later records of the shard are waiting, so long work such as cancelling many children goes on in a wake-up. */
 const timeForLongWork = seconds(5);

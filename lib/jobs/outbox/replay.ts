@@ -1,17 +1,17 @@
-import { createEnvelope } from '../core/cloud-event.ts';
-import { permanent } from '../core/failure.ts';
-import { isName, type JobId } from '../core/ids.ts';
-import { tables, targets } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import { type Instant, milliseconds, parseIsoTime } from '../core/time.ts';
-import { createMessage } from '../jobs/follow-up/messages.ts';
-import type { Send } from '../jobs/follow-up/send-batches.ts';
-import { isJobRow, type JobRow, jobRowKey } from '../jobs/job-row.ts';
-import { parseJobRowOrReport, readWellFormedJob } from '../jobs/malformed-rows.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Row, Store } from '../ports/store.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import { createEnvelope } from '../../core/cloud-event.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { isName, type JobId } from '../../core/ids.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Row, Store } from '../../core/ports/store.ts';
+import { tables, targets } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { type Instant, milliseconds, parseIsoTime } from '../../core/time.ts';
+import { isJobRow, type JobRow, jobRowKey } from '../row/job-row.ts';
+import { parseJobRowOrReport, readWellFormedJob } from '../row/malformed-rows.ts';
+import { createMessage } from './messages.ts';
 import { Publisher } from './publisher.ts';
+import type { Send } from './send-batches.ts';
 
 /** Selects the events to replay. An event must match all fields. At least `job`, `group` or `since` is required. */
 export interface ReplayFilter {

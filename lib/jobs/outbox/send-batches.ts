@@ -1,6 +1,10 @@
-import { redactMessage } from '../../core/failure-text.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { countMessageBytes, type OutgoingMessage, type SendResult } from '../../ports/sender.ts';
+import { redactMessage } from '../../core/failures/failure-text.ts';
+import {
+  countMessageBytes,
+  type OutgoingMessage,
+  type SendResult,
+} from '../../core/ports/sender.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 
 /** Sends one message, and never rejects. To keep two messages in order, await the first before you send the second. */
 export type Send = (target: string, message: OutgoingMessage) => Promise<SendResult>;

@@ -1,22 +1,22 @@
 import type { SQSEvent } from 'aws-lambda';
-import { durations } from '../core/resources.ts';
-import { add, elapsed, type Instant, seconds } from '../core/time.ts';
-import type { Handler } from '../invocation/handler.ts';
-import { traceInvocation } from '../invocation/handler.ts';
-import { isNearDeadline } from '../invocation/handler-context.ts';
-import { hasLeftovers, isDueForCheck } from '../jobs/due.ts';
-import { type FollowUpRun, followUp } from '../jobs/follow-up/follow-up.ts';
-import { parseWakeUp, type WakeUp } from '../jobs/follow-up/messages.ts';
-import type { JobRow } from '../jobs/job-row.ts';
-import { SharedFills } from '../jobs/lines/shared-fills.ts';
-import { readWellFormedJob } from '../jobs/malformed-rows.ts';
-import { reportFailedFollowUp } from '../jobs/telemetry.ts';
-import { prepareEngine } from '../outbox/prepare-engine.ts';
-import type { Backend } from '../ports/backend.ts';
-import { ignoreObserverErrors } from '../telemetry/instrument.ts';
+import type { Handler } from '../../core/invocation/handler.ts';
+import { traceInvocation } from '../../core/invocation/handler.ts';
+import { isNearDeadline } from '../../core/invocation/handler-context.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
+import { add, elapsed, type Instant, seconds } from '../../core/time.ts';
+import { SharedFills } from '../lines/shared-fills.ts';
+import { hasLeftovers, isDueForCheck } from '../row/due.ts';
+import type { JobRow } from '../row/job-row.ts';
+import { readWellFormedJob } from '../row/malformed-rows.ts';
+import { forgetRemovedSchedules } from '../schedules/schedule-rows.ts';
+import { reportFailedFollowUp } from '../telemetry.ts';
 import { auditWaitingJobs, isTimeForAudit, reportBlockedGroups } from './audit.ts';
 import { followUpDueJobs } from './due-jobs.ts';
-import { forgetRemovedSchedules } from './schedule-rows.ts';
+import { type FollowUpRun, followUp } from './follow-up.ts';
+import { parseWakeUp, type WakeUp } from './messages.ts';
+import { prepareEngine } from './prepare-engine.ts';
 
 /** The timer starts no new work this close to its deadline. Its next run goes on. */
 const deadlineMargin = seconds(5);

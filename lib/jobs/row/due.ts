@@ -15,7 +15,7 @@
  * A job that was retried before its event was accepted stays in `check` until the event is published. A job that
  * waits for a rate can be due before its time. `clean` also has a row for each upload of a large input (stored-input.ts).
  */
-import { durations, shards } from '../core/resources.ts';
+import { durations, shards } from '../../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -26,11 +26,11 @@ import {
   min,
   minutes,
   timeToLive,
-} from '../core/time.ts';
-import { listNeededKeys } from './attempt/result-objects.ts';
+} from '../../core/time.ts';
+import { listNeededKeys } from '../attempt/result-objects.ts';
+import { listAwaitedChildren } from '../steps/records.ts';
+import type { ChangedFields } from '../transitions.ts';
 import { getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';
-import { listAwaitedChildren } from './steps/records.ts';
-import type { ChangedFields } from './transitions.ts';
 
 export type DuePartition =
   | 'check'

@@ -7,12 +7,12 @@
  * | `<name>#retrying` | whose last attempt failed or crashed, and that will retry | when the attempts began to fail |
  * | `<name>#failed`   | that have failed                                          | when the job failed             |
  */
-import { identifyError } from '../core/error-names.ts';
-import type { FailureText } from '../core/failure-text.ts';
-import { shards } from '../core/resources.ts';
-import type { Instant } from '../core/time.ts';
+import { identifyError } from '../../core/failures/error-names.ts';
+import type { FailureText } from '../../core/failures/failure-text.ts';
+import { shards } from '../../core/resources/resources.ts';
+import type { Instant } from '../../core/time.ts';
+import type { ChangedFields } from '../transitions.ts';
 import { getShard, type JobFields } from './job-row.ts';
-import type { ChangedFields } from './transitions.ts';
 
 export type ErrorPartition = 'retrying' | 'failed';
 

@@ -3,14 +3,14 @@
 // The job's row lists the attempts with their codes. The details are rows of the table `messages`, because they would
 // make every write to the job dearer, and because an attempt that has lost its job may no longer change that row.
 
-import { formatStack } from '../core/error-stack.ts';
-import type { Failure } from '../core/failure.ts';
-import { createFailureText } from '../core/failure-text.ts';
-import type { JobId } from '../core/ids.ts';
-import { durations, tables } from '../core/resources.ts';
-import { type Duration, type Instant, min, timeToLive } from '../core/time.ts';
-import type { Write } from '../ports/store.ts';
-import type { Superseded } from './attempt/write-results.ts';
+import { formatStack } from '../../core/failures/error-stack.ts';
+import type { Failure } from '../../core/failures/failure.ts';
+import { createFailureText } from '../../core/failures/failure-text.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Write } from '../../core/ports/store.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
+import { type Duration, type Instant, min, timeToLive } from '../../core/time.ts';
+import type { Superseded } from '../attempt/write-results.ts';
 import type { JobRow, PastAttempt, RunningJob } from './job-row.ts';
 
 const maxAttempts = 10;

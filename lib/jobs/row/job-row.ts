@@ -1,12 +1,12 @@
-import type { StoredEvent, TraceContext } from '../core/cloud-event.ts';
-import type { FailureText } from '../core/failure-text.ts';
-import { type GroupId, type JobId, sha256 } from '../core/ids.ts';
-import type { Json } from '../core/json.ts';
-import { durations, schemaVersion, shards, tables } from '../core/resources.ts';
-import type { EntryKey } from '../core/table-keys.ts';
-import type { Instant } from '../core/time.ts';
-import type { ObjectInfo } from '../ports/bucket.ts';
-import type { Condition, Key, Row, Store } from '../ports/store.ts';
+import type { StoredEvent, TraceContext } from '../../core/cloud-event.ts';
+import type { FailureText } from '../../core/failures/failure-text.ts';
+import { type GroupId, type JobId, sha256 } from '../../core/ids.ts';
+import type { ObjectInfo } from '../../core/ports/bucket.ts';
+import type { Condition, Key, Row, Store } from '../../core/ports/store.ts';
+import { durations, schemaVersion, shards, tables } from '../../core/resources/resources.ts';
+import type { EntryKey } from '../../core/resources/table-keys.ts';
+import type { Instant } from '../../core/time.ts';
+import type { Json } from '../../core/values/json.ts';
 import { unpackJob } from './row-format.ts';
 
 /** A job's row, unpacked (see row-format.ts). steps/records.ts has the fields of its steps, waits and notifications. */

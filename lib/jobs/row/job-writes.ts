@@ -1,8 +1,9 @@
-import { countJsonBytes, type Json } from '../core/json.ts';
-import { sizeLimits, tables } from '../core/resources.ts';
-import type { EntryKey } from '../core/table-keys.ts';
-import type { Instant } from '../core/time.ts';
-import type { Condition, Key, Row, Write } from '../ports/store.ts';
+import type { Condition, Key, Row, Write } from '../../core/ports/store.ts';
+import { sizeLimits, tables } from '../../core/resources/resources.ts';
+import type { EntryKey } from '../../core/resources/table-keys.ts';
+import type { Instant } from '../../core/time.ts';
+import { countJsonBytes, type Json } from '../../core/values/json.ts';
+import type { Change, ChangedFields, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 import {
   getShard,
@@ -14,7 +15,6 @@ import {
   unchangedConditions,
 } from './job-row.ts';
 import { createEventId, packEvent, packFields } from './row-format.ts';
-import type { Change, ChangedFields, NewEvent } from './transitions.ts';
 
 /** A change that is ready to be committed. */
 export interface Transition<Job extends JobState = JobRow> {

@@ -3,17 +3,17 @@
  * that reads many rows checks each one here, reports it as `row-malformed`, and goes on with the others.
  */
 
-import { transient } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
-import { tables } from '../core/resources.ts';
-import { maxTime } from '../core/time.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Row, Store } from '../ports/store.ts';
+import { transient } from '../../core/failures/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Row, Store } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { maxTime } from '../../core/time.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import { maxConcurrency } from '../lines/settings.ts';
+import { isUserRecordField } from '../steps/records.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobRow } from './job-row.ts';
-import { maxConcurrency } from './lines/settings.ts';
 import { eventNames } from './row-format.ts';
-import { isUserRecordField } from './steps/records.ts';
 
 /**
  * Says what is wrong with a job's row, such as `"events.0.name" is missing or invalid`, or returns `undefined` if nothing

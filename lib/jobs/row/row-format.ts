@@ -6,12 +6,12 @@
  * number 1e-200, an empty key or 40 levels.
  */
 
-import type { StoredEvent } from '../core/cloud-event.ts';
-import { tryParseJson } from '../core/json.ts';
-import type { ObjectInfo } from '../ports/bucket.ts';
-import type { Row } from '../ports/store.ts';
+import type { StoredEvent } from '../../core/cloud-event.ts';
+import type { ObjectInfo } from '../../core/ports/bucket.ts';
+import type { Row } from '../../core/ports/store.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import type { ChangedFields } from '../transitions.ts';
 import type { JobRow } from './job-row.ts';
-import type { ChangedFields } from './transitions.ts';
 
 export const eventNames = ['succeeded', 'failed', 'cancelled'] as const;
 

@@ -1,16 +1,16 @@
 // A job's input is in its row. Only one above 16 KB is an object in S3, which is uploaded before the row is written.
 
-import { type JobId, sha256 } from '../core/ids.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { countBytes } from '../core/json.ts';
-import { ownOutage } from '../core/own-errors.ts';
-import { durations, sizeLimits, tables } from '../core/resources.ts';
-import { addDuration } from '../core/time.ts';
-import type { Backend } from '../ports/backend.ts';
-import { type Bucket, readText } from '../ports/bucket.ts';
-import type { Row, Write } from '../ports/store.ts';
-import { tryCommit } from '../store/commit.ts';
-import { encodeChunks } from './attempt/result-objects.ts';
+import { ownOutage } from '../../core/failures/own-errors.ts';
+import { type JobId, sha256 } from '../../core/ids.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { type Bucket, readText } from '../../core/ports/bucket.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Row, Write } from '../../core/ports/store.ts';
+import { durations, sizeLimits, tables } from '../../core/resources/resources.ts';
+import { addDuration } from '../../core/time.ts';
+import { countBytes } from '../../core/values/json.ts';
+import { encodeChunks } from '../attempt/result-objects.ts';
 import { dueIn } from './due.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
 

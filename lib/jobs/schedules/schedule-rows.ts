@@ -1,8 +1,8 @@
-import { tables } from '../core/resources.ts';
-import type { Instant } from '../core/time.ts';
-import type { Engine } from '../jobs/follow-up/engine.ts';
-import type { Key, Row } from '../ports/store.ts';
-import { tryCommit } from '../store/commit.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Key, Row } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import type { Instant } from '../../core/time.ts';
+import type { Engine } from '../outbox/engine.ts';
 import type { Timing } from './schedule.ts';
 import { reportFailure } from './timer-run.ts';
 

@@ -1,9 +1,9 @@
-import { type Failure, permanent } from '../core/failure.ts';
-import { durations } from '../core/resources.ts';
-import { type Duration, formatDuration, hours, type Instant, toDate } from '../core/time.ts';
-import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
-import { getDefinition } from '../jobs/define/get-definition.ts';
-import type { ScheduleSettings } from '../jobs/define/schedule-settings.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { type Duration, formatDuration, hours, type Instant, toDate } from '../../core/time.ts';
+import type { Job, JobDefinition } from '../define/define-job.ts';
+import { getDefinition } from '../define/get-definition.ts';
+import type { ScheduleSettings } from '../define/schedule-settings.ts';
 import { findCronAdvice, parseCron } from './cron.ts';
 
 /** The settings that decide when a schedule is due. Each such time is a *tick*. */

@@ -2,9 +2,11 @@
  * A schedule's row says how far it has come. One transaction submits the job of a tick and moves that row on, if it is
  * still as it was read. So a crash loses no tick, and two runs at the same time submit or skip each tick once.
  */
-import { isFailure } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
-import type { TelemetryEvents } from '../core/telemetry-event.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Condition, Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
+import type { TelemetryEvents } from '../../core/telemetry/telemetry-event.ts';
 import {
   type Duration,
   elapsed,
@@ -12,17 +14,15 @@ import {
   type Instant,
   subtractDuration,
   toDate,
-} from '../core/time.ts';
-import { type CheckedRequest, checkRequest } from '../jobs/client/job-request.ts';
-import { createDraft } from '../jobs/client/submit.ts';
-import { sendIfQueued } from '../jobs/follow-up/engine.ts';
-import { createJobId, hasEnded, type JobRow } from '../jobs/job-row.ts';
-import { buildSubmissions } from '../jobs/lines/advance-line.ts';
-import { readJobOrThrow } from '../jobs/malformed-rows.ts';
-import { emitSubmission } from '../jobs/telemetry.ts';
-import type { Condition, Write } from '../ports/store.ts';
-import { tryCommit } from '../store/commit.ts';
-import { commitWithSubmissions } from '../store/submissions.ts';
+} from '../../core/time.ts';
+import { commitWithSubmissions } from '../client/commit-submissions.ts';
+import { type CheckedRequest, checkRequest } from '../client/job-request.ts';
+import { createDraft } from '../client/submit.ts';
+import { buildSubmissions } from '../lines/advance-line.ts';
+import { sendIfQueued } from '../outbox/engine.ts';
+import { createJobId, hasEnded, type JobRow } from '../row/job-row.ts';
+import { readJobOrThrow } from '../row/malformed-rows.ts';
+import { emitSubmission } from '../telemetry.ts';
 import { findNextTick, type Schedule, type Timing } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
 import { reportFailure, type ScheduleRun, waitUntil } from './timer-run.ts';

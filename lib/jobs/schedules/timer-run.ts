@@ -1,11 +1,11 @@
 import type { Context } from 'aws-lambda';
-import { classifyError } from '../core/classify/classify-error.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { durations } from '../core/resources.ts';
-import { add, elapsed, type Instant } from '../core/time.ts';
-import { isNearDeadline } from '../invocation/handler-context.ts';
-import type { Engine } from '../jobs/follow-up/engine.ts';
-import type { Backend } from '../ports/backend.ts';
+import { classifyError } from '../../core/failures/classify-error.ts';
+import { isNearDeadline } from '../../core/invocation/handler-context.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { add, elapsed, type Instant } from '../../core/time.ts';
+import type { Engine } from '../outbox/engine.ts';
 
 /** One invocation of the function for schedules. */
 export interface ScheduleRun {

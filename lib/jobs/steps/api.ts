@@ -1,7 +1,7 @@
-import type { Failure } from '../../core/failure.ts';
-import type { Schema } from '../../core/schema.ts';
+import type { Failure } from '../../core/failures/failure.ts';
 import type { Duration, Instant } from '../../core/time.ts';
-import type { Jsonable, QueryResult } from '../../core/values.ts';
+import type { Schema } from '../../core/values/schema.ts';
+import type { Jsonable, QueryResult } from '../../core/values/values.ts';
 
 /**
  * The steps and waits of a job.

@@ -1,5 +1,5 @@
-import { type FailureText, restoreFailure } from '../../core/failure-text.ts';
-import { type Call, createCall } from '../../invocation/call.ts';
+import { type FailureText, restoreFailure } from '../../core/failures/failure-text.ts';
+import { type Call, createCall } from '../../core/invocation/call.ts';
 
 /** The calls of one attempt that are made of several steps: those of `job.call` and `job.all`. */
 export class Chains {

@@ -5,15 +5,15 @@
  * Unlike the save of another step, this transaction must not be applied twice. So it requires the job's version as it
  * was read, and raises it. Whatever raises the version makes all sends that are still under way fail.
  */
-import { type Failure, isFailure, permanent } from '../../core/failure.ts';
-import type { CommitResult, Write } from '../../ports/store.ts';
-import { commitWithRetry, outageError } from '../../store/commit.ts';
-import { commitWithSubmissions } from '../../store/submissions.ts';
-import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes.ts';
+import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
+import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
+import type { CommitResult, Write } from '../../core/ports/store.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
 import { interpretRow } from '../attempt/write-results.ts';
-import { type RunningJob, sameOwnerConditions, versionIs } from '../job-row.ts';
-import { buildUpdate } from '../job-writes.ts';
+import { commitWithSubmissions } from '../client/commit-submissions.ts';
+import { type RunningJob, sameOwnerConditions, versionIs } from '../row/job-row.ts';
+import { buildUpdate } from '../row/job-writes.ts';
+import { describeRefusal, type PreparedWrite } from '../tables/prepare-writes.ts';
 import type { ChangedFields } from '../transitions.ts';
 import { describeSave, findRecord, recordField, type StepRecord } from './records.ts';
 

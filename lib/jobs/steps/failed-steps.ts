@@ -1,5 +1,5 @@
-import { type FailureText, restoreFailure } from '../../core/failure-text.ts';
-import type { Call } from '../../invocation/call.ts';
+import { type FailureText, restoreFailure } from '../../core/failures/failure-text.ts';
+import type { Call } from '../../core/invocation/call.ts';
 import { rejectWith, type Settle } from './call.ts';
 import type { StepStore } from './step-store.ts';
 

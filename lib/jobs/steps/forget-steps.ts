@@ -7,9 +7,9 @@
  *
  * So the operator names the first step that must run again, and the job forgets all that has happened since.
  */
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 import { toStepKey } from '../children/batches.ts';
-import type { JobRow } from '../job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 import { findRecord, listRecords, recordField } from './records.ts';
 
 /** A step or wait in a job's row. */

@@ -1,5 +1,5 @@
 import { type Cursor, createCursor } from '../../core/cursor.ts';
-import { Requests } from '../../invocation/requests.ts';
+import { Requests } from '../../core/invocation/requests.ts';
 
 interface Runner {
   hasBegunToWait(): boolean;

@@ -1,4 +1,4 @@
-import type { JobRow } from '../job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 import type { Settle } from './call.ts';
 import { listRecords } from './records.ts';
 

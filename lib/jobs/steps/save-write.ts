@@ -1,6 +1,6 @@
-import type { Write } from '../../ports/store.ts';
-import { type RunningJob, sameOwnerConditions } from '../job-row.ts';
-import { buildUpdate } from '../job-writes.ts';
+import type { Write } from '../../core/ports/store.ts';
+import { type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
+import { buildUpdate } from '../row/job-writes.ts';
 import { describeSave, type RecordFields } from './records.ts';
 
 /**

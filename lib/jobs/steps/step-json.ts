@@ -3,10 +3,10 @@
  * which `Promise.all` returns for each function that returns nothing. Such an item is written as the text "\0". A real
  * text that begins with this character gets a second one.
  */
-import { permanent } from '../../core/failure.ts';
-import { countBytes } from '../../core/json.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { checkValue, jsonFormat, type ValueFormat } from '../../core/values.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
+import { countBytes } from '../../core/values/json.ts';
+import { checkValue, jsonFormat, type ValueFormat } from '../../core/values/values.ts';
 
 const mark = '\0';
 

@@ -1,8 +1,8 @@
-import { type Failure, permanent, transient } from '../../core/failure.ts';
+import { type Failure, permanent, transient } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
-import type { JobRow } from '../job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
 import { listRecords, type WaitRecord } from './records.ts';
-import type { OpenWait } from './waits.ts';
+import type { OpenWait } from './waits/waits.ts';
 
 /** Compares the steps and waits that one run calls with each other, and with those that earlier runs saved. */
 export class StepNames {

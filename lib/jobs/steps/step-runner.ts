@@ -1,35 +1,35 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
-import { createFailureText, type FailureText } from '../../core/failure-text.ts';
+import { createFailureText, type FailureText } from '../../core/failures/failure-text.ts';
+import { type Call, createCall } from '../../core/invocation/call.ts';
+import { hasTimeLeft } from '../../core/invocation/handler-context.ts';
+import { Pace } from '../../core/invocation/pace.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { elapsed, zero } from '../../core/time.ts';
-import { type Call, createCall } from '../../invocation/call.ts';
-import { hasTimeLeft } from '../../invocation/handler-context.ts';
-import { Pace } from '../../invocation/pace.ts';
-import type { PreparedWrite } from '../../tables/prepare-writes.ts';
 import { type AttemptState, noTimeFailure } from '../attempt/attempt.ts';
-import { type EndingPolicy, findFinalFailure } from '../attempt/end-attempt.ts';
+import { type EndingPolicy, findFinalFailure } from '../attempt/ending/end-attempt.ts';
 import type { JobDefinition } from '../define/define-job.ts';
-import type { JobRow } from '../job-row.ts';
+import type { JobRow } from '../row/job-row.ts';
+import type { PreparedWrite } from '../tables/prepare-writes.ts';
 import { emitFailedStep } from '../telemetry.ts';
 import type { StepContext, WaitSettings } from './api.ts';
 import { Chains, rejectWith, resolveWith, type Settle } from './call.ts';
 import { FailedSteps } from './failed-steps.ts';
 import { JobRequests } from './job-requests.ts';
-import { getNotificationSchema } from './notifications.ts';
-import { OpenWaits, type WaitCall } from './open-waits.ts';
-import { Patience } from './patience.ts';
 import { createStepKey, loadStepValue } from './read-step.ts';
 import { findRecord, type StepRecord } from './records.ts';
 import { ResultQueue } from './result-queue.ts';
 import { StepNames } from './step-names.ts';
 import { StepStore } from './step-store.ts';
+import { getNotificationSchema } from './waits/notifications.ts';
+import { OpenWaits, type WaitCall } from './waits/open-waits.ts';
+import { Patience } from './waits/patience.ts';
 import {
   createWaitingEnding,
   findDueWait,
   findShortSleep,
   type OpenWait,
   type WaitingEnding,
-} from './waits.ts';
+} from './waits/waits.ts';
 
 /** How the job's code stopped, unless it threw an error. */
 export type RunEnd = { readonly kind: 'returned'; readonly answer: unknown } | WaitingEnding;

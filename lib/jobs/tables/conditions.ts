@@ -1,7 +1,7 @@
-import { isNumeric } from '../core/dynamodb-number.ts';
-import type { Failure } from '../core/failure.ts';
-import { isBytes } from '../core/json.ts';
-import type { Condition } from '../ports/store.ts';
+import type { Failure } from '../../core/failures/failure.ts';
+import type { Condition } from '../../core/ports/store.ts';
+import { isNumeric } from '../../core/values/dynamodb-number.ts';
+import { isBytes } from '../../core/values/json.ts';
 
 type CreateFailure = (problem: string) => Failure;
 

@@ -1,16 +1,16 @@
-import type { RowScalar } from '../core/dynamodb-json.ts';
-import { settingFailure } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
-import { isSchema, type Schema } from '../core/schema.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import type { Jsonable } from '../core/values.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
 import {
   isBuiltInTable,
   isKeyType,
   type KeyAttribute,
   listKeyAttributes,
   type ResolvedTable,
-} from '../ports/table.ts';
+} from '../../core/ports/table.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import type { RowScalar } from '../../core/values/dynamodb-json.ts';
+import { isSchema, type Schema } from '../../core/values/schema.ts';
+import type { Jsonable } from '../../core/values/values.ts';
 
 /**
  * Describes one of your DynamoDB tables. List the result in the `uses` of the jobs, queues and consumers that need it.

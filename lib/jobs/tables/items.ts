@@ -1,9 +1,9 @@
 // Checks rows against the schema of their table. A row that the schema refuses could never be read, so writes are checked too.
 
-import { type Failure, permanent } from '../core/failure.ts';
-import { formatIssues, type Issue } from '../core/schema.ts';
-import type { Row } from '../ports/store.ts';
-import { pickKey } from '../ports/table.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import type { Row } from '../../core/ports/store.ts';
+import { pickKey } from '../../core/ports/table.ts';
+import { formatIssues, type Issue } from '../../core/values/schema.ts';
 import type { Table } from './define-table.ts';
 
 /** @throws Failure `item-invalid` */

@@ -1,18 +1,18 @@
 // Every list of writes that a user hands to lanekeeper passes through this file.
 
-import type { TraceContext } from '../core/cloud-event.ts';
-import { rowFormat } from '../core/dynamodb-json.ts';
-import { permanent } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { checkRequestFields } from '../core/setting-names.ts';
-import { checkValue } from '../core/values.ts';
-import type { CheckedRequest } from '../jobs/client/job-request.ts';
-import type { JobDefinition, JobRequest } from '../jobs/define/define-job.ts';
-import type { JobRow } from '../jobs/job-row.ts';
-import type { Backend } from '../ports/backend.ts';
-import { checkWrites } from '../ports/check-writes.ts';
-import type { Write } from '../ports/store.ts';
-import type { PrimaryKey } from '../ports/table.ts';
+import type { TraceContext } from '../../core/cloud-event.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { checkWrites } from '../../core/ports/check-writes.ts';
+import type { Write } from '../../core/ports/store.ts';
+import type { PrimaryKey } from '../../core/ports/table.ts';
+import { checkRequestFields } from '../../core/setting-names.ts';
+import { rowFormat } from '../../core/values/dynamodb-json.ts';
+import { checkValue } from '../../core/values/values.ts';
+import type { CheckedRequest } from '../client/job-request.ts';
+import type { JobDefinition, JobRequest } from '../define/define-job.ts';
+import type { JobRow } from '../row/job-row.ts';
 import { convertCondition } from './conditions.ts';
 import { isTable } from './define-table.ts';
 import { checkNewValues, convertItem } from './items.ts';

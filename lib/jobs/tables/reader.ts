@@ -1,8 +1,7 @@
-import { type Cursor, createCursor } from '../core/cursor.ts';
-import { permanent, settingFailure } from '../core/failure.ts';
-import { checkNoMoreArguments, checkRequestFields } from '../core/setting-names.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Row, RowQuery } from '../ports/store.ts';
+import { type Cursor, createCursor } from '../../core/cursor.ts';
+import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Row, RowQuery } from '../../core/ports/store.ts';
 import {
   checkKey,
   compareKeyValues,
@@ -11,7 +10,8 @@ import {
   type KeyValue,
   type PrimaryKey,
   pickKey,
-} from '../ports/table.ts';
+} from '../../core/ports/table.ts';
+import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { type ItemOf, isTable, type KeyOf, type Table } from './define-table.ts';
 import { parseItem } from './items.ts';
 import { type InUses, type Permissions, requireUse } from './uses.ts';

@@ -2,8 +2,8 @@
  * `uses` lists the tables and jobs that a function may touch. The compiler, the checks in this file and the IAM policy of
  * the function all follow that one list, so code that passes a test is not refused on AWS.
  */
-import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import type { Job } from '../jobs/define/define-job.ts';
+import { type Failure, permanent, settingFailure } from '../../core/failures/failure.ts';
+import type { Job } from '../define/define-job.ts';
 import { isTable, type Table } from './define-table.ts';
 
 /** What `uses` can list. */

@@ -1,6 +1,6 @@
 import type { SQSEvent } from 'aws-lambda';
+import type { Receiver } from '../../core/ports/receiver.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
-import type { Receiver } from '../../ports/receiver.ts';
 import { type QueueHandler, Worker } from '../../worker/worker.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';
 import type { MemoryQueue } from '../sqs/fifo-queue.ts';

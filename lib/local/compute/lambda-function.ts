@@ -1,9 +1,9 @@
 import { withObserver } from '../../batch/telemetry.ts';
 import { withVisibility } from '../../batch/visibility.ts';
+import type { Handler } from '../../core/invocation/handler.ts';
+import { withClock } from '../../core/invocation/system-clock.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
-import type { Handler } from '../../invocation/handler.ts';
-import { withClock } from '../../invocation/system-clock.ts';
-import type { Backend } from '../../ports/backend.ts';
 import { createLambdaContext } from '../../worker/lambda-protocol.ts';
 import { FaultGate } from '../faults/fault-gate.ts';
 import type { FaultInjector } from '../faults/faults.ts';

@@ -1,7 +1,7 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Instant, seconds } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { findFailedMessageIds } from '../../worker/lambda-protocol.ts';
 import type { FaultInjector } from '../faults/faults.ts';
 import type { MemoryQueue } from '../sqs/fifo-queue.ts';

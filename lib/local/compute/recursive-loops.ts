@@ -1,5 +1,5 @@
 import type { SQSEvent } from 'aws-lambda';
-import { isUntraced, type Sender } from '../../ports/sender.ts';
+import { isUntraced, type Sender } from '../../core/ports/sender.ts';
 import type { MemoryQueue } from '../sqs/fifo-queue.ts';
 import type { Lineage } from '../sqs/queue-messages.ts';
 import type { CreateHandler } from './lambda-function.ts';

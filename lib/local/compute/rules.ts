@@ -3,12 +3,12 @@
  * that would find nothing to do, so that days without work pass at almost no cost.
  */
 
-import { dueIndex, durations, tables } from '../../core/resources.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
 import { type Duration, hours, type Instant, minutes } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Schedule } from '../../timer/schedule.ts';
-import { parseScheduleRow, scheduleRowKey } from '../../timer/schedule-rows.ts';
-import { decideScheduleStep } from '../../timer/submit-ticks.ts';
+import type { Schedule } from '../../jobs/schedules/schedule.ts';
+import { parseScheduleRow, scheduleRowKey } from '../../jobs/schedules/schedule-rows.ts';
+import { decideScheduleStep } from '../../jobs/schedules/submit-ticks.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { LocalPostgres } from '../local-postgres.ts';
 import { AlarmSet } from '../time/virtual-clock.ts';

@@ -1,13 +1,12 @@
 import { queueNameFromArn } from '../../batch/sqs-messages.ts';
-import { permanent } from '../../core/failure.ts';
-import type { InvocationScope } from '../../core/invocation-scope.ts';
-import { markAsOwn } from '../../core/own-errors.ts';
-import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Bucket, CreateResult } from '../../ports/bucket.ts';
-import type { Clock, Random } from '../../ports/clock.ts';
-import type { EntryResult, Receiver } from '../../ports/receiver.ts';
-import type { Sender } from '../../ports/sender.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { markAsOwn } from '../../core/failures/own-errors.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { Bucket, CreateResult } from '../../core/ports/bucket.ts';
+import type { Clock, Random } from '../../core/ports/clock.ts';
+import type { EntryResult, Receiver } from '../../core/ports/receiver.ts';
+import type { Sender } from '../../core/ports/sender.ts';
 import {
   type CommitResult,
   contentionFailure,
@@ -17,8 +16,9 @@ import {
   type RowQuery,
   type Store,
   type Write,
-} from '../../ports/store.ts';
-import type { Visibility } from '../../ports/visibility.ts';
+} from '../../core/ports/store.ts';
+import type { Visibility } from '../../core/ports/visibility.ts';
+import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
 import type { MemoryStore } from '../dynamodb/memory-store.ts';
 import { type HeldRow, RowHeldError, releaseGradually } from '../dynamodb/open-transaction.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';

@@ -1,4 +1,5 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
+import type { Clock } from '../../core/ports/clock.ts';
 import {
   addDuration,
   type Duration,
@@ -7,7 +8,6 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { parseBatchItemFailures } from '../../worker/lambda-protocol.ts';
 import type { ChangeStream, Shard, ShardEntry } from '../dynamodb/change-stream.ts';
 import type { FaultInjector } from '../faults/faults.ts';

@@ -1,5 +1,8 @@
 import { assertNever } from '../../core/assert-never.ts';
-import { checkNestingDepth, type RowValue } from '../../core/dynamodb-json.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import type { Condition, Row, Write } from '../../core/ports/store.ts';
+import { compareKeyValues } from '../../core/ports/table.ts';
+import { checkNestingDepth, type RowValue } from '../../core/values/dynamodb-json.ts';
 import {
   addDecimals,
   formatNumber,
@@ -8,11 +11,8 @@ import {
   type Numeric,
   parseJsonNumber,
   parseNumber,
-} from '../../core/dynamodb-number.ts';
-import { type Failure, permanent } from '../../core/failure.ts';
-import { isBytes, mapValues } from '../../core/json.ts';
-import type { Condition, Row, Write } from '../../ports/store.ts';
-import { compareKeyValues } from '../../ports/table.ts';
+} from '../../core/values/dynamodb-number.ts';
+import { isBytes, mapValues } from '../../core/values/json.ts';
 
 type FieldValue = Row[string];
 

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DynamoDBRecord } from 'aws-lambda';
-import { marshall } from '../../core/dynamodb-json.ts';
 import { sha256 } from '../../core/ids.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import type { Row } from '../../core/ports/store.ts';
+import type { PrimaryKey } from '../../core/ports/table.ts';
 import { days, formatIsoTime, type Instant, subtractDuration } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Row } from '../../ports/store.ts';
-import type { PrimaryKey } from '../../ports/table.ts';
+import { marshall } from '../../core/values/dynamodb-json.ts';
 import { countLeading } from '../sorted-list.ts';
 
 export interface RowChange {

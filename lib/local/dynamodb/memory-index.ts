@@ -1,9 +1,9 @@
-import { countRowBytes } from '../../core/dynamodb-json.ts';
-import { isNumeric } from '../../core/dynamodb-number.ts';
-import { permanent } from '../../core/failure.ts';
-import type { IndexDefinition } from '../../core/resources.ts';
-import type { Row, RowQuery } from '../../ports/store.ts';
-import { compareKeyValues, formatKeyValue } from '../../ports/table.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Row, RowQuery } from '../../core/ports/store.ts';
+import { compareKeyValues, formatKeyValue } from '../../core/ports/table.ts';
+import type { IndexDefinition } from '../../core/resources/resources.ts';
+import { countRowBytes } from '../../core/values/dynamodb-json.ts';
+import { isNumeric } from '../../core/values/dynamodb-number.ts';
 import { SortedList } from '../sorted-list.ts';
 
 /** A row in an index. `id` is its serialized key, which orders rows with the same sort key. */

@@ -1,10 +1,7 @@
-import { compareUtf8 } from '../../core/compare-utf8.ts';
-import { countRowBytes } from '../../core/dynamodb-json.ts';
-import { permanent, unavailable } from '../../core/failure.ts';
-import { ensureScopeOpen, type InvocationScope } from '../../core/invocation-scope.ts';
-import { type IndexDefinition, jobIndexes, tables } from '../../core/resources.ts';
-import { checkWrites } from '../../ports/check-writes.ts';
-import type { CommitResult, Row, RowQuery, Store, Write } from '../../ports/store.ts';
+import { permanent, unavailable } from '../../core/failures/failure.ts';
+import { ensureScopeOpen, type InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import { checkWrites } from '../../core/ports/check-writes.ts';
+import type { CommitResult, Row, RowQuery, Store, Write } from '../../core/ports/store.ts';
 import {
   checkKey,
   defaultKeySchema,
@@ -14,7 +11,10 @@ import {
   type PrimaryKey,
   resolveTable,
   type TableReference,
-} from '../../ports/table.ts';
+} from '../../core/ports/table.ts';
+import { type IndexDefinition, jobIndexes, tables } from '../../core/resources/resources.ts';
+import { compareUtf8 } from '../../core/values/compare-utf8.ts';
+import { countRowBytes } from '../../core/values/dynamodb-json.ts';
 import { applyWrite, copyRow, evaluateCondition } from './apply-write.ts';
 import type { ChangeStream, RowChange } from './change-stream.ts';
 import { checkIndexKeys, MemoryIndex } from './memory-index.ts';

@@ -4,9 +4,9 @@
  * and 4). The memory store does this only for `faults.splitTransaction`.
  */
 
+import type { Clock, Random } from '../../core/ports/clock.ts';
+import type { Row } from '../../core/ports/store.ts';
 import { addDuration, type Duration, multiply } from '../../core/time.ts';
-import type { Clock, Random } from '../../ports/clock.ts';
-import type { Row } from '../../ports/store.ts';
 
 /** A row that a committed transaction still holds. */
 export interface HeldRow {

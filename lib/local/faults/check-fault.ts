@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 import type { FaultTarget, KnownNames } from './faults.ts';
 
 export function checkTarget(target: FaultTarget, names: KnownNames | undefined): void {

@@ -1,5 +1,5 @@
-import { tables } from '../../core/resources.ts';
-import type { Row, Write } from '../../ports/store.ts';
+import type { Row, Write } from '../../core/ports/store.ts';
+import { tables } from '../../core/resources/resources.ts';
 
 /**
  * A named place in the work of a function.

@@ -1,6 +1,6 @@
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Duration, type Instant, zero } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { checkName, checkTarget } from './check-fault.ts';
 import type { FaultGate } from './fault-gate.ts';
 import { canArriveLate, conflictPoints, type FaultPoint, faultPoints } from './fault-points.ts';

@@ -1,8 +1,8 @@
-import type { Config } from '../../config/config.ts';
 import { sha256 } from '../../core/ids.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import type { Random } from '../../core/ports/clock.ts';
+import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Random } from '../../ports/clock.ts';
+import type { Config } from '../../plan/config/config.ts';
 import type { LocalParts } from '../assemble.ts';
 import type { WrapBackend } from '../compute/sandbox.ts';
 import type { Faults } from '../faults/faults.ts';

@@ -1,5 +1,6 @@
 import { assertNever } from '../../core/assert-never.ts';
-import { targets } from '../../core/resources.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import { targets } from '../../core/resources/resources.ts';
 import {
   add,
   addDuration,
@@ -11,7 +12,6 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
 import {
   canArriveLate,
   conflictPoints,

@@ -1,6 +1,7 @@
 // Recognizes what a recorded write was for, so that a trace can describe it.
-import { isJobRow, type JobRow, parseJobRow } from '../../jobs/job-row.ts';
-import type { Condition, Row, Write } from '../../ports/store.ts';
+
+import type { Condition, Row, Write } from '../../core/ports/store.ts';
+import { isJobRow, type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
 import { evaluateCondition } from '../dynamodb/apply-write.ts';
 
 /** Returns `undefined` for any row that is not a job. */

@@ -1,6 +1,6 @@
-import { listDefinitions, listTables } from '../../config/check-config.ts';
-import { durations, tables } from '../../core/resources.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import { listKeyAttributes, resolveTable } from '../../core/ports/table.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
+import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import {
   addDuration,
   type Duration,
@@ -11,8 +11,8 @@ import {
   min,
   zero,
 } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { listKeyAttributes, resolveTable } from '../../ports/table.ts';
+import type { JobRow } from '../../jobs/row/job-row.ts';
+import { listDefinitions, listTables } from '../../plan/config/check-config.ts';
 import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
 import { findScheduleDueTime } from '../compute/rules.ts';
 import { readJobs, startEnvironment } from '../start-local.ts';

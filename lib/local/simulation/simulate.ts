@@ -1,9 +1,9 @@
 import { inspect } from 'node:util';
-import { checkConfig } from '../../config/check-config.ts';
-import { type Config, configNames } from '../../config/config.ts';
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Random } from '../../core/ports/clock.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
-import type { Random } from '../../ports/clock.ts';
+import { checkConfig } from '../../plan/config/check-config.ts';
+import { type Config, configNames } from '../../plan/config/config.ts';
 import type { Faults } from '../faults/faults.ts';
 import type { LocalSettings } from '../start-local.ts';
 import { formatDiagram, formatTrace, selectKeyLines } from './format-trace.ts';

@@ -1,12 +1,12 @@
 import { assertNever } from '../../core/assert-never.ts';
 import { parseEnvelope } from '../../core/cloud-event.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
+import type { OutgoingMessage } from '../../core/ports/sender.ts';
+import type { Row, Write } from '../../core/ports/store.ts';
+import { listKeyValues } from '../../core/ports/table.ts';
+import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
+import type { JobRow } from '../../jobs/row/job-row.ts';
 import { isUserRecordField } from '../../jobs/steps/records.ts';
-import type { OutgoingMessage } from '../../ports/sender.ts';
-import type { Row, Write } from '../../ports/store.ts';
-import { listKeyValues } from '../../ports/table.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';

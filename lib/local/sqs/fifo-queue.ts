@@ -1,8 +1,8 @@
 import type { SQSRecord } from 'aws-lambda';
-import { compareUtf8 } from '../../core/compare-utf8.ts';
-import { durations } from '../../core/resources.ts';
+import type { Clock, Random } from '../../core/ports/clock.ts';
+import { durations } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, days, type Instant, zero } from '../../core/time.ts';
-import type { Clock, Random } from '../../ports/clock.ts';
+import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { SortedList } from '../sorted-list.ts';
 import {
   DeduplicationWindow,

@@ -1,6 +1,6 @@
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { inspectionTimeout, type QueueAdmin } from '../../core/ports/queue-admin.ts';
 import { zero } from '../../core/time.ts';
-import { inspectionTimeout, type QueueAdmin } from '../../ports/queue-admin.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 
 interface QueuePair {

@@ -1,6 +1,6 @@
-import { targets } from '../../core/resources.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { targets } from '../../core/resources/resources.ts';
 import type { PlannedQueue, Topology } from '../../plan/topology.ts';
-import type { Backend } from '../../ports/backend.ts';
 import { MemoryQueue, type MemoryQueueSettings } from './fifo-queue.ts';
 import { MemoryTopic, type SendTarget } from './sender.ts';
 

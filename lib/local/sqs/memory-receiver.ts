@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import type { Receiver } from '../../ports/receiver.ts';
+import type { Receiver } from '../../core/ports/receiver.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 
 /** Creates a {@link Receiver} that never waits for messages. Only its last receive can be repeated. */

@@ -1,17 +1,17 @@
 import type { SQSRecord } from 'aws-lambda';
-import { permanent } from '../../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 import { md5, parseGroupId } from '../../core/ids.ts';
-import { mapValues } from '../../core/json.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { addDuration, type Duration, type Instant, minutes } from '../../core/time.ts';
-import type { Clock, Random } from '../../ports/clock.ts';
+import type { Clock, Random } from '../../core/ports/clock.ts';
 import {
   countMessageBytes,
   type MessageAttributes,
   maxAttributes,
   type OutgoingMessage,
   toTypedAttribute,
-} from '../../ports/sender.ts';
+} from '../../core/ports/sender.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
+import { addDuration, type Duration, type Instant, minutes } from '../../core/time.ts';
+import { mapValues } from '../../core/values/json.ts';
 
 export interface MessageInput {
   readonly body: string;

@@ -1,14 +1,14 @@
-import { isFailure } from '../../core/failure.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import type { Clock } from '../../ports/clock.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import type { Clock } from '../../core/ports/clock.ts';
 import {
   checkSendRequest,
   findTimingProblem,
   type OutgoingMessage,
   type Sender,
   type SendResult,
-} from '../../ports/sender.ts';
-import type { Visibility } from '../../ports/visibility.ts';
+} from '../../core/ports/sender.ts';
+import type { Visibility } from '../../core/ports/visibility.ts';
+import { sizeLimits } from '../../core/resources/resources.ts';
 import type { FaultInjector } from '../faults/faults.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
 import {

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Clock } from '../../ports/clock.ts';
+import type { Clock } from '../../core/ports/clock.ts';
 import type { FaultGate } from '../faults/fault-gate.ts';
 
 const callingSandbox = new AsyncLocalStorage<FaultGate>();

@@ -1,5 +1,5 @@
+import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Duration, type Instant } from '../../core/time.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { SortedList } from '../sorted-list.ts';
 
 interface Alarm {

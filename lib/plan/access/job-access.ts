@@ -1,8 +1,8 @@
 // What each function may do with the rows and objects of jobs.
 
-import { settingFailure } from '../core/failure.ts';
-import { jobIndexes, tables, targets } from '../core/resources.ts';
-import type { JobDescription } from './project.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
+import { jobIndexes, tables, targets } from '../../core/resources/resources.ts';
+import type { JobDescription } from '../config/project.ts';
 import {
   allowIndexes,
   allowObjects,

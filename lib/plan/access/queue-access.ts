@@ -1,8 +1,12 @@
 // What a handler needs for its own queue, wherever it runs.
 
-import { type FunctionLimits, sqsMaximum, visibilityTimeoutFactor } from '../core/queue-limits.ts';
-import { durations, tables } from '../core/resources.ts';
-import { add, type Duration, multiply, seconds, zero } from '../core/time.ts';
+import {
+  type FunctionLimits,
+  sqsMaximum,
+  visibilityTimeoutFactor,
+} from '../../core/resources/queue-limits.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
+import { add, type Duration, multiply, seconds, zero } from '../../core/time.ts';
 import { allowNamed, allowTable, ownQueueName, type Statement } from './statements.ts';
 
 export const pollActions: readonly string[] = [

@@ -1,14 +1,14 @@
-import { type Failure, permanent } from '../core/failure.ts';
-import { busConsumerName, targets } from '../core/resources.ts';
-import type { Consumer, Queue } from '../definitions/definition.ts';
-import type { Job } from '../jobs/define/define-job.ts';
-import { describeJobs } from '../jobs/define/deployment.ts';
-import { getDefinition } from '../jobs/define/get-definition.ts';
-import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
-import { listKeyAttributes, type ResolvedTable } from '../ports/table.ts';
-import { isTable } from '../tables/define-table.ts';
-import type { Usable } from '../tables/uses.ts';
-import { listSchedules } from '../timer/schedule.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { listKeyAttributes, type ResolvedTable } from '../../core/ports/table.ts';
+import { busConsumerName, targets } from '../../core/resources/resources.ts';
+import type { Job } from '../../jobs/define/define-job.ts';
+import { describeJobs } from '../../jobs/define/deployment.ts';
+import { getDefinition } from '../../jobs/define/get-definition.ts';
+import { getQueueName, groupByQueue } from '../../jobs/define/shared-queues.ts';
+import { listSchedules } from '../../jobs/schedules/schedule.ts';
+import { isTable } from '../../jobs/tables/define-table.ts';
+import type { Usable } from '../../jobs/tables/uses.ts';
+import type { Consumer, Queue } from '../../queues/definition.ts';
 import type { Config } from './config.ts';
 
 /** One entry of the config's lists. */

@@ -1,7 +1,7 @@
-import { checkSettingNames, type SettingNames } from '../core/setting-names.ts';
-import type { Consumer, Queue } from '../definitions/definition.ts';
-import type { DefinedJob } from '../jobs/define/declare-job.ts';
-import type { PostgresDefinition } from '../postgres/create-postgres.ts';
+import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import type { DefinedJob } from '../../jobs/define/declare-job.ts';
+import type { PostgresDefinition } from '../../postgres/create-postgres.ts';
+import type { Consumer, Queue } from '../../queues/definition.ts';
 
 /** The parts of a project, as `lanekeeper.config.ts` lists them. Only tools read it, deployed functions don't. */
 export interface Config {

@@ -1,5 +1,13 @@
 // Turns a config into plain data. For a deployment, the child process of inspect-config.ts runs this file.
 
+import { type Duration, max } from '../../core/time.ts';
+import type { Job } from '../../jobs/define/define-job.ts';
+import { describeJobs, listLineNames } from '../../jobs/define/deployment.ts';
+import { getDefinition } from '../../jobs/define/get-definition.ts';
+import { getQueueName, groupByQueue } from '../../jobs/define/shared-queues.ts';
+import type { Definition } from '../../queues/definition.ts';
+import type { CatalogJob } from '../catalog.ts';
+import type { PlannedQueue } from '../topology.ts';
 import {
   checkConfig,
   configFailure,
@@ -9,17 +17,9 @@ import {
   type Listed,
   listDefinitions,
   listTables,
-} from '../config/check-config.ts';
-import { type Config, defineConfig } from '../config/config.ts';
-import { type Duration, max } from '../core/time.ts';
-import type { Definition } from '../definitions/definition.ts';
-import type { Job } from '../jobs/define/define-job.ts';
-import { describeJobs, listLineNames } from '../jobs/define/deployment.ts';
-import { getDefinition } from '../jobs/define/get-definition.ts';
-import { getQueueName, groupByQueue } from '../jobs/define/shared-queues.ts';
-import type { CatalogJob } from './catalog.ts';
+} from './check-config.ts';
+import { type Config, defineConfig } from './config.ts';
 import type { ConfigDescription, PostgresDescription, WorkerDescription } from './project.ts';
-import type { PlannedQueue } from './topology.ts';
 
 export interface Inspection {
   readonly description: ConfigDescription;

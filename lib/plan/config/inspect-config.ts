@@ -6,10 +6,10 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Failure, permanent } from '../core/failure.ts';
-import { type Bundle, defineCommonJsGlobals, formatSpecifier } from './bundler.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Bundle, defineCommonJsGlobals, formatSpecifier } from '../bundler.ts';
+import { getOwnFile } from '../own-files.ts';
 import type { Inspection } from './describe-config.ts';
-import { getOwnFile } from './own-files.ts';
 
 export interface ConfigSource {
   /** The real path of the config. */
@@ -129,7 +129,7 @@ function formatScript({ file, folder }: ConfigSource, modules: readonly string[]
   return [
     `import * as config ${from(file)}`,
     ...modules.map((module, index) => `import * as module${index} ${from(module)}`),
-    `import { inspect } ${from(getOwnFile('plan/describe-config'))}`,
+    `import { inspect } ${from(getOwnFile('plan/config/describe-config'))}`,
     `lanekeeperReport({ inspection: inspect(config.default, [${exports}]) });`,
   ].join('\n');
 }

@@ -1,7 +1,7 @@
-import type { Duration } from '../core/time.ts';
-import type { DeployedJobs } from '../ports/backend.ts';
-import type { KeyAttribute } from '../ports/table.ts';
-import type { CatalogJob } from './catalog.ts';
+import type { DeployedJobs } from '../../core/ports/backend.ts';
+import type { KeyAttribute } from '../../core/ports/table.ts';
+import type { Duration } from '../../core/time.ts';
+import type { CatalogJob } from '../catalog.ts';
 
 /** A config as plain data, with the entry file of each function. `readProject` returns it. */
 export interface Project extends ConfigDescription {

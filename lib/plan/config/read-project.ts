@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { permanent } from '../core/failure.ts';
-import { createBundler, type ImportOptions } from './bundler.ts';
-import { writeEntries } from './entries.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { createBundler, type ImportOptions } from '../bundler.ts';
+import { writeEntries } from '../entries.ts';
 import { inspectConfig } from './inspect-config.ts';
 import type { Project } from './project.ts';
 

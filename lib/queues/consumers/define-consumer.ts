@@ -1,31 +1,31 @@
-import type { MessageCode } from '../batch/message-handler.ts';
-import { type BatchSettings, batchSettingNames } from '../batch/options.ts';
-import { checkHandleFunction } from '../batch/shared-call.ts';
-import { createSqsHandler, type SqsHandler } from '../batch/sqs-handler.ts';
-import type { Message } from '../batch/sqs-messages.ts';
-import { settingFailure } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
+import type { MessageCode } from '../../batch/message-handler.ts';
+import { type BatchSettings, batchSettingNames } from '../../batch/options.ts';
+import { retryNames } from '../../batch/retries/retry-policy.ts';
+import { checkHandleFunction } from '../../batch/shared-call.ts';
+import { createSqsHandler, type SqsHandler } from '../../batch/sqs-handler.ts';
+import type { Message } from '../../batch/sqs-messages.ts';
+import { settingFailure } from '../../core/failures/failure.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { isBuiltInTable, type ResolvedTable, resolveTable } from '../../core/ports/table.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import type { JobEvent } from '../../jobs/define/job-event.ts';
+import type { Usable } from '../../jobs/tables/uses.ts';
 import {
   type Consumer,
   type DefinitionSettings,
   definitionSettingNames,
   resolveDefinition,
-} from '../definitions/definition.ts';
-import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { Backend } from '../ports/backend.ts';
-import { isBuiltInTable, type ResolvedTable, resolveTable } from '../ports/table.ts';
-import { inboxIdOfEvent } from '../queue/inbox.ts';
+} from '../definition.ts';
+import { inboxIdOfEvent } from '../inbox.ts';
 import {
   checkDeliverySettings,
   type DeliverySettings,
   requireTable,
   resolveDeliveryPolicy,
-} from '../queue/options.ts';
-import { createMessageProcessor } from '../queue/process-message.ts';
-import type { QueueContext, UsesSetting } from '../queue/queue-context.ts';
-import { retryNames } from '../queue/retry-policy.ts';
-import type { Usable } from '../tables/uses.ts';
+} from '../options.ts';
+import { createMessageProcessor } from '../process-message.ts';
+import type { QueueContext, UsesSetting } from '../queue-context.ts';
 import { createEventSource, type EventFrom, type EventSelection } from './event-source.ts';
 import {
   type ConsumerPolicy,

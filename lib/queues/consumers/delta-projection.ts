@@ -1,14 +1,9 @@
-import { createEnvelope, type Envelope } from '../core/cloud-event.ts';
-import { type Failure, settingFailure, transient } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
-import { tables } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import type { Gap } from '../core/telemetry-event.ts';
-import type { Instant } from '../core/time.ts';
-import { jobRowKey, parseJobRow } from '../jobs/job-row.ts';
-import { findJobRowDefect } from '../jobs/malformed-rows.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { Fields, Row, Write } from '../ports/store.ts';
+import { createEnvelope, type Envelope } from '../../core/cloud-event.ts';
+import { type Failure, settingFailure, transient } from '../../core/failures/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Fields, Row, Write } from '../../core/ports/store.ts';
 import {
   buildCursorKey,
   isBuiltInTable,
@@ -16,12 +11,21 @@ import {
   type ResolvedTable,
   resolveTable,
   type TableReference,
-} from '../ports/table.ts';
-import { tryCommit } from '../store/commit.ts';
-import type { KeyOf, Table } from '../tables/define-table.ts';
-import { describeRefusal, type PreparedWrite, prepareWrites } from '../tables/prepare-writes.ts';
-import type { Usable } from '../tables/uses.ts';
-import type { Write as UserWrite } from '../tables/writes.ts';
+} from '../../core/ports/table.ts';
+import { tables } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import type { Gap } from '../../core/telemetry/telemetry-event.ts';
+import type { Instant } from '../../core/time.ts';
+import { jobRowKey, parseJobRow } from '../../jobs/row/job-row.ts';
+import { findJobRowDefect } from '../../jobs/row/malformed-rows.ts';
+import type { KeyOf, Table } from '../../jobs/tables/define-table.ts';
+import {
+  describeRefusal,
+  type PreparedWrite,
+  prepareWrites,
+} from '../../jobs/tables/prepare-writes.ts';
+import type { Usable } from '../../jobs/tables/uses.ts';
+import type { Write as UserWrite } from '../../jobs/tables/writes.ts';
 import { type EventFrom, type EventSelection, getJobName } from './event-source.ts';
 import {
   type BaseDefinition,

@@ -1,12 +1,12 @@
-import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { isReplayForOthers } from '../core/cloud-event.ts';
-import { permanent } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import { busConsumerName, targets } from '../core/resources.ts';
-import { createHandler } from '../definitions/create-handler.ts';
-import type { Backend } from '../ports/backend.ts';
-import { defineQueue } from '../queue/define-queue.ts';
-import { outageError } from '../store/commit.ts';
+import type { SqsHandler } from '../../batch/sqs-handler.ts';
+import { isReplayForOthers } from '../../core/cloud-event.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { outageError } from '../../core/ports/commit.ts';
+import { busConsumerName, targets } from '../../core/resources/resources.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import { createHandler } from '../create-handler.ts';
+import { defineQueue } from '../define-queue.ts';
 
 /**
  * Creates the consumer that forwards every event to an EventBridge bus, unchanged and at least once.

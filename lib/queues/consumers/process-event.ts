@@ -1,15 +1,15 @@
-import { type CheckedAnswer, plainDone } from '../batch/answers.ts';
-import type { BatchHandler } from '../batch/handle-batch.ts';
-import type { MessageCode, MessageHandler, NotProcessed } from '../batch/message-handler.ts';
-import type { Message } from '../batch/sqs-messages.ts';
-import { classifyError } from '../core/classify/classify-error.ts';
-import { type Envelope, isReplayForOthers } from '../core/cloud-event.ts';
-import { isFailure } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { DeliveryPolicy } from '../queue/options.ts';
-import { bindCode, type QueueContext } from '../queue/queue-context.ts';
-import type { Permissions } from '../tables/uses.ts';
+import { type CheckedAnswer, plainDone } from '../../batch/answers.ts';
+import type { BatchHandler } from '../../batch/handle-batch.ts';
+import type { MessageCode, MessageHandler, NotProcessed } from '../../batch/message-handler.ts';
+import type { Message } from '../../batch/sqs-messages.ts';
+import { type Envelope, isReplayForOthers } from '../../core/cloud-event.ts';
+import { classifyError } from '../../core/failures/classify-error.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { JobEvent } from '../../jobs/define/job-event.ts';
+import type { Permissions } from '../../jobs/tables/uses.ts';
+import type { DeliveryPolicy } from '../options.ts';
+import { bindCode, type QueueContext } from '../queue-context.ts';
 import { applyDelta } from './delta-projection.ts';
 import { type EventSource, parseEventBody } from './event-source.ts';
 import type { ProjectionContext, ProjectionDefinition, ProjectionResult } from './projection.ts';
@@ -23,7 +23,7 @@ export interface ConsumerPolicy {
   readonly projections: readonly ProjectionDefinition[];
 }
 
-/** Passes events to the user's code. The steps in lib/queue check and write the inbox. */
+/** Passes events to the user's code. The steps in lib/queues check and write the inbox. */
 export function createCustomHandler(
   consumer: ConsumerPolicy,
   code: MessageCode<never, QueueContext>,

@@ -1,11 +1,9 @@
 // The types and checks that snapshot projections and delta projections share.
 
-import type { Envelope } from '../core/cloud-event.ts';
-import { type Failure, permanent, settingFailure } from '../core/failure.ts';
-import type { InvocationScope } from '../core/invocation-scope.ts';
-import { checkRequestFields } from '../core/setting-names.ts';
-import type { JobEvent } from '../jobs/define/job-event.ts';
-import type { Backend } from '../ports/backend.ts';
+import type { Envelope } from '../../core/cloud-event.ts';
+import { type Failure, permanent, settingFailure } from '../../core/failures/failure.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
 import {
   findKeyMismatch,
   isBuiltInTable,
@@ -14,8 +12,10 @@ import {
   type ResolvedTable,
   resolveTable,
   type TableReference,
-} from '../ports/table.ts';
-import { checkConsumerName, requireTable } from '../queue/options.ts';
+} from '../../core/ports/table.ts';
+import { checkRequestFields } from '../../core/setting-names.ts';
+import type { JobEvent } from '../../jobs/define/job-event.ts';
+import { checkConsumerName, requireTable } from '../options.ts';
 import type { DeltaDefinition } from './delta-projection.ts';
 import {
   createEventSource,

@@ -1,14 +1,14 @@
-import type { Envelope } from '../core/cloud-event.ts';
-import { rowFormat } from '../core/dynamodb-json.ts';
-import { type Failure, permanent } from '../core/failure.ts';
-import { durations } from '../core/resources.ts';
-import { checkSettingNames } from '../core/setting-names.ts';
-import { type Instant, timeToLive } from '../core/time.ts';
-import { checkValue } from '../core/values.ts';
-import type { Condition, Fields, JsonableWrite, Row, Write } from '../ports/store.ts';
-import { type PrimaryKey, resolveTable, type TableReference } from '../ports/table.ts';
-import { tryCommit } from '../store/commit.ts';
-import type { KeyOf } from '../tables/define-table.ts';
+import type { Envelope } from '../../core/cloud-event.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { tryCommit } from '../../core/ports/commit.ts';
+import type { Condition, Fields, JsonableWrite, Row, Write } from '../../core/ports/store.ts';
+import { type PrimaryKey, resolveTable, type TableReference } from '../../core/ports/table.ts';
+import { durations } from '../../core/resources/resources.ts';
+import { checkSettingNames } from '../../core/setting-names.ts';
+import { type Instant, timeToLive } from '../../core/time.ts';
+import { rowFormat } from '../../core/values/dynamodb-json.ts';
+import { checkValue } from '../../core/values/values.ts';
+import type { KeyOf } from '../../jobs/tables/define-table.ts';
 import type { EventFrom, EventSelection } from './event-source.ts';
 import {
   type BaseDefinition,

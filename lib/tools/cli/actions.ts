@@ -1,9 +1,9 @@
-// Performs the actions of lib/operations, and prints their outcomes. A dry run prints what the console's dialog would say.
+// Performs the actions of lib/tools/operations, and prints their outcomes. A dry run prints what the console's dialog would say.
 
 import type { Outcome, Preview } from '../operations/action.ts';
-import { applyJobAction } from '../operations/jobs/actions.ts';
-import { previewJobAction } from '../operations/jobs/preview.ts';
-import type { JobAction } from '../operations/jobs/requests.ts';
+import { applyJobAction } from '../operations/jobs/actions/actions.ts';
+import { previewJobAction } from '../operations/jobs/actions/preview.ts';
+import type { JobAction } from '../operations/jobs/actions/requests.ts';
 import { applyQueueAction, previewQueueAction } from '../operations/queues/actions.ts';
 import type { QueueAction } from '../operations/queues/views.ts';
 import { formatText } from '../operations/text.ts';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { parseArgs } from 'node:util';
-import { days, hours, type Instant, minutes, parseIsoTime, seconds } from '../core/time.ts';
+import { days, hours, type Instant, minutes, parseIsoTime, seconds } from '../../core/time.ts';
 import type { Source } from '../operations/source.ts';
 import { usageError } from './errors.ts';
 import type { Progress } from './progress.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { escapeControlCharacters } from '../core/control-characters.ts';
+import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import type { Command, Option, Shell } from './command.ts';
 import { reportError, usageError } from './errors.ts';
 import { alignColumns, joinParagraphs } from './format.ts';
@@ -60,33 +60,33 @@ Examples:
 
 /** Only the command that runs is loaded, so `init` and `console` start without the AWS SDK. */
 const loaders: Readonly<Record<string, () => Promise<Command>>> = {
-  init: async () => (await import('./init.ts')).init,
-  dev: async () => (await import('./dev.ts')).dev,
-  build: async () => (await import('./build.ts')).build,
+  init: async () => (await import('./project/init.ts')).init,
+  dev: async () => (await import('./project/dev.ts')).dev,
+  build: async () => (await import('./project/build.ts')).build,
   'postgres sql': async () => (await import('./postgres.ts')).postgresSql,
   status: async () => (await import('./status.ts')).status,
   console: async () => (await import('./console.ts')).consoleCommand,
   doctor: async () => (await import('./doctor.ts')).doctor,
-  'jobs submit': async () => (await import('./jobs-submit.ts')).jobsSubmit,
-  'jobs list': async () => (await import('./jobs-list.ts')).jobsList,
-  'jobs show': async () => (await import('./jobs-show.ts')).jobsShow,
-  'jobs notify': async () => (await import('./jobs-submit.ts')).jobsNotify,
-  'jobs retry': async () => (await import('./jobs-change.ts')).jobsRetry,
-  'jobs cancel': async () => (await import('./jobs-change.ts')).jobsCancel,
-  'jobs erase': async () => (await import('./jobs-erase.ts')).jobsErase,
+  'jobs submit': async () => (await import('./jobs/submit.ts')).jobsSubmit,
+  'jobs list': async () => (await import('./jobs/list.ts')).jobsList,
+  'jobs show': async () => (await import('./jobs/show.ts')).jobsShow,
+  'jobs notify': async () => (await import('./jobs/submit.ts')).jobsNotify,
+  'jobs retry': async () => (await import('./jobs/change.ts')).jobsRetry,
+  'jobs cancel': async () => (await import('./jobs/change.ts')).jobsCancel,
+  'jobs erase': async () => (await import('./jobs/erase.ts')).jobsErase,
   'groups show': async () => (await import('./groups.ts')).groupsShow,
   'groups retry': async () => (await import('./groups.ts')).groupsRetry,
   'groups skip': async () => (await import('./groups.ts')).groupsSkip,
-  'queues send': async () => (await import('./queues.ts')).queuesSend,
-  'queues pause': async () => (await import('./pause.ts')).queuesPause,
-  'queues resume': async () => (await import('./pause.ts')).queuesResume,
-  'dead-letters list': async () => (await import('./dead-letters.ts')).deadLettersList,
-  'dead-letters redrive': async () => (await import('./dead-letters.ts')).deadLettersRedrive,
-  'dead-letters purge': async () => (await import('./dead-letters.ts')).deadLettersPurge,
-  'outbox list': async () => (await import('./outbox.ts')).outboxList,
-  'outbox retry': async () => (await import('./outbox.ts')).outboxRetry,
-  'outbox drop': async () => (await import('./outbox.ts')).outboxDrop,
-  'outbox replay': async () => (await import('./replay.ts')).outboxReplay,
+  'queues send': async () => (await import('./queues/queues.ts')).queuesSend,
+  'queues pause': async () => (await import('./queues/pause.ts')).queuesPause,
+  'queues resume': async () => (await import('./queues/pause.ts')).queuesResume,
+  'dead-letters list': async () => (await import('./queues/dead-letters.ts')).deadLettersList,
+  'dead-letters redrive': async () => (await import('./queues/dead-letters.ts')).deadLettersRedrive,
+  'dead-letters purge': async () => (await import('./queues/dead-letters.ts')).deadLettersPurge,
+  'outbox list': async () => (await import('./outbox/outbox.ts')).outboxList,
+  'outbox retry': async () => (await import('./outbox/outbox.ts')).outboxRetry,
+  'outbox drop': async () => (await import('./outbox/outbox.ts')).outboxDrop,
+  'outbox replay': async () => (await import('./outbox/replay.ts')).outboxReplay,
   reindex: async () => (await import('./reindex.ts')).reindex,
 };
 
@@ -96,7 +96,7 @@ export const commands = Object.entries(loaders).map(([name, load]) => ({ name, l
 export async function runCommand(argv: readonly string[], rawShell: Shell): Promise<number> {
   const shell = escapeOutput(rawShell);
   if (argv[0] === '--version') {
-    const packageJson = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+    const packageJson = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
     shell.print(JSON.parse(packageJson).version);
     return 0;
   }

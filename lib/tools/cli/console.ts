@@ -3,16 +3,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { systemClock } from '../../core/invocation/system-clock.ts';
+import { environmentVariables } from '../../core/resources/resources.ts';
+import { seconds } from '../../core/time.ts';
 import { startConsoleServer } from '../console/server.ts';
 import type { ConsoleSource } from '../console/source.ts';
-import { environmentVariables } from '../core/resources.ts';
-import { seconds } from '../core/time.ts';
-import { systemClock } from '../invocation/system-clock.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
 import { connect, locateDeployment } from './deployment.ts';
-import { findRunningDev } from './dev-files.ts';
-import { connectToDev } from './dev-source.ts';
-import { addChecks } from './jobs-submit.ts';
+import { addChecks } from './jobs/submit.ts';
+import { findRunningDev } from './project/dev-files.ts';
+import { connectToDev } from './project/dev-source.ts';
 
 const consoleOptions = {
   stack: { type: 'string', value: 'NAME', help: 'show this CloudFormation stack' },

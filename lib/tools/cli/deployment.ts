@@ -1,18 +1,18 @@
-import { importOptional } from '../aws/clients.ts';
-import { requireRegion } from '../aws/doctor/access-errors.ts';
-import { onAws } from '../aws/on-aws.ts';
-import { SqsQueueAdmin } from '../aws/queue-admin.ts';
-import { resolveTargets } from '../aws/settings.ts';
-import { loadNames } from '../aws/stored-names.ts';
-import { type Failure, permanent } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
+import { importOptional } from '../../aws/clients.ts';
+import { onAws } from '../../aws/on-aws.ts';
+import { resolveTargets } from '../../aws/settings.ts';
+import { loadNames } from '../../aws/stored-names.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { overrideBackend } from '../../core/ports/backend.ts';
+import { environmentVariables } from '../../core/resources/resources.ts';
+import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';
+import { requireRegion } from '../doctor/access-errors.ts';
+import { SqsQueueAdmin } from '../operations/aws/queue-admin.ts';
 import { formatCount } from '../operations/format.ts';
 import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
-import { readDeployedCatalog } from '../plan/deployed-catalog.ts';
-import { overrideBackend } from '../ports/backend.ts';
 import { jsonOption, type OptionValues, type Shell } from './command.ts';
-import { connectToDev, selectDev } from './dev-source.ts';
+import { connectToDev, selectDev } from './project/dev-source.ts';
 
 /** Every command that works on a deployment has these options. */
 export const deploymentOptions = {
@@ -107,7 +107,7 @@ async function connectToAws(shell: Shell, options: DeploymentOptions): Promise<S
 async function readAlarms(construct: string) {
   const { listFiringAlarms } = await importOptional(
     '@aws-sdk/client-cloudwatch',
-    () => import('../aws/firing-alarms.ts'),
+    () => import('../operations/aws/firing-alarms.ts'),
   );
   return listFiringAlarms(construct);
 }
@@ -191,7 +191,7 @@ export function createUnnamedFailure(alternative: string): Failure {
 export async function readStack(shell: Shell, stack: string, endpoint?: string) {
   const { readStackResources } = await importOptional(
     '@aws-sdk/client-cloudformation',
-    () => import('../aws/stack-outputs.ts'),
+    () => import('../operations/aws/stack-outputs.ts'),
   );
   const { resources, alternatives } = await readStackResources(
     stack,

@@ -1,12 +1,8 @@
-import { runDoctor } from '../aws/doctor/doctor.ts';
-import {
-  countFindings,
-  type DoctorReport,
-  formatReportAsJsonLines,
-} from '../aws/doctor/finding.ts';
-import { type DoctorSettings, resolveTargets } from '../aws/settings.ts';
-import { isFailure } from '../core/failure.ts';
-import { targets } from '../core/resources.ts';
+import { type DoctorSettings, resolveTargets } from '../../aws/settings.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import { targets } from '../../core/resources/resources.ts';
+import { runDoctor } from '../doctor/doctor.ts';
+import { countFindings, type DoctorReport, formatReportAsJsonLines } from '../doctor/finding.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
 import { type DatabaseFacts, listDatabaseFindings } from '../operations/postgres-health.ts';
@@ -18,8 +14,8 @@ import {
   namesDeployment,
   readStack,
 } from './deployment.ts';
-import { connectToDev, selectDev } from './dev-source.ts';
 import { loadPostgres } from './postgres.ts';
+import { connectToDev, selectDev } from './project/dev-source.ts';
 
 const doctorOptions = {
   config: configOption,

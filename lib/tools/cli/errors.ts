@@ -1,4 +1,4 @@
-import { type Failure, isFailure, permanent } from '../core/failure.ts';
+import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
 import { formatError } from '../operations/format.ts';
 import type { Shell } from './command.ts';
 import { splitAndIndent } from './format.ts';

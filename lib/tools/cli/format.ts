@@ -1,5 +1,5 @@
-import { escapeControlCharacters } from '../core/control-characters.ts';
-import { formatIsoTime, type Instant } from '../core/time.ts';
+import { formatIsoTime, type Instant } from '../../core/time.ts';
+import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { formatDistance } from '../operations/format.ts';
 import type { Section } from '../operations/section.ts';
 

@@ -1,4 +1,4 @@
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 import { listGroupNames } from '../operations/catalog.ts';
 import { readGroup } from '../operations/lines/groups.ts';
 import { listItems } from '../operations/section.ts';
@@ -9,7 +9,7 @@ import { type Arguments, type Command, defineCommand } from './command.ts';
 import { actionOptions, connect, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
 import { joinParagraphs } from './format.ts';
-import { formatJobs, toJobJson } from './jobs-list.ts';
+import { formatJobs, toJobJson } from './jobs/list.ts';
 
 const groupArguments: Arguments = {
   usage: 'NAME KEY',

@@ -1,11 +1,11 @@
 // `outbox list --postgres` and `outbox drop --postgres` reach the database through the `connect` of the project's config.
 
 import { pathToFileURL } from 'node:url';
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { postgresSchema } from '../../postgres/sql/schema.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { formatDistance, formatError } from '../operations/format.ts';
 import { callDatabase, type PostgresBacklog, readPostgresBacklog } from '../operations/postgres.ts';
-import { postgresSchema } from '../postgres/sql/schema.ts';
 import { type CommandResult, defineCommand, type Shell } from './command.ts';
 import { usageError } from './errors.ts';
 import { formatTable } from './format.ts';

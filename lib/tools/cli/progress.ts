@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { escapeControlCharacters } from '../core/control-characters.ts';
+import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 
 /** Usually `process.stderr`. */
 export interface ProgressStream {

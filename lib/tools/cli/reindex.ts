@@ -1,4 +1,4 @@
-import { reindexJobs } from '../jobs/maintenance/reindex.ts';
+import { reindexJobs } from '../../jobs/maintenance/reindex.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
 import { defineCommand } from './command.ts';
 import { actionOptions, connect, withReadProgress } from './deployment.ts';

@@ -1,4 +1,4 @@
-import { elapsed, type Instant } from '../core/time.ts';
+import { elapsed, type Instant } from '../../core/time.ts';
 import { hasPostgres } from '../operations/catalog.ts';
 import {
   formatAge,
@@ -14,7 +14,7 @@ import { configOption, defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
 import { formatGaps, formatTable, formatTime, joinParagraphs } from './format.ts';
-import { addChecks } from './jobs-submit.ts';
+import { addChecks } from './jobs/submit.ts';
 
 export const status = defineCommand({
   arguments: {

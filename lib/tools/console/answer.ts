@@ -1,7 +1,7 @@
-import { type Duration, type Instant, max, milliseconds, seconds } from '../core/time.ts';
+import { overrideBackend } from '../../core/ports/backend.ts';
+import { type Duration, type Instant, max, milliseconds, seconds } from '../../core/time.ts';
 import { MeteredStore } from '../operations/metered-store.ts';
 import type { Source } from '../operations/source.ts';
-import { overrideBackend } from '../ports/backend.ts';
 import type { ConsoleSource } from './source.ts';
 
 /** What the server returns for a page. */

@@ -1,18 +1,18 @@
 // What only services in memory can show: SQS can't list waiting messages, and DynamoDB would need a scan.
 
-import { tryParseJson } from '../core/json.ts';
-import type { Instant } from '../core/time.ts';
-import type { MemoryStore } from '../local/dynamodb/memory-store.ts';
-import type { MemoryQueue } from '../local/sqs/fifo-queue.ts';
-import type { StoredMessage } from '../local/sqs/queue-messages.ts';
-import type { Row } from '../ports/store.ts';
+import type { Row } from '../../core/ports/store.ts';
 import {
   isCursorKey,
   listKeyAttributes,
   pickKey,
   resolveTable,
   type TableReference,
-} from '../ports/table.ts';
+} from '../../core/ports/table.ts';
+import type { Instant } from '../../core/time.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import type { MemoryStore } from '../../local/dynamodb/memory-store.ts';
+import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
+import type { StoredMessage } from '../../local/sqs/queue-messages.ts';
 
 export interface Memory {
   readonly store: MemoryStore;

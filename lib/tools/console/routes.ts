@@ -1,17 +1,17 @@
-// What the page can call. Each route only checks its request and calls one function of lib/operations.
+// What the page can call. Each route only checks its request and calls one function of lib/tools/operations.
 
 import { type Context, Hono, type TypedResponse } from 'hono';
-import { isFailure, permanent } from '../core/failure.ts';
-import { type Duration, hours } from '../core/time.ts';
+import { isFailure, permanent } from '../../core/failures/failure.ts';
+import { type Duration, hours } from '../../core/time.ts';
 import { readEvents } from '../operations/events.ts';
 import { readFailures } from '../operations/failures.ts';
 import { formatError } from '../operations/format.ts';
-import { applyJobAction } from '../operations/jobs/actions.ts';
-import { applyBulkAction, previewBulkAction } from '../operations/jobs/bulk.ts';
+import { applyJobAction } from '../operations/jobs/actions/actions.ts';
+import { applyBulkAction, previewBulkAction } from '../operations/jobs/actions/bulk.ts';
+import { previewJobAction } from '../operations/jobs/actions/preview.ts';
 import { readJobData } from '../operations/jobs/data.ts';
 import { readJob } from '../operations/jobs/details.ts';
 import { readJobs } from '../operations/jobs/list.ts';
-import { previewJobAction } from '../operations/jobs/preview.ts';
 import { search } from '../operations/jobs/search.ts';
 import { readGroup, readGroups } from '../operations/lines/groups.ts';
 import { readLimits } from '../operations/lines/limits.ts';

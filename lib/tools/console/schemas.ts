@@ -2,10 +2,10 @@
 
 import { vValidator } from '@hono/valibot-validator';
 import * as v from 'valibot';
-import { permanent } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
-import type { SeenJob } from '../operations/jobs/requests.ts';
-import { statusFilters } from '../operations/jobs/select.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { SeenJob } from '../operations/jobs/actions/requests.ts';
+import { statusFilters } from '../operations/jobs/actions/select.ts';
 
 /** Checks the query or the body of a request. @throws Failure `request-invalid` */
 export function validate<Target extends 'query' | 'json', Schema extends v.GenericSchema>(

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
 import { checkAccess, createToken, securityHeaders } from './access.ts';
 import { loadPageFiles } from './page-files.ts';
 import { createApi } from './routes.ts';

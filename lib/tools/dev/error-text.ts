@@ -3,11 +3,11 @@
 import { dirname, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import { listErrors } from '../core/error-chain.ts';
-import { identifyError, nameError } from '../core/error-names.ts';
-import { type Failure, isFailure } from '../core/failure.ts';
-import { createFailureText } from '../core/failure-text.ts';
-import { getOwnFile } from '../plan/own-files.ts';
+import { listErrors } from '../../core/failures/error-chain.ts';
+import { identifyError, nameError } from '../../core/failures/error-names.ts';
+import { type Failure, isFailure } from '../../core/failures/failure.ts';
+import { createFailureText } from '../../core/failures/failure-text.ts';
+import { getOwnFile } from '../../plan/own-files.ts';
 import type { ErrorReport } from './events.ts';
 
 const maxCauses = 3;

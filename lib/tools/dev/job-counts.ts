@@ -1,8 +1,8 @@
-import { dueIndex, errorsIndex, tables } from '../core/resources.ts';
-import { listDueKeys } from '../jobs/due.ts';
-import { listErrorKeys } from '../jobs/errors.ts';
+import type { Store } from '../../core/ports/store.ts';
+import { dueIndex, errorsIndex, tables } from '../../core/resources/resources.ts';
+import { listDueKeys } from '../../jobs/row/due.ts';
+import { listErrorKeys } from '../../jobs/row/errors.ts';
 import { formatNumber } from '../operations/format.ts';
-import type { Store } from '../ports/store.ts';
 
 /** The line is redrawn every few seconds, so it must stay cheap for any number of jobs. */
 const maxPerShard = 125;

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type Config, defineConfig } from '../config/config.ts';
-import { permanent } from '../core/failure.ts';
+import { permanent } from '../../core/failures/failure.ts';
+import { type Config, defineConfig } from '../../plan/config/config.ts';
 
 const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
   (extension) => `lanekeeper.config.${extension}`,

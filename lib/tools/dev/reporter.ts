@@ -1,15 +1,15 @@
 import type { SQSRecord } from 'aws-lambda';
-import type { Failure } from '../core/failure.ts';
-import type { JobId } from '../core/ids.ts';
-import { tryParseJson } from '../core/json.ts';
-import type { TelemetryEvent } from '../core/telemetry-event.ts';
-import { type Duration, elapsed } from '../core/time.ts';
-import type { Job } from '../jobs/define/define-job.ts';
-import { getDefinition } from '../jobs/define/get-definition.ts';
-import { type JobRow, readJobRow } from '../jobs/job-row.ts';
+import type { Failure } from '../../core/failures/failure.ts';
+import type { JobId } from '../../core/ids.ts';
+import type { Store } from '../../core/ports/store.ts';
+import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
+import { type Duration, elapsed } from '../../core/time.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import type { Job } from '../../jobs/define/define-job.ts';
+import { getDefinition } from '../../jobs/define/get-definition.ts';
+import { type JobRow, readJobRow } from '../../jobs/row/job-row.ts';
+import type { QueueHandler } from '../../worker/worker.ts';
 import { formatAge, formatCount, quoteForShell } from '../operations/format.ts';
-import type { Store } from '../ports/store.ts';
-import type { QueueHandler } from '../worker/worker.ts';
 import { formatThrown, reportFailure } from './error-text.ts';
 import type { DevEvent, ErrorReport, Outcome } from './events.ts';
 

@@ -1,9 +1,9 @@
 import type { DynamoDBStreamEvent } from 'aws-lambda';
-import type { Resources } from '../aws/emulator/create-resources.ts';
-import type { Topology } from '../plan/topology.ts';
-import type { Backend } from '../ports/backend.ts';
-import type { QueueAdmin } from '../ports/queue-admin.ts';
-import type { Receiver } from '../ports/receiver.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import type { QueueAdmin } from '../../core/ports/queue-admin.ts';
+import type { Receiver } from '../../core/ports/receiver.ts';
+import type { Topology } from '../../plan/topology.ts';
+import type { Resources } from './emulator/create-resources.ts';
 import type { DevEvent } from './events.ts';
 
 export type Variables = Readonly<Record<string, string>>;

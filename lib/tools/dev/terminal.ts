@@ -1,10 +1,10 @@
 import { relative } from 'node:path';
 import { styleText } from 'node:util';
-import { assertNever } from '../core/assert-never.ts';
-import { escapeControlCharacters } from '../core/control-characters.ts';
-import { addDuration, seconds, toDate } from '../core/time.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import { addDuration, seconds, toDate } from '../../core/time.ts';
+import { escapeControlCharacters } from '../../core/values/control-characters.ts';
 import { formatCount, formatNumber } from '../operations/format.ts';
-import type { Clock } from '../ports/clock.ts';
 import type { DevEvent, Outcome, Reload } from './events.ts';
 
 export interface TerminalSettings {

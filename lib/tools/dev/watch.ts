@@ -1,8 +1,8 @@
 import { realpathSync, type Stats } from 'node:fs';
 import { basename, relative, sep } from 'node:path';
 import { watch } from 'chokidar';
-import { addDuration, milliseconds } from '../core/time.ts';
-import type { Clock } from '../ports/clock.ts';
+import type { Clock } from '../../core/ports/clock.ts';
+import { addDuration, milliseconds } from '../../core/time.ts';
 
 /** Editors save a file in several steps, so a change is reported only after this long without another one. */
 const debounceDelay = milliseconds(150);

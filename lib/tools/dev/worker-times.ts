@@ -1,4 +1,4 @@
-import { seconds } from '../core/time.ts';
+import { seconds } from '../../core/time.ts';
 
 /** These are shorter than in a container, because a developer waits for each crashed job and each reload. */
 export const workerTimes = {

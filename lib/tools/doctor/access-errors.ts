@@ -1,10 +1,10 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
-import { type Failure, isFailure, permanent, transient } from '../../core/failure.ts';
-import { environmentVariables } from '../../core/resources.ts';
-import { systemClock } from '../../invocation/system-clock.ts';
-import { createClientConfig } from '../clients.ts';
-import { getErrorName, parseSdkError } from '../errors.ts';
-import { HttpHandler } from '../http-handler.ts';
+import { createClientConfig } from '../../aws/clients.ts';
+import { getErrorName, parseSdkError } from '../../aws/errors.ts';
+import { HttpHandler } from '../../aws/http-handler.ts';
+import { type Failure, isFailure, permanent, transient } from '../../core/failures/failure.ts';
+import { systemClock } from '../../core/invocation/system-clock.ts';
+import { environmentVariables } from '../../core/resources/resources.ts';
 import { type Resource, resourceFailure } from './finding.ts';
 
 /** These failures are about the setup of the SDK, so they are the same for every resource. */

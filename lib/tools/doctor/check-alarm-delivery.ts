@@ -7,9 +7,9 @@ import {
   type MetricAlarm,
 } from '@aws-sdk/client-cloudwatch';
 import type { Subscription } from '@aws-sdk/client-sns';
-import { isFailure } from '../../core/failure.ts';
-import { tryParseJson } from '../../core/json.ts';
-import { importOptional } from '../clients.ts';
+import { importOptional } from '../../aws/clients.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import { tryParseJson } from '../../core/values/json.ts';
 import type { DoctorContext } from './context.ts';
 import {
   catchAsWarnings,

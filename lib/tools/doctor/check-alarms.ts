@@ -5,7 +5,7 @@ import {
   type MetricAlarm,
   paginateDescribeAlarms,
 } from '@aws-sdk/client-cloudwatch';
-import type { MonitoringSettings } from '../settings.ts';
+import type { MonitoringSettings } from '../../aws/settings.ts';
 import { checkAlarmDelivery } from './check-alarm-delivery.ts';
 import type { DoctorContext } from './context.ts';
 import {

@@ -1,4 +1,4 @@
-import { durations } from '../../core/resources.ts';
+import { durations } from '../../core/resources/resources.ts';
 import { formatDuration } from '../../core/time.ts';
 import type { ClockReading } from './access-errors.ts';
 import type { DoctorReport } from './finding.ts';

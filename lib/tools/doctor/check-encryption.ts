@@ -1,6 +1,6 @@
-import { targets } from '../../core/resources.ts';
-import { resolveTargets } from '../settings.ts';
-import { parseTarget } from '../targets/targets.ts';
+import { resolveTargets } from '../../aws/settings.ts';
+import { parseTarget } from '../../aws/targets/targets.ts';
+import { targets } from '../../core/resources/resources.ts';
 import type { DoctorContext } from './context.ts';
 import {
   type DoctorReport,

@@ -5,9 +5,9 @@ import {
   GetFunctionRecursionConfigCommand,
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
-import { tryParseJson } from '../../core/json.ts';
-import { environmentVariables, targets } from '../../core/resources.ts';
-import { isNameMap, type NameMap, resolveMappings, resolveTargets } from '../settings.ts';
+import { isNameMap, type NameMap, resolveMappings, resolveTargets } from '../../aws/settings.ts';
+import { environmentVariables, targets } from '../../core/resources/resources.ts';
+import { tryParseJson } from '../../core/values/json.ts';
 import { type DoctorContext, listJobNames, loadAllNames } from './context.ts';
 import {
   type Finding,

@@ -1,7 +1,7 @@
 import { GetBucketLifecycleConfigurationCommand, type LifecycleRule } from '@aws-sdk/client-s3';
-import { findLostPrefixes } from '../../core/lifecycle-rules.ts';
-import { getErrorName } from '../errors.ts';
-import { resolveBucket } from '../settings.ts';
+import { getErrorName } from '../../aws/errors.ts';
+import { resolveBucket } from '../../aws/settings.ts';
+import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
 import type { DoctorContext } from './context.ts';
 import {
   catchAsFindings,

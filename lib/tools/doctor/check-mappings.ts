@@ -6,13 +6,7 @@ import {
   GetEventSourceMappingCommand,
   LambdaClient,
 } from '@aws-sdk/client-lambda';
-import { type Failure, permanent } from '../../core/failure.ts';
-import { sqsMaximum, visibilityTimeoutFactor } from '../../core/queue-limits.ts';
-import type { QueueReader } from '../../core/queue-rules.ts';
-import { containerMapping, environmentVariables, tables, targets } from '../../core/resources.ts';
-import { seconds, zero } from '../../core/time.ts';
-import { importOptional } from '../clients.ts';
-import { findDeadLetterArn, type QueueAttributes } from '../queues.ts';
+import { importOptional } from '../../aws/clients.ts';
 import {
   hasJobs,
   type NameMap,
@@ -20,7 +14,18 @@ import {
   resolveMappings,
   resolveTables,
   resolveTargets,
-} from '../settings.ts';
+} from '../../aws/settings.ts';
+import { findDeadLetterArn, type QueueAttributes } from '../../aws/sqs/queues.ts';
+import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { sqsMaximum, visibilityTimeoutFactor } from '../../core/resources/queue-limits.ts';
+import type { QueueReader } from '../../core/resources/queue-rules.ts';
+import {
+  containerMapping,
+  environmentVariables,
+  tables,
+  targets,
+} from '../../core/resources/resources.ts';
+import { seconds, zero } from '../../core/time.ts';
 import { checkConcurrency } from './check-concurrency.ts';
 import { checkDeployedJobs, checkRecursion, readFunction } from './check-functions.ts';
 import { queuePermissions } from './check-resources.ts';

@@ -1,22 +1,6 @@
 import { DescribeTableCommand, type TableDescription } from '@aws-sdk/client-dynamodb';
 import { ListObjectsV2Command } from '@aws-sdk/client-s3';
-import { assertNever } from '../../core/assert-never.ts';
-import type { Failure } from '../../core/failure.ts';
-import {
-  environmentVariables,
-  type IndexDefinition,
-  needsFifo,
-  tables,
-  targets,
-} from '../../core/resources.ts';
-import {
-  findJobsTableProblems,
-  findKeyProblems,
-  type TableProblem,
-} from '../../core/table-rules.ts';
-import { isBuiltInTable } from '../../ports/table.ts';
-import { importOptional } from '../clients.ts';
-import { type QueueAttributes, readQueueAttributes } from '../queues.ts';
+import { importOptional } from '../../aws/clients.ts';
 import {
   hasJobs,
   type NameMap,
@@ -24,8 +8,24 @@ import {
   resolveBucket,
   resolveTables,
   resolveTargets,
-} from '../settings.ts';
-import { parseTarget } from '../targets/targets.ts';
+} from '../../aws/settings.ts';
+import { type QueueAttributes, readQueueAttributes } from '../../aws/sqs/queues.ts';
+import { parseTarget } from '../../aws/targets/targets.ts';
+import { assertNever } from '../../core/assert-never.ts';
+import type { Failure } from '../../core/failures/failure.ts';
+import { isBuiltInTable } from '../../core/ports/table.ts';
+import {
+  environmentVariables,
+  type IndexDefinition,
+  needsFifo,
+  tables,
+  targets,
+} from '../../core/resources/resources.ts';
+import {
+  findJobsTableProblems,
+  findKeyProblems,
+  type TableProblem,
+} from '../../core/resources/table-rules.ts';
 import { clientSetupCodes, unreachableFailure } from './access-errors.ts';
 import { createDoctorContext, type DoctorContext, loadAllNames } from './context.ts';
 import { catchAsFailures, formatAwsCommand, type Resource, resourceFailure } from './finding.ts';

@@ -6,8 +6,8 @@ import {
   SNSClient,
   type Subscription,
 } from '@aws-sdk/client-sns';
-import { targets } from '../../core/resources.ts';
-import { findDeadLetterArn } from '../queues.ts';
+import { findDeadLetterArn } from '../../aws/sqs/queues.ts';
+import { targets } from '../../core/resources/resources.ts';
 import { queuePermissions } from './check-resources.ts';
 import type { DoctorContext } from './context.ts';
 import {

@@ -1,7 +1,7 @@
 import { DescribeTimeToLiveCommand } from '@aws-sdk/client-dynamodb';
-import { findTimeToLiveProblem } from '../../core/table-rules.ts';
-import { isBuiltInTable } from '../../ports/table.ts';
-import { resolveTables } from '../settings.ts';
+import { resolveTables } from '../../aws/settings.ts';
+import { isBuiltInTable } from '../../core/ports/table.ts';
+import { findTimeToLiveProblem } from '../../core/resources/table-rules.ts';
 import { type DoctorContext, getTable } from './context.ts';
 import {
   type DoctorReport,

@@ -1,18 +1,18 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SQSClient } from '@aws-sdk/client-sqs';
-import { targets } from '../../core/resources.ts';
-import { type ClientConfig, createClientConfig } from '../clients.ts';
-import { type QueueAttributes, readQueueAttributes } from '../queues.ts';
-import { createS3Config, S3Bucket } from '../s3-bucket.ts';
+import { type ClientConfig, createClientConfig } from '../../aws/clients.ts';
+import { createS3Config, S3Bucket } from '../../aws/s3/s3-bucket.ts';
 import {
   type DoctorSettings,
   type NameMap,
   resolveBucket,
   resolveTables,
   resolveTargets,
-} from '../settings.ts';
-import { loadNames } from '../stored-names.ts';
+} from '../../aws/settings.ts';
+import { type QueueAttributes, readQueueAttributes } from '../../aws/sqs/queues.ts';
+import { loadNames } from '../../aws/stored-names.ts';
+import { targets } from '../../core/resources/resources.ts';
 import { DiagnosticHttpHandler, explainAccessError } from './access-errors.ts';
 import type { Resource } from './finding.ts';
 

@@ -1,12 +1,12 @@
-import { importOptional } from '../clients.ts';
-import type { Emulator } from '../emulator/emulators.ts';
+import { importOptional } from '../../aws/clients.ts';
+import type { Emulator } from '../../aws/emulators.ts';
 import {
   type DoctorSettings,
   resolveBucket,
   resolveMappings,
   resolveTables,
   resolveTargets,
-} from '../settings.ts';
+} from '../../aws/settings.ts';
 import { clientSetupCodes } from './access-errors.ts';
 import { checkClock } from './check-clock.ts';
 import { checkEncryption } from './check-encryption.ts';

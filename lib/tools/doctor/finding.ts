@@ -1,5 +1,5 @@
-import { type Failure, isFailure, permanent } from '../../core/failure.ts';
-import type { Target } from '../targets/targets.ts';
+import type { Target } from '../../aws/targets/targets.ts';
+import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
 
 export interface DoctorReport {
   readonly findings: readonly Finding[];

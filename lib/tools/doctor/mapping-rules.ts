@@ -1,6 +1,6 @@
 import type { EventSourceMappingConfiguration as MappingSettings } from '@aws-sdk/client-lambda';
-import { canonicalJson } from '../../core/canonical-json.ts';
-import { needsFifo, relayStreamFilter, targets } from '../../core/resources.ts';
+import { needsFifo, relayStreamFilter, targets } from '../../core/resources/resources.ts';
+import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { type Finding, type Resource, resourceFailure, toFinding } from './finding.ts';
 
 interface MappingRule {

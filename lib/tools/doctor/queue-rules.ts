@@ -1,17 +1,17 @@
-import { sqsMaximum } from '../../core/queue-limits.ts';
+import {
+  findDeadLetterArn,
+  type QueueAttributes,
+  readMaxReceiveCount,
+  toQueueShape,
+} from '../../aws/sqs/queues.ts';
+import { sqsMaximum } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
   findQueueProblems,
   type QueueProblem,
   type QueueReader,
   queueAttributes,
-} from '../../core/queue-rules.ts';
-import {
-  findDeadLetterArn,
-  type QueueAttributes,
-  readMaxReceiveCount,
-  toQueueShape,
-} from '../queues.ts';
+} from '../../core/resources/queue-rules.ts';
 import {
   type Finding,
   formatAwsCommand,

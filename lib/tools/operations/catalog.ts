@@ -1,4 +1,4 @@
-import type { Catalog, CatalogLimit } from '../plan/catalog.ts';
+import type { Catalog, CatalogLimit } from '../../plan/catalog.ts';
 
 /** Returns the name that a filter asks for, or else all. A job that was removed from the config can still be asked for. */
 export function selectJobNames({ jobs }: Catalog, name?: string): readonly string[] {

@@ -1,9 +1,9 @@
 // Counts failures by their error. The index `errors` has each job's error, so only the errors' messages need a job's row.
 
-import { parseErrorName } from '../core/error-names.ts';
-import type { JobId } from '../core/ids.ts';
-import { days, type Instant, subtractDuration } from '../core/time.ts';
-import type { ErrorPartition } from '../jobs/errors.ts';
+import { parseErrorName } from '../../core/failures/error-names.ts';
+import type { JobId } from '../../core/ids.ts';
+import { days, type Instant, subtractDuration } from '../../core/time.ts';
+import type { ErrorPartition } from '../../jobs/row/errors.ts';
 import { narrowCatalog } from './catalog.ts';
 import { shortenMessage } from './format.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Offer } from './jobs/requests.ts';
+import type { Offer } from './jobs/actions/requests.ts';
 import type { FailingMessageView } from './queues/views.ts';
 import { type LinkTarget, say, type Text } from './text.ts';
 

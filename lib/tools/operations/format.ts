@@ -1,6 +1,6 @@
-import { isFailure } from '../core/failure.ts';
-import type { FailureText } from '../core/failure-text.ts';
-import { type Duration, days, hours, minutes, seconds } from '../core/time.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import type { FailureText } from '../../core/failures/failure-text.ts';
+import { type Duration, days, hours, minutes, seconds } from '../../core/time.ts';
 import type { Found } from './section.ts';
 
 /** Rounds down to the largest unit that fits twice: `90 s`, `15 min`, `47 h`, `3 days`. */

@@ -1,6 +1,6 @@
-import { countRowBytes } from '../core/dynamodb-json.ts';
-import type { CommitResult, Row, RowQuery, Store } from '../ports/store.ts';
-import type { PrimaryKey } from '../ports/table.ts';
+import type { CommitResult, Row, RowQuery, Store } from '../../core/ports/store.ts';
+import type { PrimaryKey } from '../../core/ports/table.ts';
+import { countRowBytes } from '../../core/values/dynamodb-json.ts';
 
 const bytesPerUnit = 4 * 1024;
 

@@ -1,4 +1,4 @@
-import { days, subtractDuration } from '../core/time.ts';
+import { days, subtractDuration } from '../../core/time.ts';
 import { checkAlarms } from './alarms.ts';
 import { narrowCatalog } from './catalog.ts';
 import { checkEvents } from './events.ts';

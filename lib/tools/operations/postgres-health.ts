@@ -1,7 +1,7 @@
 // What `lanekeeper doctor` says about the database.
 
-import { thresholds } from '../core/metrics.ts';
-import { type Duration, minutes } from '../core/time.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
+import { type Duration, minutes } from '../../core/time.ts';
 import { formatAge, formatNumber } from './format.ts';
 
 /** The result of `lanekeeper.inspect`. Ages are in milliseconds. */

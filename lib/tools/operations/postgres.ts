@@ -1,9 +1,9 @@
 // The outbox in PostgreSQL, for the console and the command line. lib/postgres/sql/operations.ts has their SQL.
 
-import { unavailable } from '../core/failure.ts';
-import { thresholds } from '../core/metrics.ts';
-import { elapsed, formatDuration, type Instant, seconds } from '../core/time.ts';
-import { systemClock } from '../invocation/system-clock.ts';
+import { unavailable } from '../../core/failures/failure.ts';
+import { systemClock } from '../../core/invocation/system-clock.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
+import { elapsed, formatDuration, type Instant, seconds } from '../../core/time.ts';
 import { formatCommand } from './action.ts';
 import { hasPostgres } from './catalog.ts';
 import { type Alert, reportUnreadable } from './findings.ts';

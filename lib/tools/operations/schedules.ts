@@ -1,12 +1,16 @@
-import type { JobId } from '../core/ids.ts';
-import { durations, tables } from '../core/resources.ts';
-import { elapsed, type Instant, minutes } from '../core/time.ts';
-import { createJobId, hasEnded, type JobRow } from '../jobs/job-row.ts';
-import { readWellFormedJob } from '../jobs/malformed-rows.ts';
-import type { CatalogJob } from '../plan/catalog.ts';
-import { findNextTick, type Timing } from '../timer/schedule.ts';
-import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from '../timer/schedule-rows.ts';
-import { formatJobKey } from '../timer/submit-ticks.ts';
+import type { JobId } from '../../core/ids.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
+import { elapsed, type Instant, minutes } from '../../core/time.ts';
+import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
+import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
+import { findNextTick, type Timing } from '../../jobs/schedules/schedule.ts';
+import {
+  parseScheduleRow,
+  type ScheduleRow,
+  scheduleRowKey,
+} from '../../jobs/schedules/schedule-rows.ts';
+import { formatJobKey } from '../../jobs/schedules/submit-ticks.ts';
+import type { CatalogJob } from '../../plan/catalog.ts';
 import { formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './findings.ts';
 import { formatAge, formatDistance } from './format.ts';

@@ -1,5 +1,5 @@
-import type { JobId } from '../core/ids.ts';
-import { formatIsoTime, type Instant } from '../core/time.ts';
+import type { JobId } from '../../core/ids.ts';
+import { formatIsoTime, type Instant } from '../../core/time.ts';
 
 /** A sentence with links. The page renders its parts, and the command line prints it with {@link formatText}. */
 export type Text = readonly TextPart[];

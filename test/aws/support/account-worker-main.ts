@@ -2,8 +2,8 @@
 
 import { onAws } from '../../../lib/aws/index.ts';
 import { zero } from '../../../lib/core/time.ts';
-import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import { createJobs, type Observer } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import { defineAccountJobs, getKind } from './account-jobs.ts';
 import { runAhead } from './clocks.ts';
 import { context } from './fixtures.ts';

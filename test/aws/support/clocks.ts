@@ -1,6 +1,6 @@
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { addDuration, zero } from '../../../lib/core/time.ts';
 import type { Backend, Duration } from '../../../lib/index.ts';
-import { overrideBackend } from '../../../lib/ports/backend.ts';
 
 /** Returns a backend whose clock stands still at `offset` from now, so that a busy machine can't cause a timeout. */
 export function stopClock(backend: Backend, offset: Duration = zero): Backend {

@@ -1,11 +1,11 @@
 import type { JobId } from '../../../lib/core/ids.ts';
+import type { SendResult } from '../../../lib/core/ports/sender.ts';
 import type { Backend, JobView } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/client/early-send.ts';
-import { followUp } from '../../../lib/jobs/follow-up/follow-up.ts';
-import { createCommand } from '../../../lib/jobs/follow-up/messages.ts';
-import { readJobRow } from '../../../lib/jobs/job-row.ts';
 import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
-import type { SendResult } from '../../../lib/ports/sender.ts';
+import { followUp } from '../../../lib/jobs/outbox/follow-up.ts';
+import { createCommand } from '../../../lib/jobs/outbox/messages.ts';
+import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { createRecord } from '../../support/backend.ts';
 
 /** Reads a job's row, and builds the SQS record of its newest command. */

@@ -1,9 +1,9 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
-import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
-import { timerHandler } from '../../../lib/timer/timer-handler.ts';
+import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import { stopClock } from './clocks.ts';
 import { context } from './fixtures.ts';
 import { QueueSource } from './queue-source.ts';

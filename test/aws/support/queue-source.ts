@@ -1,8 +1,8 @@
 import { DeleteMessageBatchCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
 import { createClientConfig } from '../../../lib/aws/clients.ts';
-import type { QueueAddress } from '../../../lib/aws/queues.ts';
-import { toLambdaRecord } from '../../../lib/aws/receiver.ts';
+import type { QueueAddress } from '../../../lib/aws/sqs/queues.ts';
+import { toLambdaRecord } from '../../../lib/aws/sqs/receiver.ts';
 
 /** Receives and deletes messages as an event source mapping does. */
 export class QueueSource {

@@ -6,12 +6,12 @@ import {
 } from '@aws-sdk/client-dynamodb';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
+import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
+import type { Backend } from '../../../lib/index.ts';
 import {
   buildJobsTableInput,
   buildTableInput,
-} from '../../../lib/aws/emulator/create-resources.ts';
-import { type AwsSettings, onAws } from '../../../lib/aws/index.ts';
-import type { Backend } from '../../../lib/index.ts';
+} from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { uniqueName } from './queues.ts';
 import { endpoint } from './real-aws.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DynamoDBRecord } from 'aws-lambda';
-import type { StreamSource } from '../../../lib/aws/emulator/stream-source.ts';
+import type { StreamSource } from '../../../lib/tools/dev/emulator/stream-source.ts';
 
 /** An open shard has no end, so reading stops after this many empty pages in a row. */
 const maxEmptyPages = 5;

@@ -3,8 +3,8 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { onAws } from '../../../lib/aws/index.ts';
-import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import { type Duration, defineJob, seconds } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import { withMargin } from '../../support/margin.ts';
 import { mebibytes } from './fixtures.ts';
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { KinesisStreamRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { streamHandler } from '../../lib/index.ts';
-import { contextWithTimeLeft } from '../support/sqs-events.ts';
+import { streamHandler } from '../../../lib/index.ts';
+import { contextWithTimeLeft } from '../../support/sqs-events.ts';
 import { kinesisRecord } from './events.ts';
 
 const context = contextWithTimeLeft(60_000);

@@ -1,10 +1,10 @@
 import type { MSKEvent } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { HandlerContext, StreamMessage, TelemetryEvent } from '../../lib/index.ts';
-import { withClock } from '../../lib/invocation/system-clock.ts';
-import { streamHandler } from '../../lib/streams/stream-handler.ts';
-import { advanceTo, contextWithTimeLeft, createTestClock, ms } from '../support/sqs-events.ts';
+import { streamHandler } from '../../../lib/batch/streams/stream-handler.ts';
+import { withClock } from '../../../lib/core/invocation/system-clock.ts';
+import type { HandlerContext, StreamMessage, TelemetryEvent } from '../../../lib/index.ts';
+import { advanceTo, contextWithTimeLeft, createTestClock, ms } from '../../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord } from './events.ts';
 
 /** A record of a batch, how long its handler takes, and how it ends. */

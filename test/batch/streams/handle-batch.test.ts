@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { BatchPromise } from '../../lib/batch/answers.ts';
-import { seconds, streamHandler, transient } from '../../lib/index.ts';
-import { contextWithTimeLeft } from '../support/sqs-events.ts';
+import type { BatchPromise } from '../../../lib/batch/answers.ts';
+import { seconds, streamHandler, transient } from '../../../lib/index.ts';
+import { contextWithTimeLeft } from '../../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord, kinesisEvent } from './events.ts';
 
 const context = contextWithTimeLeft(60_000);

@@ -2,8 +2,8 @@ import middy from '@middy/core';
 import type { MSKEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { streamHandler } from '../../lib/index.ts';
-import { contextWithTimeLeft, sqsEvent } from '../support/sqs-events.ts';
+import { streamHandler } from '../../../lib/index.ts';
+import { contextWithTimeLeft, sqsEvent } from '../../support/sqs-events.ts';
 import {
   dynamodbEvent,
   dynamodbRecord,

@@ -1,11 +1,11 @@
 import type { KinesisStreamEvent, SelfManagedKafkaEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { done, retryLater } from '../../lib/batch/answers.ts';
-import type { BodyParser } from '../../lib/batch/parse-body.ts';
-import { seconds, streamHandler, type TelemetryEvent } from '../../lib/index.ts';
-import { toLogEntry } from '../../lib/telemetry/index.ts';
-import { contextWithTimeLeft } from '../support/sqs-events.ts';
+import { done, retryLater } from '../../../lib/batch/answers.ts';
+import type { BodyParser } from '../../../lib/batch/parse-body.ts';
+import { toLogEntry } from '../../../lib/core/telemetry/index.ts';
+import { seconds, streamHandler, type TelemetryEvent } from '../../../lib/index.ts';
+import { contextWithTimeLeft } from '../../support/sqs-events.ts';
 import {
   dynamodbEvent,
   dynamodbRecord,

@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { fifoHandler, type Observer } from '../../lib/index.ts';
-import { tracingObserver } from '../../lib/opentelemetry/index.ts';
-import { combineObservers, getCorrelation, logObserver } from '../../lib/telemetry/index.ts';
-import { contextWithTimeLeft, sqsRecord } from '../support/sqs-events.ts';
-import { sampleEvents } from '../support/telemetry-events.ts';
-import { startTracing } from '../support/tracing.ts';
+import { tracingObserver } from '../../../lib/core/opentelemetry/index.ts';
+import {
+  combineObservers,
+  getCorrelation,
+  logObserver,
+} from '../../../lib/core/telemetry/index.ts';
+import { fifoHandler, type Observer } from '../../../lib/index.ts';
+import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';
+import { sampleEvents } from '../../support/telemetry-events.ts';
+import { startTracing } from '../../support/tracing.ts';
 
 /** Creates an observer that records each event, and the start and end of each piece of work. */
 function createRecorder(name: string, notes: string[]): Observer {

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
-import { minutes } from '../../lib/core/time.ts';
-import { permanent } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
-import { combineObservers } from '../../lib/telemetry/index.ts';
-import { extractMetrics } from '../support/embedded-metrics.ts';
-import { createQueueHandler, defineQueues } from '../support/queues.ts';
-import { sampleEvents } from '../support/telemetry-events.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { combineObservers } from '../../../lib/core/telemetry/index.ts';
+import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event.ts';
+import { minutes } from '../../../lib/core/time.ts';
+import { permanent } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { extractMetrics } from '../../support/embedded-metrics.ts';
+import { createQueueHandler, defineQueues } from '../../support/queues.ts';
+import { sampleEvents } from '../../support/telemetry-events.ts';
 
 let printed: string[] = [];
 beforeEach(() => {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
-import { telemetryFormats } from '../../lib/telemetry/formats.ts';
-import { jsonLinesObserver } from '../../lib/telemetry/log-lines.ts';
-import { sampleEvents } from '../support/telemetry-events.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
+import { jsonLinesObserver } from '../../../lib/core/telemetry/log-lines.ts';
+import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event.ts';
+import { sampleEvents } from '../../support/telemetry-events.ts';
 
 let printed: string[];
 const lines = (...telemetry: readonly TelemetryEvent[]) => {

@@ -1,16 +1,20 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
-import { defineJob, fifoHandler, permanent } from '../../lib/index.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { telemetryFormats } from '../../lib/telemetry/formats.ts';
-import { correlationReplacer, getCorrelation, logObserver } from '../../lib/telemetry/index.ts';
-import { captureJsonLines } from '../support/capture-json-lines.ts';
-import { contextWithTimeLeft, sqsRecord } from '../support/sqs-events.ts';
-import { sampleEvents } from '../support/telemetry-events.ts';
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
+import {
+  correlationReplacer,
+  getCorrelation,
+  logObserver,
+} from '../../../lib/core/telemetry/index.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
+import { defineJob, fifoHandler, permanent } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { captureJsonLines } from '../../support/capture-json-lines.ts';
+import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';
+import { sampleEvents } from '../../support/telemetry-events.ts';
 
 const lines = captureJsonLines();
 const createLogger = () =>

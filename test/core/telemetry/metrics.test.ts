@@ -1,13 +1,13 @@
 import { Metrics } from '@aws-lambda-powertools/metrics';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, fifoHandler, permanent } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { telemetryFormats } from '../../lib/telemetry/formats.ts';
-import { metricsObserver } from '../../lib/telemetry/index.ts';
-import { captureJsonLines } from '../support/capture-json-lines.ts';
-import { contextWithTimeLeft, sqsRecord } from '../support/sqs-events.ts';
-import { sampleEvents } from '../support/telemetry-events.ts';
+import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
+import { metricsObserver } from '../../../lib/core/telemetry/index.ts';
+import { createJobs, defineJob, fifoHandler, permanent } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { captureJsonLines } from '../../support/capture-json-lines.ts';
+import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';
+import { sampleEvents } from '../../support/telemetry-events.ts';
 
 const lines = captureJsonLines();
 const createMetrics = () => new Metrics({ namespace: 'test', serviceName: 'shop' });

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs } from '../../lib/index.ts';
-import { redrivenReason } from '../../lib/queue/dead-letter.ts';
+import { redrivenReason } from '../../../lib/batch/retries/dead-letter.ts';
+import { createJobs } from '../../../lib/index.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
   createUnreliableStore,
-} from '../support/count-job.ts';
-import { createQueueHandler } from '../support/queues.ts';
+} from '../../support/count-job.ts';
+import { createQueueHandler } from '../../support/queues.ts';
 
 /** Processes one record, and returns the kinds of its telemetry events. */
 async function processRecord(record: ReturnType<typeof createRecord>, handle = async () => {}) {

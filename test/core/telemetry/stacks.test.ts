@@ -1,6 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { toLogEntry } from '../../../lib/core/telemetry/index.ts';
 import {
   type Attempt,
   defineConsumer,
@@ -9,10 +10,9 @@ import {
   minutes,
   permanent,
   type TelemetryEvent,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { toLogEntry } from '../../lib/telemetry/index.ts';
-import { contextWithoutDeadline, sqsRecord } from '../support/sqs-events.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { contextWithoutDeadline, sqsRecord } from '../../support/sqs-events.ts';
 
 function readMissingField(): never {
   return (undefined as unknown as { total: never }).total;

@@ -3,20 +3,20 @@ import type { ReadableSpan } from '@opentelemetry/sdk-trace-node';
 import type { SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { type TracingSettings, tracingObserver } from '../../../lib/core/opentelemetry/index.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
 import {
   createJobs,
   defineConsumer,
   defineJob,
   fifoHandler,
   type Observer,
-} from '../../lib/index.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { type TracingSettings, tracingObserver } from '../../lib/opentelemetry/index.ts';
-import { contextWithTimeLeft, sqsRecord } from '../support/sqs-events.ts';
-import { getLinkedSpanIds, startTracing } from '../support/tracing.ts';
+} from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { contextWithTimeLeft, sqsRecord } from '../../support/sqs-events.ts';
+import { getLinkedSpanIds, startTracing } from '../../support/tracing.ts';
 
 const greet = defineJob({
   name: 'greet',

@@ -9,7 +9,7 @@ import {
   type Job,
   type JobClient,
   minutes,
-} from '../../lib/index.ts';
+} from '../../../lib/index.ts';
 
 declare const jobs: JobClient;
 declare function getOutput<Output>(job: Job<string, unknown, Output>): Output;

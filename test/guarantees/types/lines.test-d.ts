@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
-import { defineJob, minutes } from '../../lib/index.ts';
+import { defineJob, minutes } from '../../../lib/index.ts';
 
 const input = v.object({ customer: v.pipe(v.number(), v.transform(String)), total: v.number() });
 const base = { name: 'pay', input, run: async () => {} };

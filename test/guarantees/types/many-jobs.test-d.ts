@@ -1,6 +1,12 @@
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
-import { type Attempt, defineJob, type JobClient, type JobView, seconds } from '../../lib/index.ts';
+import {
+  type Attempt,
+  defineJob,
+  type JobClient,
+  type JobView,
+  seconds,
+} from '../../../lib/index.ts';
 
 declare const jobs: JobClient;
 declare const attempt: Attempt<null, typeof resize>;

@@ -9,7 +9,7 @@ import type { Client, Pool, PoolClient } from 'pg';
 import type { Sql, TransactionSql } from 'postgres';
 import type { DataSource, EntityManager } from 'typeorm';
 import { expectTypeOf, it } from 'vitest';
-import type { Attempt } from '../../lib/index.ts';
+import type { Attempt } from '../../../lib/index.ts';
 import {
   fromDrizzle,
   fromKysely,
@@ -19,8 +19,8 @@ import {
   fromPrisma,
   fromTypeOrm,
   type PostgresAdapter,
-} from '../../lib/postgres/adapters.ts';
-import { createPostgres } from '../../lib/postgres/index.ts';
+} from '../../../lib/postgres/adapters.ts';
+import { createPostgres } from '../../../lib/postgres/index.ts';
 
 declare function open<Client>(): Client;
 declare function begin<Tx>(adapter: PostgresAdapter<Tx>): Tx;

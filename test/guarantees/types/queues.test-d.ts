@@ -1,7 +1,7 @@
 import middy from '@middy/core';
 import { expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
-import { createHandler, onAws } from '../../lib/aws/index.ts';
+import { createHandler, onAws } from '../../../lib/aws/index.ts';
 import {
   type Definition,
   declareJob,
@@ -13,9 +13,9 @@ import {
   fifoHandler,
   minutes,
   type QueueContext,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { startWorker } from '../../lib/worker/index.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { startWorker } from '../../../lib/worker/index.ts';
 
 const sellers = defineTable({
   name: 'sellers',

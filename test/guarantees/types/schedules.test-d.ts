@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { expectTypeOf, it } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
+import { defineJob } from '../../../lib/index.ts';
 
 it('a schedule takes the job’s input, or a function from the tick to it', () => {
   const cron = '0 2 * * *';

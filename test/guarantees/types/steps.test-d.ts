@@ -9,7 +9,7 @@ import {
   type Job,
   type JobClient,
   type Json,
-} from '../../lib/index.ts';
+} from '../../../lib/index.ts';
 
 declare const jobs: JobClient;
 declare const attempt: Attempt<null>;

@@ -5,9 +5,9 @@ import {
   deltaProjection,
   type QueueContext,
   snapshotProjection,
-} from '../../lib/index.ts';
-import type { KeyOf } from '../../lib/tables/define-table.ts';
-import { copyJob } from '../support/copy-job.ts';
+} from '../../../lib/index.ts';
+import type { KeyOf } from '../../../lib/jobs/tables/define-table.ts';
+import { copyJob } from '../../support/copy-job.ts';
 
 declare const done: QueueContext<typeof orders | typeof shop>['done'];
 

@@ -13,7 +13,7 @@ import type {
 import * as v from 'valibot';
 import { describe, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
-import { createHandler, transactItems } from '../../lib/aws/index.ts';
+import { createHandler, transactItems } from '../../../lib/aws/index.ts';
 import {
   type Backend,
   createJobs,
@@ -31,9 +31,9 @@ import {
   streamHandler,
   type TelemetryEvent,
   transient,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { definePlainTable } from '../support/tables.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { definePlainTable } from '../../support/tables.ts';
 
 declare const backend: Backend;
 declare const rowsAsCsv: (

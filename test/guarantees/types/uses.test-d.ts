@@ -1,8 +1,8 @@
 import { expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
-import { type Attempt, defineJob, defineQueue, defineTable, type Job } from '../../lib/index.ts';
-import type { InUses } from '../../lib/tables/uses.ts';
-import type { Write } from '../../lib/tables/writes.ts';
+import { type Attempt, defineJob, defineQueue, defineTable, type Job } from '../../../lib/index.ts';
+import type { InUses } from '../../../lib/jobs/tables/uses.ts';
+import type { Write } from '../../../lib/jobs/tables/writes.ts';
 
 const sellers = defineTable({
   name: 'sellers',

@@ -12,10 +12,10 @@ import {
   snapshotProjection,
   transient,
   unavailable,
-} from '../../lib/index.ts';
-import type { LocalQueue } from '../../lib/local/index.ts';
-import type { Write } from '../../lib/tables/writes.ts';
-import { copyJob } from '../support/copy-job.ts';
+} from '../../../lib/index.ts';
+import type { Write } from '../../../lib/jobs/tables/writes.ts';
+import type { LocalQueue } from '../../../lib/local/index.ts';
+import { copyJob } from '../../support/copy-job.ts';
 
 declare const done: QueueContext<typeof own>['done'];
 

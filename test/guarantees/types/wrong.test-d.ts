@@ -1,9 +1,9 @@
 import type { Context, DynamoDBStreamEvent } from 'aws-lambda';
 import { it } from 'vitest';
 import { z } from 'zod';
-import { createHandler } from '../../lib/aws/index.ts';
-import { type Backend, createJobs, defineConsumer, defineJob, defineQueue, deltaProjection, type Failure, fifoHandler, permanent, type QueueContext, seconds, snapshotProjection, streamHandler, transient } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { createHandler } from '../../../lib/aws/index.ts';
+import { type Backend, createJobs, defineConsumer, defineJob, defineQueue, deltaProjection, type Failure, fifoHandler, permanent, type QueueContext, seconds, snapshotProjection, streamHandler, transient } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 declare const retryLater: QueueContext['retryLater'];
 

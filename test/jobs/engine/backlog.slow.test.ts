@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { defineJob, minutes, seconds } from '../../lib/index.ts';
-import type { LocalEnvironment } from '../../lib/local/index.ts';
-import { MessageGroups } from '../../lib/local/sqs/queue-messages.ts';
-import { range, request, task } from '../support/tasks.ts';
+import { defineJob, minutes, seconds } from '../../../lib/index.ts';
+import type { LocalEnvironment } from '../../../lib/local/index.ts';
+import { MessageGroups } from '../../../lib/local/sqs/queue-messages.ts';
+import { range, request, task } from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 const createRequests = (count: number) => range(count).map((n) => request('ada', n));

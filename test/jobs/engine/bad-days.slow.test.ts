@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
-import { type Duration, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { countMostStarts, defineLimited, listStarts } from '../support/limited-job.ts';
-import { byCustomer, range, request, submitList, task } from '../support/tasks.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
+import { type Duration, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
+import { countMostStarts, defineLimited, listStarts } from '../../support/limited-job.ts';
+import { byCustomer, range, request, submitList, task } from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 describe('a rate of 200 a second', () => {

@@ -12,9 +12,9 @@ import {
   permanent,
   seconds,
   type Table,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { byCustomer, describeJob, range, request, type Task, task } from '../support/tasks.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { byCustomer, describeJob, range, request, type Task, task } from '../../support/tasks.ts';
 
 /** Doubles its number. For the customer `broken` its first attempt fails, and for `slow` it sleeps for a day. */
 const double = defineJob({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import { byCustomer, range, request, task } from '../support/tasks.ts';
+import { defineJob, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/start-local.ts';
+import { byCustomer, range, request, task } from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';
 
 /** Fails for the customer `broken`, and sleeps for `slow`. */

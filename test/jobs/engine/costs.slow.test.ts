@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
 import {
   defineJob,
   hours,
@@ -7,8 +7,8 @@ import {
   permanent,
   seconds,
   unavailable,
-} from '../../lib/index.ts';
-import { byCustomer, range, request, submitEach, type Task, task } from '../support/tasks.ts';
+} from '../../../lib/index.ts';
+import { byCustomer, range, request, submitEach, type Task, task } from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 type Settings = Partial<JobSettings<string, Task, Task, undefined>>;

@@ -1,7 +1,7 @@
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import type { Backend, Job } from '../../lib/index.ts';
-import { describeJobs } from '../../lib/jobs/define/deployment.ts';
-import type { LocalEnvironment } from '../../lib/local/index.ts';
+import type { Backend, Job } from '../../../lib/index.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
+import type { LocalEnvironment } from '../../../lib/local/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 
 /** Wraps a job so that a test can deploy another definition of it, while its jobs go on. */
 export function createDeployable<J extends Job>(first: J) {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
+import type { Store } from '../../../lib/core/ports/store.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
 import {
   type Attempt,
   createJobs,
@@ -8,13 +9,12 @@ import {
   hours,
   minutes,
   seconds,
-} from '../../lib/index.ts';
-import { batchKey, toStepKey } from '../../lib/jobs/children/batches.ts';
-import { createJobId, type JobRow, readJobRow } from '../../lib/jobs/job-row.ts';
-import { counterKey, takeTickets } from '../../lib/jobs/lines/counter.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import type { Store } from '../../lib/ports/store.ts';
-import { byCustomer, range, request, type Task, task } from '../support/tasks.ts';
+} from '../../../lib/index.ts';
+import { batchKey, toStepKey } from '../../../lib/jobs/children/batches.ts';
+import { counterKey, takeTickets } from '../../../lib/jobs/lines/counter.ts';
+import { createJobId, type JobRow, readJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/start-local.ts';
+import { byCustomer, range, request, type Task, task } from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';
 
 async function sleepBriefly(job: Attempt<Task>) {

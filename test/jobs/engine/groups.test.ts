@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { tables } from '../../lib/core/resources.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
 import {
   createJobs,
   days,
@@ -8,11 +8,11 @@ import {
   minutes,
   seconds,
   transient,
-} from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import { defineOrdered } from '../support/ordered-job.ts';
-import { byCustomer, describeJob, range, request, submitEach, task } from '../support/tasks.ts';
+} from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/start-local.ts';
+import { defineOrdered } from '../../support/ordered-job.ts';
+import { byCustomer, describeJob, range, request, submitEach, task } from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';
 
 describe('the jobs of a group', () => {

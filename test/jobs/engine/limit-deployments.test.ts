@@ -8,9 +8,14 @@ import {
   minutes,
   permanent,
   seconds,
-} from '../../lib/index.ts';
-import { crashWorker, startLocal } from '../../lib/local/index.ts';
-import { countMostStarts, createWork, defineLimited, listStarts } from '../support/limited-job.ts';
+} from '../../../lib/index.ts';
+import { crashWorker, startLocal } from '../../../lib/local/index.ts';
+import {
+  countMostStarts,
+  createWork,
+  defineLimited,
+  listStarts,
+} from '../../support/limited-job.ts';
 import {
   byCustomer,
   describeJob,
@@ -21,7 +26,7 @@ import {
   submitList,
   type Task,
   task,
-} from '../support/tasks.ts';
+} from '../../support/tasks.ts';
 import { createDeployable } from './deployments.ts';
 
 const perHour = (count: number) => defineLimited({ rate: { count, per: hours(1) } });

@@ -7,9 +7,9 @@ import {
   type LimitSettings,
   minutes,
   seconds,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import { createWork, defineLimited } from '../support/limited-job.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/start-local.ts';
+import { createWork, defineLimited } from '../../support/limited-job.ts';
 import {
   byCustomer,
   describeJob,
@@ -18,7 +18,7 @@ import {
   submitEach,
   type Task,
   task,
-} from '../support/tasks.ts';
+} from '../../support/tasks.ts';
 
 describe('a limit', () => {
   it('with one slot runs a list in its order', async () => {

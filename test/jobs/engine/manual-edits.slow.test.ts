@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { tables } from '../../lib/core/resources.ts';
-import { days, defineJob, hours, type Job, minutes } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import type { LocalEnvironment } from '../../lib/local/start-local.ts';
-import type { Fields } from '../../lib/ports/store.ts';
-import { byCustomer, describeJob, range, request, task } from '../support/tasks.ts';
+import type { Fields } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { days, defineJob, hours, type Job, minutes } from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import type { LocalEnvironment } from '../../../lib/local/start-local.ts';
+import { byCustomer, describeJob, range, request, task } from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';
 
 const slow = defineJob({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, type Job, minutes, seconds } from '../../lib/index.ts';
-import type { LocalEnvironment } from '../../lib/local/start-local.ts';
-import { range, request, task } from '../support/tasks.ts';
+import { defineJob, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
+import type { LocalEnvironment } from '../../../lib/local/start-local.ts';
+import { range, request, task } from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 const plain = defineJob({ name: 'plain', input: task, run: async () => {} });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { range, request, task } from '../support/tasks.ts';
+import { days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
+import { range, request, task } from '../../support/tasks.ts';
 import { print, startMetered } from './helpers.ts';
 
 /** `npm run test:suite -- scale` runs these tests with 100,000 jobs, which takes minutes. */

@@ -9,10 +9,10 @@ import {
   minutes,
   permanent,
   seconds,
-} from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+} from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   byCustomer,
   describeJob,
@@ -23,7 +23,7 @@ import {
   submitList,
   type Task,
   task,
-} from '../support/tasks.ts';
+} from '../../support/tasks.ts';
 import { startMetered } from './helpers.ts';
 
 const defineBook = (settings: Partial<JobSettings<string, Task, Task, void>> = {}) =>

@@ -1,8 +1,8 @@
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import type { SendResult } from '../../lib/ports/sender.ts';
-import type { Row } from '../../lib/ports/store.ts';
-import { createTestBackend, type TestBackend } from '../support/backend.ts';
-import { runJob, runRelay, submit } from '../support/relay.ts';
+import type { SendResult } from '../../../lib/core/ports/sender.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createTestBackend, type TestBackend } from '../../support/backend.ts';
+import { runJob, runRelay, submit } from '../../support/relay.ts';
 
 export const sent: SendResult = { kind: 'sent' };
 export const outage: SendResult = { kind: 'outage', reason: 'throttled' };

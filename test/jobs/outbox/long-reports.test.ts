@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../lib/backend/index.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { createCopyJobRow, storeJobs } from '../support/copy-job.ts';
-import { advanceUntilSettled } from '../support/count-job.ts';
+import { replayEvents } from '../../../lib/backend.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { createCopyJobRow, storeJobs } from '../../support/copy-job.ts';
+import { advanceUntilSettled } from '../../support/count-job.ts';
 
 describe('a replay', () => {
   it('gives up once it could not send a thousand events', async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../lib/backend/index.ts';
-import { hours, minutes } from '../../lib/index.ts';
-import type { Row } from '../../lib/ports/store.ts';
-import { advanceTime, runRelay, runTimer, sentJobKeys } from '../support/relay.ts';
+import { replayEvents } from '../../../lib/backend.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { hours, minutes } from '../../../lib/index.ts';
+import { advanceTime, runRelay, runTimer, sentJobKeys } from '../../support/relay.ts';
 import { createEndedJobs, editJob, listTelemetry } from './ended-jobs.ts';
 
 describe.each<[Row, string]>([

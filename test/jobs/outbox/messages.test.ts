@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { StoredEvent } from '../../lib/core/cloud-event.ts';
-import { sha256 } from '../../lib/core/ids.ts';
-import { createCommand, createEventMessage } from '../../lib/jobs/follow-up/messages.ts';
-import { queuedJob, testTime } from '../support/job-rows.ts';
+import type { StoredEvent } from '../../../lib/core/cloud-event.ts';
+import { sha256 } from '../../../lib/core/ids.ts';
+import { createCommand, createEventMessage } from '../../../lib/jobs/outbox/messages.ts';
+import { queuedJob, testTime } from '../../support/job-rows.ts';
 
 const event: StoredEvent = {
   id: 'j:i:1',

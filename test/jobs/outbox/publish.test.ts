@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { GroupId } from '../../lib/core/ids.ts';
-import { seconds } from '../../lib/index.ts';
-import { publishEvents } from '../../lib/jobs/follow-up/publish-events.ts';
-import { batchSends } from '../../lib/jobs/follow-up/send-batches.ts';
-import { Publisher } from '../../lib/outbox/publisher.ts';
-import type { OutgoingMessage, SendResult } from '../../lib/ports/sender.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { createCopyJobRow } from '../support/copy-job.ts';
-import { advanceTime } from '../support/relay.ts';
+import type { GroupId } from '../../../lib/core/ids.ts';
+import type { OutgoingMessage, SendResult } from '../../../lib/core/ports/sender.ts';
+import { seconds } from '../../../lib/index.ts';
+import { publishEvents } from '../../../lib/jobs/outbox/publish-events.ts';
+import { Publisher } from '../../../lib/jobs/outbox/publisher.ts';
+import { batchSends } from '../../../lib/jobs/outbox/send-batches.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { createCopyJobRow } from '../../support/copy-job.ts';
+import { advanceTime } from '../../support/relay.ts';
 import { outage, refused, sent } from './ended-jobs.ts';
 
 /** The first letter of the id is the message's group. */

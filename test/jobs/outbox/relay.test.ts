@@ -1,14 +1,14 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { relayStreamFilter } from '../../lib/core/resources.ts';
-import { createJobs, minutes } from '../../lib/index.ts';
-import { needsRelay, relayHandler } from '../../lib/outbox/relay.ts';
+import { relayStreamFilter } from '../../../lib/core/resources/resources.ts';
+import { createJobs, minutes } from '../../../lib/index.ts';
+import { needsRelay, relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import {
   createContext,
   createRecord,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceTime,
   job,
@@ -19,7 +19,7 @@ import {
   sentJobKeys,
   submit,
   takeStreamRecords,
-} from '../support/relay.ts';
+} from '../../support/relay.ts';
 import { createEndedJobs, listTelemetry, outage, respondWith, sent } from './ended-jobs.ts';
 
 const relay = (backend: TestBackend, Records: DynamoDBRecord[]) =>

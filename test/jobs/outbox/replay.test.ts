@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type ReplaySettings, replayEvents, type Sender } from '../../lib/backend/index.ts';
-import { tables } from '../../lib/core/resources.ts';
-import { addDuration, formatIsoTime, type Instant, milliseconds } from '../../lib/core/time.ts';
-import { type Backend, defineConsumer, defineJob, minutes, seconds } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { createCopyJobRow, storeJobs } from '../support/copy-job.ts';
-import { advanceUntilSettled } from '../support/count-job.ts';
+import { type ReplaySettings, replayEvents, type Sender } from '../../../lib/backend.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { addDuration, formatIsoTime, type Instant, milliseconds } from '../../../lib/core/time.ts';
+import { type Backend, defineConsumer, defineJob, minutes, seconds } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { createCopyJobRow, storeJobs } from '../../support/copy-job.ts';
+import { advanceUntilSettled } from '../../support/count-job.ts';
 
 const countJob = defineJob({
   name: 'count',

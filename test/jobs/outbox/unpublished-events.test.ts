@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, days, minutes, permanent } from '../../lib/index.ts';
-import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
-import { countJob, findCommand } from '../support/count-job.ts';
+import { replayEvents } from '../../../lib/backend.ts';
+import { createJobs, days, minutes, permanent } from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
+import { countJob, findCommand } from '../../support/count-job.ts';
 import {
   advanceTime,
   loseStreamRecords,
@@ -12,7 +12,7 @@ import {
   sentEvents,
   sentJobKeys,
   submit,
-} from '../support/relay.ts';
+} from '../../support/relay.ts';
 import {
   createEndedJobs,
   listTelemetry,

@@ -1,22 +1,22 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { timerHandler } from '../../lib/timer/timer-handler.ts';
-import { respondWith, sent } from '../outbox/ended-jobs.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
+import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
-import { advanceUntilSettled, runRelay, runTimer } from '../support/count-job.ts';
-import { testTime } from '../support/job-rows.ts';
-import { sentEvents } from '../support/relay.ts';
-import { range } from '../support/tasks.ts';
+} from '../../support/backend.ts';
+import { advanceUntilSettled, runRelay, runTimer } from '../../support/count-job.ts';
+import { testTime } from '../../support/job-rows.ts';
+import { sentEvents } from '../../support/relay.ts';
+import { range } from '../../support/tasks.ts';
+import { respondWith, sent } from './ended-jobs.ts';
 
 const remind = defineJob({
   name: 'remind',

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, type Instant } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { findNextTick } from '../../lib/timer/schedule.ts';
+import { defineJob, type Instant } from '../../../lib/index.ts';
+import { findNextTick } from '../../../lib/jobs/schedules/schedule.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 /** Returns the message with which the expression is refused. */
 async function findError(cron: string): Promise<string | undefined> {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { zero } from '../../lib/core/time.ts';
+import { zero } from '../../../lib/core/time.ts';
 import {
   createJobs,
   defineJob,
@@ -11,13 +11,13 @@ import {
   permanent,
   type ScheduleSettings,
   seconds,
-} from '../../lib/index.ts';
-import { describeJobs } from '../../lib/jobs/define/deployment.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { findNextTick } from '../../lib/timer/schedule.ts';
-import { scheduleHandler } from '../../lib/timer/schedule-handler.ts';
-import { timerHandler } from '../../lib/timer/timer-handler.ts';
-import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
+} from '../../../lib/index.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
+import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { findNextTick } from '../../../lib/jobs/schedules/schedule.ts';
+import { scheduleHandler } from '../../../lib/jobs/schedules/schedule-handler.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
 
 type Overrides = Partial<ScheduleSettings<string>>;
 

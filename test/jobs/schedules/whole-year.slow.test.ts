@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { days, defineJob, hours, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { days, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 /** Formats a time as in `2026-03-29 03:00`. */
 const { format } = new Intl.DateTimeFormat('sv', {

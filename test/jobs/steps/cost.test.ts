@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { countRowBytes } from '../../../lib/core/dynamodb-json.ts';
+import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
 import { days, hours } from '../../../lib/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import { type Code, submitSteps } from './helpers.ts';

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
+import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
 import { type Attempt, createJobs, type Duration, defineJob } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/client/early-send.ts';
 import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
-import { createJobId } from '../../../lib/jobs/job-row.ts';
-import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
-import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/notifications.ts';
-import type { CommitResult, Write } from '../../../lib/ports/store.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
+import { notifyJob, prepareNotification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import type { AttemptSettings } from '../../support/count-job.ts';
 import { advanceUntilSettled } from '../../support/count-job.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { days, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
-import { simulateWithCheckers } from '../../simulation/checkers/simulate.ts';
+import { simulateWithCheckers } from '../../proofs/simulation/checkers/simulate.ts';
 import { stepsJob } from './helpers.ts';
 
 /** With `maxAttempts: 1`, a single false `steps-changed` would fail the job. */

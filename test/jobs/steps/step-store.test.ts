@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { days, hours, permanent } from '../../../lib/index.ts';
 import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { findJobRowDefect } from '../../../lib/jobs/malformed-rows.ts';
+import { findJobRowDefect } from '../../../lib/jobs/row/malformed-rows.ts';
 import { listRecords } from '../../../lib/jobs/steps/records.ts';
 import { createContext, type TestBackend } from '../../support/backend.ts';
 import { runRelay } from '../../support/count-job.ts';

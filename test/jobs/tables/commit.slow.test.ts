@@ -8,8 +8,8 @@ import {
   minutes,
   permanent,
   seconds,
-} from '../../lib/index.ts';
-import { type Faults, type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+} from '../../../lib/index.ts';
+import { type Faults, type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import { accounts, ada, readAccount, setBalance, withdrawal } from './helpers.ts';
 
 type Run = (job: Attempt<null, typeof accounts>) => Promise<string>;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { defineTable } from '../../lib/index.ts';
-import type { LocalEnvironment } from '../../lib/local/index.ts';
+import { defineTable } from '../../../lib/index.ts';
+import type { LocalEnvironment } from '../../../lib/local/index.ts';
 
 export const accounts = defineTable({
   name: 'accounts',

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { defineJob, defineTable, minutes } from '../../lib/index.ts';
-import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createTables } from '../../lib/tables/reader.ts';
-import { tablesContract } from '../contract/tables.contract.ts';
-import { createTestBackend } from '../support/backend.ts';
+import { defineJob, defineTable, minutes } from '../../../lib/index.ts';
+import { createTables } from '../../../lib/jobs/tables/reader.ts';
+import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { tablesContract } from '../../support/contract/tables.contract.ts';
 import { accounts, ada, setBalance } from './helpers.ts';
 
 tablesContract('memory', async (tables) => createMemoryStore(createTestBackend().stream, tables));

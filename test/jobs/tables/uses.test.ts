@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { type Attempt, defineJob, defineQueue, type QueueContext } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import type { Usable } from '../../lib/tables/uses.ts';
+import { type Attempt, defineJob, defineQueue, type QueueContext } from '../../../lib/index.ts';
+import type { Usable } from '../../../lib/jobs/tables/uses.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 import { accounts, ada, readAccount, setBalance } from './helpers.ts';
 
 const request = { key: 'a', input: null };

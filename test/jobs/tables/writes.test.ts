@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { onAws, transactItems } from '../../lib/aws/index.ts';
-import { defineJob } from '../../lib/index.ts';
-import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { prepareWrites } from '../../lib/tables/prepare-writes.ts';
-import { createTestBackend } from '../support/backend.ts';
+import { onAws, transactItems } from '../../../lib/aws/index.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { prepareWrites } from '../../../lib/jobs/tables/prepare-writes.ts';
+import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { createTestBackend } from '../../support/backend.ts';
 import { accounts, ada, withdrawal } from './helpers.ts';
 
 const settings = { input: z.null(), run: async () => {} };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { days, defineJob, minutes, seconds } from '../../../lib/index.ts';
 import type { SimulateSettings } from '../../../lib/local/index.ts';
 import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import { simulateWithCheckers } from '../../simulation/checkers/simulate.ts';
+import { simulateWithCheckers } from '../../proofs/simulation/checkers/simulate.ts';
 import { orderJob } from '../../support/order-job.ts';
 
 /** The checkers make sure that no saved step runs again. */

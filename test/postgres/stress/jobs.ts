@@ -4,11 +4,11 @@ import { defineJob } from 'lanekeeper';
 import type { Postgres } from 'lanekeeper/postgres';
 import type { PoolClient } from 'pg';
 import * as v from 'valibot';
-import { tables } from '../../../lib/core/resources.ts';
-import { isJobRow, type JobRow, parseJobRow } from '../../../lib/jobs/job-row.ts';
+import type { Row, Store } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { isJobRow, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
 import { listRecords } from '../../../lib/jobs/steps/records.ts';
 import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
-import type { Row, Store } from '../../../lib/ports/store.ts';
 
 /** No worker runs it, so it takes notifications until it is cancelled. */
 const order = defineJob({

@@ -5,8 +5,8 @@ import { createPostgres, fromPg, postgresRelayHandler, postgresSchema } from 'la
 import type { Pool, PoolClient } from 'pg';
 import * as v from 'valibot';
 import { createSystemRandom } from '../../../lib/aws/on-aws.ts';
-import type { Backend } from '../../../lib/ports/backend.ts';
-import type { Store } from '../../../lib/ports/store.ts';
+import type { Backend } from '../../../lib/core/ports/backend.ts';
+import type { Store } from '../../../lib/core/ports/store.ts';
 import { sqsRecord } from '../../support/sqs-events.ts';
 import { createBackend, readTexts } from '../support/relay.ts';
 import { planCalls } from './jobs.ts';

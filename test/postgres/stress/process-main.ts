@@ -3,7 +3,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'pg';
-import { classifyError } from '../../../lib/core/classify/classify-error.ts';
+import { classifyError } from '../../../lib/core/failures/classify-error.ts';
 import { createRemoteStore } from './jobs.ts';
 import { type OutboxName, outboxes } from './outboxes.ts';
 import type { Question, Report, Role } from './run-stress.ts';

@@ -1,8 +1,9 @@
 // The real relay on the real clock, with a function in place of its targets.
-import { targets } from '../../../lib/core/resources.ts';
-import { systemClock } from '../../../lib/invocation/system-clock.ts';
-import type { Backend } from '../../../lib/ports/backend.ts';
-import type { OutgoingMessage } from '../../../lib/ports/sender.ts';
+
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import type { Backend } from '../../../lib/core/ports/backend.ts';
+import type { OutgoingMessage } from '../../../lib/core/ports/sender.ts';
+import { targets } from '../../../lib/core/resources/resources.ts';
 import type { PostgresDefinition } from '../../../lib/postgres/create-postgres.ts';
 import { prepareSends } from '../../../lib/postgres/deliver.ts';
 import { Drain } from '../../../lib/postgres/drain.ts';

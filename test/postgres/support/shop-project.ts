@@ -3,8 +3,8 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv, promisify } from 'node:util';
 import { postgresSchema } from '../../../lib/postgres/index.ts';
-import { createFolder } from '../../dev/project.ts';
 import { compileCacheEnv, spawnCli } from '../../support/cli.ts';
+import { createFolder } from '../../tools/dev/project.ts';
 import { createDatabase } from './database.ts';
 import { prismaTables } from './prisma.ts';
 

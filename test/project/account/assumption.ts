@@ -1,7 +1,7 @@
 import assert, { AssertionError } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isFailure } from '../../lib/core/failure.ts';
-import { type Duration, minutes } from '../../lib/index.ts';
+import { isFailure } from '../../../lib/core/failures/failure.ts';
+import { type Duration, minutes } from '../../../lib/index.ts';
 import { explainDenial, formatError, isDenial, isOnEmulator } from './clients.ts';
 import type { Context } from './context.ts';
 

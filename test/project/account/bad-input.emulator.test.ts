@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { permanent } from '../../lib/index.ts';
-import { type StubResponse, startStubEndpoint } from '../aws/support/stub-endpoint.ts';
+import { permanent } from '../../../lib/index.ts';
+import { type StubResponse, startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
 import { judge } from './assumption.ts';
 import { deployment } from './assumptions.ts';
 import { formatReport } from './report.ts';

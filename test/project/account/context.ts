@@ -1,9 +1,9 @@
 // What the checks share: the deployed stack, and the ways to use it.
 
 import assert from 'node:assert/strict';
-import { onAws } from '../../lib/aws/index.ts';
-import { readStackResources } from '../../lib/aws/stack-outputs.ts';
-import { createJobs, type Job } from '../../lib/index.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { createJobs, type Job } from '../../../lib/index.ts';
+import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
 import { type Act, type fragile, log, type task } from './app/definitions.ts';
 import { isTimeout, outlast, waitFor } from './assumption.ts';
 import { isDenial } from './clients.ts';
@@ -70,7 +70,7 @@ export async function expectLog(context: Context, id: string, expected: readonly
 
 /** Runs lanekeeper's command line on the stack, and returns its output. */
 export async function runCli({ name, signal }: Context, ...args: string[]): Promise<string> {
-  const cli = ['--conditions=lanekeeper-source', 'lib/cli/main.ts'];
+  const cli = ['--conditions=lanekeeper-source', 'lib/tools/cli/main.ts'];
   const { succeeded, output } = await runNode([...cli, ...args, '--stack', name], { signal });
   if (succeeded) return output;
   const lines = output.split('\n').filter((line) => !/^(checked|warning|\.\.\.) /.test(line));

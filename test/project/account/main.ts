@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import pLimit from 'p-limit';
-import { exitWithError } from '../../scripts/process.ts';
+import { exitWithError } from '../../../scripts/process.ts';
 import { type Assumption, formatSeconds, judge, type Result } from './assumption.ts';
 import { assumptions, deployment } from './assumptions.ts';
 import { cleanUp, runNamePattern } from './clean-up.ts';

@@ -1,9 +1,9 @@
 import { GetAccountSettingsCommand } from '@aws-sdk/client-lambda';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { explainAccessError } from '../../lib/aws/doctor/access-errors.ts';
-import { emulatorAccount } from '../../lib/aws/emulator/emulators.ts';
-import { getErrorName } from '../../lib/aws/errors.ts';
+import { emulatorAccount } from '../../../lib/aws/emulators.ts';
+import { getErrorName } from '../../../lib/aws/errors.ts';
+import { explainAccessError } from '../../../lib/tools/doctor/access-errors.ts';
 import { listLeftovers } from './clean-up.ts';
 import { type Clients, explainDenial, formatError, isDenial, isOnEmulator } from './clients.ts';
 

@@ -18,8 +18,8 @@ import { ListBucketsCommand, S3Client } from '@aws-sdk/client-s3';
 import { ListTopicsCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { buildClientEnv } from '../../scripts/emulators/client-env.ts';
-import { startMiniStack } from '../../scripts/emulators/ministack.ts';
+import { buildClientEnv } from '../../../scripts/emulators/client-env.ts';
+import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
 import { knownDifferences } from './known-differences.ts';
 import { startScript } from './support/start-script.ts';
 

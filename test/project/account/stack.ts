@@ -48,7 +48,7 @@ export const hasSmallQuota = ({ concurrency }: Account): boolean => concurrency 
 export async function deployStack(run: Run, release: string): Promise<void> {
   const { id, region } = run.account;
   const folder = mkdtempSync(join(tmpdir(), `${run.name}-`));
-  const app = `"${process.execPath}" --conditions=lanekeeper-source test/account/app/app.ts`;
+  const app = `"${process.execPath}" --conditions=lanekeeper-source test/project/account/app/app.ts`;
   const args = [
     ...['node_modules/aws-cdk/bin/cdk', 'deploy', '--app', app, '--output', folder],
     ...['--context', `name=${run.name}`, '--context', `release=${release}`],

@@ -1,7 +1,7 @@
 import type { Store } from 'lanekeeper/backend';
 import { describe, expect, it } from 'vitest';
-import { checkCatalogue, type ExportView } from '../../scripts/demo/catalogue-check.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { checkCatalogue, type ExportView } from '../../../scripts/demo/catalogue-check.ts';
 
 const identity = { key: 'a', groupId: 'g', generation: 1, version: 3 };
 const file = { key: 'results/1', size: 1, checksum: '', contentType: 'text/csv' };

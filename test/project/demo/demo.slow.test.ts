@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { Report } from '../../scripts/demo/report.ts';
-import { writeAtomically } from '../../scripts/demo/save.ts';
-import { withoutProgress } from '../support/cli.ts';
+import type { Report } from '../../../scripts/demo/report.ts';
+import { writeAtomically } from '../../../scripts/demo/save.ts';
+import { withoutProgress } from '../../support/cli.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lanekeeper-demo-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { compileCacheEnv, withoutProgress } from '../support/cli.ts';
+import { compileCacheEnv, withoutProgress } from '../../support/cli.ts';
 
 describe('npm start', () => {
   it('runs a few jobs under lanekeeper dev, shows them in the console, and stops at Ctrl-C', async () => {

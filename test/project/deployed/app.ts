@@ -1,5 +1,5 @@
 import { App } from 'aws-cdk-lib';
-import { ShopStack } from '../../infra/shop-stack.ts';
+import { ShopStack } from '../../../infra/shop-stack.ts';
 import { stackName } from './stack.ts';
 
 // With a short timeout, killed workers are replaced quickly.

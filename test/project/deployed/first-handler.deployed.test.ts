@@ -1,9 +1,9 @@
-// Runs the page's own test on LocalStack. test/packed runs it on MiniStack, in a reader's project.
+// Runs the page's own test on LocalStack. test/project/packed runs it on MiniStack, in a reader's project.
 
 import * as sqs from '@aws-sdk/client-sqs';
 import middy from '@middy/core';
 import { afterAll, describe, vi } from 'vitest';
-import * as worker from '../../lib/worker/index.ts';
+import * as worker from '../../../lib/worker/index.ts';
 import { loadExample } from '../docs/examples.ts';
 
 describe('the handler of "Your first handler"', () => {

@@ -1,6 +1,6 @@
-import { getCallerPrefix } from '../../functions/export/api.ts';
+import { getCallerPrefix } from '../../../functions/export/api.ts';
+import type { ExportRequest } from '../../proofs/kill/workload.ts';
 import { createApiEvent } from '../functions/export/requests.ts';
-import type { ExportRequest } from '../kill/workload.ts';
 
 /** The API adds this prefix. Direct submissions use it too, so that both kinds share their groups. */
 export const callerPrefix = getCallerPrefix(createApiEvent({}));

@@ -6,7 +6,7 @@ import { assumptions, sections } from '../account/assumptions.ts';
 
 const page = 'docs/contributing/aws-assumptions.md';
 const marker =
-  '<!-- The rest is generated from test/account/checks. Run: npm run test:suite -- slow aws-assumptions --update -->';
+  '<!-- The rest is generated from test/project/account/checks. Run: npm run test:suite -- slow aws-assumptions --update -->';
 
 const formatRow = ({ id, claim, source, code, method }: Assumption) =>
   `| **${id}**: ${claim} | ${source} | [${basename(code)}](../../${code}) | ${method} |`;

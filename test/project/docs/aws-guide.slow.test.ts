@@ -1,6 +1,6 @@
 import * as cdk from 'aws-cdk-lib';
 import { describe, it } from 'vitest';
-import { type Config, type Job, minutes } from '../../lib/index.ts';
+import { type Config, type Job, minutes } from '../../../lib/index.ts';
 import {
   createApp,
   createLanekeeper,
@@ -9,7 +9,7 @@ import {
   entry,
   toTemplate,
   withConfig,
-} from '../infra/stacks.ts';
+} from '../../infra/stacks.ts';
 import { loadExample } from './examples.ts';
 
 /** Synthesizes without bundling. By default, one job stands in for the reader's config, and one file for the entries. */

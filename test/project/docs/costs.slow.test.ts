@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fillPage } from '../../scripts/costs/page.ts';
+import { fillPage } from '../../../scripts/costs/page.ts';
 
 const page = readFileSync('docs/reference/costs.md', 'utf8');
 const prose = page.replaceAll('\n', ' ');

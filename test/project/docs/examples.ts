@@ -4,11 +4,11 @@ import { compileFunction } from 'node:vm';
 import { transformSync } from 'esbuild';
 import * as vitest from 'vitest';
 import * as zod from 'zod';
-import { exponentialBackoff } from '../../lib/aws/exponential-backoff.ts';
-import * as backend from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import * as lanekeeper from '../../lib/index.ts';
-import * as local from '../../lib/local/index.ts';
+import { exponentialBackoff } from '../../../lib/aws/sqs/exponential-backoff.ts';
+import * as backend from '../../../lib/backend.ts';
+import * as lanekeeper from '../../../lib/index.ts';
+import * as local from '../../../lib/local/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import { pages } from './pages.ts';
 
 /** The code blocks that start with `// src/NAME`. Together they are one project, so they can import each other. */

@@ -77,8 +77,8 @@ describe('a link', () => {
 
     expect(check('[x](nowhere.md)')).toEqual(['nowhere.md does not exist']);
     expect(check('[x](README.md#nowhere)')).toEqual(['README.md has no heading #nowhere']);
-    expect(check('[pages](test/docs/links.slow.test.ts)')).toEqual([
-      'test/docs/links.slow.test.ts has no test called "pages"',
+    expect(check('[pages](test/project/docs/links.slow.test.ts)')).toEqual([
+      'test/project/docs/links.slow.test.ts has no test called "pages"',
     ]);
   });
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Queue } from '../../lib/definitions/definition.ts';
-import type { SqsHandler } from '../../lib/index.ts';
-import { type Json, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { contextWithoutDeadline } from '../support/sqs-events.ts';
+import type { SqsHandler } from '../../../lib/index.ts';
+import { type Json, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import type { Queue } from '../../../lib/queues/definition.ts';
+import { contextWithoutDeadline } from '../../support/sqs-events.ts';
 import {
   connectionRefused,
   fakeServer,

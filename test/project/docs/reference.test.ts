@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { commands } from '../../lib/cli/commands.ts';
-import { durations, sizeLimits } from '../../lib/core/resources.ts';
-import { days, minutes } from '../../lib/core/time.ts';
+import { durations, sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { days, minutes } from '../../../lib/core/time.ts';
+import { commands } from '../../../lib/tools/cli/commands.ts';
 import { pages } from './pages.ts';
 
 describe('docs/reference/limits.md', () => {

@@ -71,7 +71,7 @@ const docstringSnippets: readonly Snippet[] = sources.flatMap((file) => {
 /** Places a snippet in the starter project if its first line names a file, and otherwise in the repository's root. */
 const choosePath = ({ code }: Snippet, i: number): string => {
   const [, file] = /^\/\/ (\S+\.m?ts)\n/.exec(code) ?? [];
-  return file === undefined ? resolve(`snippet-${i}.ts`) : resolve('starter', file);
+  return file === undefined ? resolve(`snippet-${i}.ts`) : resolve('lib/tools/starter', file);
 };
 
 /** Type-checks all snippets in one run of the compiler, and returns the errors. */

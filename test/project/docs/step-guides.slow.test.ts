@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type Consumer, days, hours, type Job, minutes, seconds } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { type Consumer, days, hours, type Job, minutes, seconds } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 import {
   connectionRefused,
   fakeServer,

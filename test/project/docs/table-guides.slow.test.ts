@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Job, Table } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import type { Job, Table } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 import { fakeServer, loadExample } from './examples.ts';
 
 describe('"Read and write your tables"', () => {

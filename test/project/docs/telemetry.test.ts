@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import type { TelemetryEvent } from '../../lib/core/telemetry-event.ts';
-import { telemetryFormats } from '../../lib/telemetry/formats.ts';
+import { telemetryFormats } from '../../../lib/core/telemetry/formats.ts';
+import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event.ts';
 
-const source = 'lib/core/telemetry-event.ts';
+const source = 'lib/core/telemetry/telemetry-event.ts';
 const page = 'docs/reference/telemetry.md';
 
 /** Returns the docstring of each kind of telemetry event. */

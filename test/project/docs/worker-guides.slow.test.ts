@@ -2,10 +2,10 @@ import { Readable } from 'node:stream';
 import * as cdk from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it, vi } from 'vitest';
-import { hours, type Job } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { listPermissions } from '../infra/permissions.ts';
-import { createApp, toTemplate, withConfig } from '../infra/stacks.ts';
+import { hours, type Job } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { listPermissions } from '../../infra/permissions.ts';
+import { createApp, toTemplate, withConfig } from '../../infra/stacks.ts';
 import { fakeServer, loadExample, repeat } from './examples.ts';
 
 /** Replaces ffmpeg and the disk. */

@@ -4,7 +4,7 @@ import {
   findExposedAddresses,
   isListeningOn,
   readListenAddresses,
-} from '../../scripts/emulators/ports.ts';
+} from '../../../scripts/emulators/ports.ts';
 
 describe('the addresses that an emulator listens on', () => {
   it.each([

@@ -1,10 +1,10 @@
 import type { Context } from 'aws-lambda';
 import { permanent } from 'lanekeeper';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { handler as api } from '../../functions/export/api.ts';
-import { catalogue } from '../../functions/export/catalogue.ts';
-import { exportJob } from '../../functions/export/job.ts';
-import wrap, { addMiddleware, aws, log } from '../../functions/lambda.ts';
+import { handler as api } from '../../../functions/export/api.ts';
+import { catalogue } from '../../../functions/export/catalogue.ts';
+import { exportJob } from '../../../functions/export/job.ts';
+import wrap, { addMiddleware, aws, log } from '../../../functions/lambda.ts';
 
 let output: string[];
 

@@ -1,9 +1,9 @@
 import { days } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
-import { payout } from '../../functions/payouts/payout.ts';
-import { fakePartner, type PartnerRequest } from '../../scripts/demo/partner.ts';
-import { payoutRequests } from '../../scripts/demo/requests.ts';
+import { payout } from '../../../functions/payouts/payout.ts';
+import { fakePartner, type PartnerRequest } from '../../../scripts/demo/partner.ts';
+import { payoutRequests } from '../../../scripts/demo/requests.ts';
 
 describe('a payout', () => {
   it('fails if nobody approves it within a week, and only then lets the next one of its customer run', async () => {

@@ -1,7 +1,7 @@
 import { startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { handler } from '../../functions/shipments/handler.ts';
-import { fakePartner } from '../../scripts/demo/partner.ts';
+import { handler } from '../../../functions/shipments/handler.ts';
+import { fakePartner } from '../../../scripts/demo/partner.ts';
 
 const address = '1 Main Street';
 let logged: string;

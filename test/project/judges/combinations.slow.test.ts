@@ -2,9 +2,9 @@
 
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, defineQueue, minutes, permanent, seconds } from '../../lib/index.ts';
-import { assembleParts } from '../../lib/local/assemble.ts';
-import { startEnvironment } from '../../lib/local/start-local.ts';
+import { defineJob, defineQueue, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { assembleParts } from '../../../lib/local/assemble.ts';
+import { startEnvironment } from '../../../lib/local/start-local.ts';
 import { enforceRoles, planRoles, type Roles } from './planned-roles.ts';
 
 const limits = {

@@ -13,12 +13,12 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { expect, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { readStackResources } from '../../lib/aws/stack-outputs.ts';
-import { parseGroupId } from '../../lib/core/ids.ts';
-import { createJobs, type Job } from '../../lib/index.ts';
-import { Lanekeeper } from '../../lib/infra/index.ts';
-import { createRole, env, fromSources } from '../infra/company-stacks.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { parseGroupId } from '../../../lib/core/ids.ts';
+import { createJobs, type Job } from '../../../lib/index.ts';
+import { Lanekeeper } from '../../../lib/infra/index.ts';
+import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
+import { createRole, env, fromSources } from '../../infra/company-stacks.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 import { type Call, createReplay, type Replay } from './replay.ts';
 import type { Runtime } from './runtime.ts';
@@ -42,7 +42,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
   const stack = new Stack(account.createApp(), 'Shop', { env });
   const [key, bus] = [new kms.Key(stack, 'Key'), new events.EventBus(stack, 'Bus')];
   const lanekeeper = new Lanekeeper(stack, 'Lanekeeper', {
-    config: 'test/judges/shop/lanekeeper.config.ts',
+    config: 'test/project/judges/shop/lanekeeper.config.ts',
     functionDefaults: { bundling: fromSources },
     encryptionKey: key,
     eventBus: bus,
@@ -58,7 +58,7 @@ function createShopStack(account: Account, DATABASE_URL: string): Stack {
     new nodejs.NodejsFunction(stack, id, {
       role: createRole(stack, `${id}Role`),
       runtime: lambda.Runtime.NODEJS_24_X,
-      entry: 'test/judges/shop/api.ts',
+      entry: 'test/project/judges/shop/api.ts',
       timeout: Duration.minutes(4),
     });
   const [api, caller] = [createCaller('Api'), createCaller('Caller')];

@@ -1,4 +1,4 @@
-import { arn, env } from '../infra/company-stacks.ts';
+import { arn, env } from '../../infra/company-stacks.ts';
 import { runTool } from './run-tool.ts';
 
 type Patterns = string | readonly string[];

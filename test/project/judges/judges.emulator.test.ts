@@ -1,10 +1,10 @@
 // docs/contributing/judges.md says what these tests show, and what they can't.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { arn } from '../infra/company-stacks.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { arn } from '../../infra/company-stacks.ts';
+import { runCli } from '../../support/cli.ts';
 import { Account } from '../stacks/account.ts';
-import { runCli } from '../support/cli.ts';
 import { deployShop, replayDeployedCalls, runShop } from './deployed-shop.ts';
 import { findUnneededGrants } from './grants.ts';
 import { type AccessRequest, findRefused, removeDuplicates, toRoleArn } from './iam.ts';
@@ -130,7 +130,7 @@ describe('iam-simulate', { timeout: 300_000 }, () => {
       }
       return removeDuplicates(requests);
     }
-    const config = '--config test/judges/shop/lanekeeper.config.ts';
+    const config = '--config test/project/judges/shop/lanekeeper.config.ts';
     const { toLook, toAct, toCheck } = readOperatorPolicies({ stack: 'Shop' });
     const principal = toRoleArn('Operator');
     const looks = await record(

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { readFileSync } from 'node:fs';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { onTestFinished, vi } from 'vitest';
-import { arn } from '../infra/company-stacks.ts';
+import { arn } from '../../infra/company-stacks.ts';
 import { toAccessRequests } from '../stacks/sdk-calls.ts';
 import type { AccessRequest, Statement } from './iam.ts';
 

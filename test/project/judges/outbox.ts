@@ -1,7 +1,7 @@
 import { PGlite } from '@electric-sql/pglite';
 import { PGLiteSocketServer } from '@electric-sql/pglite-socket';
-import { onAws } from '../../lib/aws/index.ts';
-import { createPostgres, fromPglite, postgresSchema } from '../../lib/postgres/index.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { createPostgres, fromPglite, postgresSchema } from '../../../lib/postgres/index.ts';
 import { targets } from './shop/database.ts';
 import { chore, label, requestLabels } from './shop/definitions.ts';
 

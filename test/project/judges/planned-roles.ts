@@ -3,14 +3,18 @@
 // iam-simulate is too slow for that, so this file evaluates the few kinds of statements that a plan has. judges.test.ts
 // lets iam-simulate judge a sample of the same calls.
 
-import { queueNameFromArn } from '../../lib/batch/sqs-messages.ts';
-import type { Config } from '../../lib/config/config.ts';
-import { targets } from '../../lib/core/resources.ts';
-import type { WrapBackend } from '../../lib/local/compute/sandbox.ts';
-import { toFunctionName } from '../../lib/local/local-topology.ts';
-import { describeDefinitions } from '../../lib/plan/describe-config.ts';
-import { createPlan, type PlannedFunction } from '../../lib/plan/plan.ts';
-import { ownQueueName, type Resource, type Statement } from '../../lib/plan/statements.ts';
+import { queueNameFromArn } from '../../../lib/batch/sqs-messages.ts';
+import { targets } from '../../../lib/core/resources/resources.ts';
+import type { WrapBackend } from '../../../lib/local/compute/sandbox.ts';
+import { toFunctionName } from '../../../lib/local/local-topology.ts';
+import {
+  ownQueueName,
+  type Resource,
+  type Statement,
+} from '../../../lib/plan/access/statements.ts';
+import type { Config } from '../../../lib/plan/config/config.ts';
+import { describeDefinitions } from '../../../lib/plan/config/describe-config.ts';
+import { createPlan, type PlannedFunction } from '../../../lib/plan/plan.ts';
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';
 

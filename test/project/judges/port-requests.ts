@@ -1,6 +1,6 @@
 // Turns the calls to the ports into the requests that AWS would ask IAM about.
 
-import type { Backend } from '../../lib/ports/backend.ts';
+import type { Backend } from '../../../lib/core/ports/backend.ts';
 import type { AccessRequest } from './iam.ts';
 
 const itemActions = { put: 'Put', update: 'Update', delete: 'Delete', check: 'ConditionCheck' };

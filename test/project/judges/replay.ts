@@ -1,6 +1,6 @@
 // Adds to the calls of our code what AWS itself asks of IAM because of them. This part is our reading of AWS's guides.
 
-import { env } from '../infra/company-stacks.ts';
+import { env } from '../../infra/company-stacks.ts';
 import {
   type AccessRequest,
   findRefused,

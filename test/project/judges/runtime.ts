@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { createZip } from '../aws/support/zip.ts';
+import { createZip } from '../../aws/support/zip.ts';
 import { installTools } from './run-tool.ts';
 
 interface Invocation {

@@ -1,11 +1,11 @@
 // Runs seeds of the fault simulation, and records each call to a port with the function that made it.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { createPlan, type Scenario } from '../../lib/local/simulation/plan.ts';
-import { runPlan } from '../../lib/local/simulation/run.ts';
-import type { Action } from '../simulation/scenario/actions.ts';
-import { appTable } from '../simulation/scenario/app-table.ts';
-import { scenario } from '../simulation/scenario/scenario.ts';
+import { createPlan, type Scenario } from '../../../lib/local/simulation/plan.ts';
+import { runPlan } from '../../../lib/local/simulation/run.ts';
+import type { Action } from '../../proofs/simulation/scenario/actions.ts';
+import { appTable } from '../../proofs/simulation/scenario/app-table.ts';
+import { scenario } from '../../proofs/simulation/scenario/scenario.ts';
 import type { AccessRequest } from './iam.ts';
 import { recordRequests } from './port-requests.ts';
 

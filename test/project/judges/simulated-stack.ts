@@ -2,15 +2,15 @@
 
 import { aws_kms as kms, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import * as v from 'valibot';
-import { onAws } from '../../lib/aws/index.ts';
-import { defineQueue } from '../../lib/index.ts';
-import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
-import { createPostgres } from '../../lib/postgres/index.ts';
-import { createRole, env } from '../infra/company-stacks.ts';
-import { createApp, createLanekeeper, toTemplate } from '../infra/stacks.ts';
-import { appTable } from '../simulation/scenario/app-table.ts';
-import { consumers } from '../simulation/scenario/consumers.ts';
-import { jobs, scheduledTask } from '../simulation/scenario/jobs.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { defineQueue } from '../../../lib/index.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { createPostgres } from '../../../lib/postgres/index.ts';
+import { createRole, env } from '../../infra/company-stacks.ts';
+import { createApp, createLanekeeper, toTemplate } from '../../infra/stacks.ts';
+import { appTable } from '../../proofs/simulation/scenario/app-table.ts';
+import { consumers } from '../../proofs/simulation/scenario/consumers.ts';
+import { jobs, scheduledTask } from '../../proofs/simulation/scenario/jobs.ts';
 import type { AccessRequest } from './iam.ts';
 import { type Call, createReplay, type Replay, toPollRequests } from './replay.ts';
 import type { SimulatedCall } from './simulated-calls.ts';

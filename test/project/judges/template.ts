@@ -1,8 +1,8 @@
 // Reads the roles and the resource policies of a synthesized stack. Each resource's name is its logical id.
 
 import type { Stack } from 'aws-cdk-lib';
-import { mapValues } from '../../lib/core/json.ts';
-import { arn, env } from '../infra/company-stacks.ts';
+import { mapValues } from '../../../lib/core/values/json.ts';
+import { arn, env } from '../../infra/company-stacks.ts';
 import { type ResourcePolicies, type Statement, toRoleArn } from './iam.ts';
 
 type Resources = Readonly<Record<string, { readonly Type: string; readonly Properties?: object }>>;

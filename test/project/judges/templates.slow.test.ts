@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type App, type Stack, aws_sqs as sqs } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { callersStack, existingStack } from '../infra/company-stacks.ts';
+import { callersStack, existingStack } from '../../infra/company-stacks.ts';
 import {
   createStack,
   customStack,
   defaultStack,
   queueStack,
   temporaryStack,
-} from '../infra/stacks.ts';
+} from '../../infra/stacks.ts';
 import type { Statement } from './iam.ts';
 import { readOperatorPolicies } from './operator.ts';
 import { runTool } from './run-tool.ts';

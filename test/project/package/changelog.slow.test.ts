@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { addRelease } from '../../scripts/release/changelog.ts';
+import { addRelease } from '../../../scripts/release/changelog.ts';
 
 const release = { version: '0.2.0', date: '2026-12-01' };
 

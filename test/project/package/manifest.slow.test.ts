@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { scripts as scriptsWithChoices } from '../../scripts/choices.ts';
+import { scripts as scriptsWithChoices } from '../../../scripts/choices.ts';
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
@@ -59,12 +59,12 @@ describe('the entry points', () => {
   });
 
   it('are all documented by TypeDoc', () => {
-    const { entryPoints } = JSON.parse(readFileSync('package.json', 'utf8')).typedocOptions as {
+    const { entryPoints } = JSON.parse(readFileSync('docs/site/typedoc.json', 'utf8')) as {
       readonly entryPoints: readonly string[];
     };
 
     expect([...entryPoints].sort()).toEqual(
-      subpaths.map(([name]) => `lib/${getSourceFile(name)}`).sort(),
+      subpaths.map(([name]) => `../../lib/${getSourceFile(name)}`).sort(),
     );
   });
 });

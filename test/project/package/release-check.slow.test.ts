@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findProblems, type Release } from '../../scripts/release/problems.ts';
+import { findProblems, type Release } from '../../../scripts/release/problems.ts';
 
 const release: Release = {
   manifest: { version: '1.2.0', repository: { url: 'git+https://github.com/ada/lanes.git' } },

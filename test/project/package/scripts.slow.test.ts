@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { scripts } from '../../scripts/choices.ts';
+import { scripts } from '../../../scripts/choices.ts';
 
 const scriptNames = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
 

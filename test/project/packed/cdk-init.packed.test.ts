@@ -1,7 +1,7 @@
 // Follows "Your first handler" in a project from `cdk init`, and adds a job to that project.
 
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
-import { startMiniStack } from '../../scripts/emulators/ministack.ts';
+import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
 import { readPage, TempProject } from './temp-project.ts';
 
 const page = readPage('docs/first-handler.md');

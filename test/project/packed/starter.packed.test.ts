@@ -4,9 +4,9 @@ import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
-import type { Emulator } from '../../scripts/emulators/emulator.ts';
-import { startLocalStack } from '../../scripts/emulators/localstack.ts';
-import { startMiniStack } from '../../scripts/emulators/ministack.ts';
+import type { Emulator } from '../../../scripts/emulators/emulator.ts';
+import { startLocalStack } from '../../../scripts/emulators/localstack.ts';
+import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
 import { readPage, TempProject } from './temp-project.ts';
 
 const emulatorName = process.env['TEST_EMULATOR'] ?? 'ministack';

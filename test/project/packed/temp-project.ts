@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { vi } from 'vitest';
-import { buildEnvWithoutAws } from '../../scripts/emulators/client-env.ts';
+import { buildEnvWithoutAws } from '../../../scripts/emulators/client-env.ts';
 
 /** Nothing newer is installed, so that a release elsewhere can't break these tests. Move it when you update a dependency. */
 export const publishedBefore = new Date('2026-12-25');

@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { siteFolder } from '../../scripts/docs/serve-site.ts';
+import { siteFolder } from '../../../scripts/docs/serve-site.ts';
 
 const pages = new Map(
   globSync('**/*.html', { cwd: siteFolder }).map((path) => [

@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import axe from 'axe-core';
 import { chromium, type Page } from 'playwright-core';
 import { afterAll, describe, expect, it } from 'vitest';
-import { serveSite, siteFolder } from '../../scripts/docs/serve-site.ts';
+import { serveSite, siteFolder } from '../../../scripts/docs/serve-site.ts';
 
 const site = await serveSite();
 const browser = await chromium.launch({ executablePath: process.env['CHROMIUM'] ?? '' });

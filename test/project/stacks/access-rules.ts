@@ -1,9 +1,9 @@
 // Lists calls with the functions that may make them. Every other function of the stack must be refused.
 
-import type { ConstructResources } from '../../lib/aws/settings.ts';
-import { historyKey } from '../../lib/jobs/history.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { arn } from '../infra/company-stacks.ts';
+import type { ConstructResources } from '../../../lib/aws/settings.ts';
+import { historyKey } from '../../../lib/jobs/row/history.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { arn } from '../../infra/company-stacks.ts';
 import type { AccessRequest } from '../judges/iam.ts';
 import type { Account } from './account.ts';
 import { toQueueArn } from './sdk-calls.ts';

@@ -24,11 +24,11 @@ import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { SetTopicAttributesCommand, SNSClient } from '@aws-sdk/client-sns';
 import { App, type Stack } from 'aws-cdk-lib';
 import { expect, vi } from 'vitest';
-import type { Emulator } from '../../scripts/emulators/emulator.ts';
-import { startMiniStack } from '../../scripts/emulators/ministack.ts';
-import { createZip } from '../aws/support/zip.ts';
-import { env } from '../infra/company-stacks.ts';
-import { formatValue } from '../infra/permissions.ts';
+import type { Emulator } from '../../../scripts/emulators/emulator.ts';
+import { startMiniStack } from '../../../scripts/emulators/ministack.ts';
+import { createZip } from '../../aws/support/zip.ts';
+import { env } from '../../infra/company-stacks.ts';
+import { formatValue } from '../../infra/permissions.ts';
 import {
   type AccessRequest,
   findRefused,

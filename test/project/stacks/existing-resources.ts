@@ -1,8 +1,8 @@
 // The resources that the company has before it deploys the stacks of test/infra/company-stacks.ts.
 
 import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { buildJobsTableInput } from '../../lib/aws/emulator/create-resources.ts';
-import { arn } from '../infra/company-stacks.ts';
+import { buildJobsTableInput } from '../../../lib/tools/dev/emulator/create-resources.ts';
+import { arn } from '../../infra/company-stacks.ts';
 import type { Account } from './account.ts';
 
 /** Returns the ARN of the table's stream. */

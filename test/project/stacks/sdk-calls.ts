@@ -1,4 +1,4 @@
-import { arn } from '../infra/company-stacks.ts';
+import { arn } from '../../infra/company-stacks.ts';
 import type { AccessRequest } from '../judges/iam.ts';
 import { addJointRequests } from '../judges/port-requests.ts';
 

@@ -3,14 +3,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { payout } from '../../functions/payouts/payout.ts';
-import { ShopStack } from '../../infra/shop-stack.ts';
-import { onAws } from '../../lib/aws/index.ts';
-import { readStackResources } from '../../lib/aws/stack-outputs.ts';
-import { createJobs } from '../../lib/index.ts';
+import { payout } from '../../../functions/payouts/payout.ts';
+import { ShopStack } from '../../../infra/shop-stack.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { createJobs } from '../../../lib/index.ts';
+import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
 import { Account, patiently } from './account.ts';
 
-// test/deployed and test/examples run the exports.
+// test/project/deployed and test/project/terraform run the exports.
 describe('the sample’s shop on an emulator', { timeout: 300_000 }, () => {
   const account = new Account();
   const paths: unknown[] = [];

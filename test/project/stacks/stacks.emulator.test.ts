@@ -3,13 +3,13 @@
 import { join } from 'node:path';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { readStackResources } from '../../lib/aws/stack-outputs.ts';
-import { type JobId, parseGroupId } from '../../lib/core/ids.ts';
-import { type Backend, createJobs, days, type Job, minutes } from '../../lib/index.ts';
-import { createJobId, jobRowKey, readJobRow } from '../../lib/jobs/job-row.ts';
-import { readText } from '../../lib/ports/bucket.ts';
-import { lintTemplates } from '../infra/cfn-lint.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { type JobId, parseGroupId } from '../../../lib/core/ids.ts';
+import { readText } from '../../../lib/core/ports/bucket.ts';
+import { type Backend, createJobs, days, type Job, minutes } from '../../../lib/index.ts';
+import { createJobId, jobRowKey, readJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { readStackResources } from '../../../lib/tools/operations/aws/stack-outputs.ts';
+import { lintTemplates } from '../../infra/cfn-lint.ts';
 import {
   arn,
   createCallersStack,
@@ -18,8 +18,8 @@ import {
   createOwnerStack,
   parameterContextKey,
   parameterName,
-} from '../infra/company-stacks.ts';
-import { createManyJobsStack } from '../infra/many-jobs.ts';
+} from '../../infra/company-stacks.ts';
+import { createManyJobsStack } from '../../infra/many-jobs.ts';
 import { listAccessRules, toFunctionId } from './access-rules.ts';
 import { Account, patiently, readParameter } from './account.ts';
 import { createExistingResources, describeRole } from './existing-resources.ts';

@@ -1,10 +1,10 @@
 import { aws_sns as sns } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { mapValues } from '../../lib/core/json.ts';
-import { Lanekeeper } from '../../lib/infra/index.ts';
-import { createFunction } from '../../lib/infra/lambda/node-function.ts';
-import { readProject } from '../../lib/plan/read-project.ts';
-import { createStack, entry, toTemplate } from '../infra/stacks.ts';
+import { mapValues } from '../../../lib/core/values/json.ts';
+import { Lanekeeper } from '../../../lib/infra/index.ts';
+import { createFunction } from '../../../lib/infra/lambda/node-function.ts';
+import { readProject } from '../../../lib/plan/config/read-project.ts';
+import { createStack, entry, toTemplate } from '../../infra/stacks.ts';
 import { type Fact, listFacts } from './facts.ts';
 import { alarmTopicArn } from './project.ts';
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { getCallerPrefix } from '../../functions/export/api.ts';
-import { exportJob } from '../../functions/export/job.ts';
-import { payout } from '../../functions/payouts/payout.ts';
-import { onAws } from '../../lib/aws/index.ts';
-import { type Backend, createJobs } from '../../lib/index.ts';
-import { readText } from '../../lib/ports/bucket.ts';
+import { getCallerPrefix } from '../../../functions/export/api.ts';
+import { exportJob } from '../../../functions/export/job.ts';
+import { payout } from '../../../functions/payouts/payout.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { readText } from '../../../lib/core/ports/bucket.ts';
+import { type Backend, createJobs } from '../../../lib/index.ts';
 import { createApiEvent } from '../functions/export/requests.ts';
 import { type Account, patiently } from '../stacks/account.ts';
 

@@ -2,8 +2,8 @@
  * Reduces a template to facts that don't depend on the tool that wrote it. It doesn't matter how statements are grouped,
  * or which schedules share a rule. A property or a resource type that this file doesn't know still becomes a fact.
  */
-import { canonicalJson } from '../../lib/core/canonical-json.ts';
-import { mapValues, tryParseJson } from '../../lib/core/json.ts';
+import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
+import { mapValues, tryParseJson } from '../../../lib/core/values/json.ts';
 import { alarmTopicArn } from './project.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each resource type has other properties, and a wrong access fails the comparison

@@ -3,8 +3,8 @@ import { cpSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
-import { arn } from '../infra/company-stacks.ts';
-import { runCli } from '../support/cli.ts';
+import { arn } from '../../infra/company-stacks.ts';
+import { runCli } from '../../support/cli.ts';
 
 export const alarmTopicArn = arn('sns', 'on-call');
 

@@ -5,8 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { installCondaPackage } from '../../scripts/find-program.ts';
-import { env as target } from '../infra/company-stacks.ts';
+import { installCondaPackage } from '../../../scripts/find-program.ts';
+import { env as target } from '../../infra/company-stacks.ts';
 import { alarmTopicArn } from './project.ts';
 
 /** Runs a command of OpenTofu, and returns what it prints. */

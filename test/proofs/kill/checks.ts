@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import * as v from 'valibot';
-import { formatRows } from '../../functions/export/format-rows.ts';
-import { exportInput } from '../../functions/export/input.ts';
-import { gzip } from '../../functions/export/job.ts';
-import { readDataset } from '../../functions/export/read-dataset.ts';
-import type { StoredEvent } from '../../lib/core/cloud-event.ts';
-import type { Backend } from '../../lib/index.ts';
+import { formatRows } from '../../../functions/export/format-rows.ts';
+import { exportInput } from '../../../functions/export/input.ts';
+import { gzip } from '../../../functions/export/job.ts';
+import { readDataset } from '../../../functions/export/read-dataset.ts';
+import type { StoredEvent } from '../../../lib/core/cloud-event.ts';
+import type { Backend } from '../../../lib/index.ts';
 import type { Fault, Report } from './workers.ts';
 import type { ExportRequest } from './workload.ts';
 

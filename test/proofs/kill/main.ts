@@ -6,9 +6,8 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Context } from 'aws-lambda';
-import { exportJob } from '../../functions/export/job.ts';
-import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
-import { createEmulatorServices } from '../../lib/dev/emulator/emulator-services.ts';
+import { exportJob } from '../../../functions/export/job.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import {
   type Backend,
   createJobs,
@@ -16,17 +15,18 @@ import {
   defineConsumer,
   hours,
   type JobClient,
-} from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { describeConfig } from '../../lib/plan/describe-config.ts';
-import { createTopology } from '../../lib/plan/topology.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
-import { timerHandler } from '../../lib/timer/timer-handler.ts';
-import { showProgress } from '../../scripts/process.ts';
-import { setup } from '../aws/emulator.ts';
-import { runAhead } from '../aws/support/clocks.ts';
-import { unpackRow } from '../support/job-rows.ts';
+} from '../../../lib/index.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { describeConfig } from '../../../lib/plan/config/describe-config.ts';
+import { createTopology } from '../../../lib/plan/topology.ts';
+import { runBuiltInFunctions } from '../../../lib/tools/dev/built-in-functions.ts';
+import { createEmulatorServices } from '../../../lib/tools/dev/emulator/emulator-services.ts';
+import { showProgress } from '../../../scripts/process.ts';
+import { setup } from '../../aws/emulator.ts';
+import { runAhead } from '../../aws/support/clocks.ts';
+import { unpackRow } from '../../support/job-rows.ts';
 import {
   type Check,
   checkCompletions,

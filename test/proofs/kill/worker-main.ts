@@ -2,14 +2,14 @@
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SQSRecord } from 'aws-lambda';
-import { exportJob } from '../../functions/export/job.ts';
-import { onAws } from '../../lib/aws/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { seconds } from '../../lib/index.ts';
-import { wrapRun } from '../../lib/jobs/define/define-job.ts';
-import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
-import { runWorkerProcess } from '../../lib/worker/start-worker.ts';
-import type { QueueHandler } from '../../lib/worker/worker.ts';
+import { exportJob } from '../../../functions/export/job.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { seconds } from '../../../lib/index.ts';
+import { wrapRun } from '../../../lib/jobs/define/define-job.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { runWorkerProcess } from '../../../lib/worker/start-worker.ts';
+import type { QueueHandler } from '../../../lib/worker/worker.ts';
 import { leaseDuration, type Report, reportDescriptor } from './workers.ts';
 
 const [commandQueue = '', eventQueue = ''] = process.argv.slice(2);

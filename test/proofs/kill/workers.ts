@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { seconds } from '../../lib/core/time.ts';
+import { seconds } from '../../../lib/core/time.ts';
 
 export const leaseDuration = seconds(6);
 export const reportDescriptor = 3;

@@ -1,4 +1,4 @@
-import type { ExportInput } from '../../functions/export/input.ts';
+import type { ExportInput } from '../../../functions/export/input.ts';
 
 export interface ExportRequest {
   readonly key: string;

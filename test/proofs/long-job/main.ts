@@ -2,17 +2,17 @@
 // real time, with the real lease of 3 minutes. A second worker, which has no outage, must not get the job.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { createJobs, minutes, type Observer } from '../../lib/index.ts';
-import { readJobRow } from '../../lib/jobs/job-row.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
-import { startWorker } from '../../lib/worker/index.ts';
-import { setup } from '../aws/emulator.ts';
-import { stopClock } from '../aws/support/clocks.ts';
-import { startProxy } from '../aws/support/proxy.ts';
-import { countMessages } from '../aws/support/queues.ts';
-import { createTestResources } from '../aws/support/resources.ts';
-import { countJob } from '../support/count-job.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { createJobs, minutes, type Observer } from '../../../lib/index.ts';
+import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { startWorker } from '../../../lib/worker/index.ts';
+import { setup } from '../../aws/emulator.ts';
+import { stopClock } from '../../aws/support/clocks.ts';
+import { startProxy } from '../../aws/support/proxy.ts';
+import { countMessages } from '../../aws/support/queues.ts';
+import { createTestResources } from '../../aws/support/resources.ts';
+import { countJob } from '../../support/count-job.ts';
 
 const job = countJob(
   async ({ signal }) => {

@@ -1,27 +1,31 @@
-import { addDuration } from '../../lib/core/time.ts';
-import { hours, type Instant, minutes, permanent } from '../../lib/index.ts';
-import { buildClaimWrite, type ClaimResult, decideClaim } from '../../lib/jobs/attempt/claim.ts';
-import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
+import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
+import { addDuration } from '../../../lib/core/time.ts';
+import { hours, type Instant, minutes, permanent } from '../../../lib/index.ts';
+import { buildClaimWrite, type ClaimResult, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
+import type { ClaimRequest } from '../../../lib/jobs/attempt/claim-request.ts';
 import {
   applyCancelRequest,
   applyNewNotification,
   type Ending,
-} from '../../lib/jobs/attempt/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending-write.ts';
-import { buildRenewalWrite, interpretRenewal } from '../../lib/jobs/attempt/lease.ts';
-import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
+} from '../../../lib/jobs/attempt/ending/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
+import { buildRenewalWrite, interpretRenewal } from '../../../lib/jobs/attempt/lease.ts';
+import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import {
   candidateKey,
   endingLeavesOrphans,
   listNeededKeys,
-} from '../../lib/jobs/attempt/result-objects.ts';
-import { interpretCommit, type WriteResult } from '../../lib/jobs/attempt/write-results.ts';
-import type { JobRow, RunningJob } from '../../lib/jobs/job-row.ts';
-import { findRecord } from '../../lib/jobs/steps/records.ts';
-import { buildSaveWrite } from '../../lib/jobs/steps/save-write.ts';
-import { createWaitingEnding, decideWaitOutcome, hasOutcome } from '../../lib/jobs/steps/waits.ts';
-import type { CommitResult, Row, Write } from '../../lib/ports/store.ts';
-import { claimRequest, testTime } from '../support/job-rows.ts';
+} from '../../../lib/jobs/attempt/result-objects.ts';
+import { interpretCommit, type WriteResult } from '../../../lib/jobs/attempt/write-results.ts';
+import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
+import { findRecord } from '../../../lib/jobs/steps/records.ts';
+import { buildSaveWrite } from '../../../lib/jobs/steps/save-write.ts';
+import {
+  createWaitingEnding,
+  decideWaitOutcome,
+  hasOutcome,
+} from '../../../lib/jobs/steps/waits/waits.ts';
+import { claimRequest, testTime } from '../../support/job-rows.ts';
 import { listViolations } from './explore.ts';
 import { required } from './interned.ts';
 import type { Writer } from './write-rules.ts';

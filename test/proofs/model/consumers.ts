@@ -1,11 +1,11 @@
-import { buildCursorWrite } from '../../lib/consumers/delta-projection.ts';
-import { buildSnapshotWrite } from '../../lib/consumers/snapshot-projection.ts';
-import type { StoredEvent } from '../../lib/core/cloud-event.ts';
-import type { JobRow } from '../../lib/jobs/job-row.ts';
-import { applyWrite, evaluateCondition } from '../../lib/local/dynamodb/apply-write.ts';
-import type { Row, Write } from '../../lib/ports/store.ts';
-import { resolveTable } from '../../lib/ports/table.ts';
-import { testTime } from '../support/job-rows.ts';
+import type { StoredEvent } from '../../../lib/core/cloud-event.ts';
+import type { Row, Write } from '../../../lib/core/ports/store.ts';
+import { resolveTable } from '../../../lib/core/ports/table.ts';
+import type { JobRow } from '../../../lib/jobs/row/job-row.ts';
+import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
+import { buildCursorWrite } from '../../../lib/queues/consumers/delta-projection.ts';
+import { buildSnapshotWrite } from '../../../lib/queues/consumers/snapshot-projection.ts';
+import { testTime } from '../../support/job-rows.ts';
 import { listViolations } from './explore.ts';
 
 /**

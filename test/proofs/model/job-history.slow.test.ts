@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hours, minutes, seconds } from '../../lib/index.ts';
-import type { OperatorAction } from '../../lib/jobs/client/operator-actions.ts';
+import { hours, minutes, seconds } from '../../../lib/index.ts';
+import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
 import { failure } from './attempt.ts';
 import { type Delivery, type EndingPlan, type HistoryStep, JobHistory } from './job-history.ts';
 

@@ -1,24 +1,29 @@
-import { assertNever } from '../../lib/core/assert-never.ts';
-import { jobLimits } from '../../lib/core/resources.ts';
-import { addDuration } from '../../lib/core/time.ts';
-import { type Duration, type Instant, minutes } from '../../lib/index.ts';
-import { buildClaimWrite, decideClaim } from '../../lib/jobs/attempt/claim.ts';
-import type { ClaimRequest } from '../../lib/jobs/attempt/claim-request.ts';
-import { applyCancelRequest, type Ending } from '../../lib/jobs/attempt/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending-write.ts';
-import { buildRenewalWrite } from '../../lib/jobs/attempt/lease.ts';
-import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
-import { candidateKey, isOrphan } from '../../lib/jobs/attempt/result-objects.ts';
-import { interpretCommit } from '../../lib/jobs/attempt/write-results.ts';
+import { assertNever } from '../../../lib/core/assert-never.ts';
+import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
+import { jobLimits } from '../../../lib/core/resources/resources.ts';
+import { addDuration } from '../../../lib/core/time.ts';
+import { type Duration, type Instant, minutes } from '../../../lib/index.ts';
+import { buildClaimWrite, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
+import type { ClaimRequest } from '../../../lib/jobs/attempt/claim-request.ts';
+import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/ending/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
+import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
+import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
+import { candidateKey, isOrphan } from '../../../lib/jobs/attempt/result-objects.ts';
+import { interpretCommit } from '../../../lib/jobs/attempt/write-results.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
-} from '../../lib/jobs/client/operator-actions.ts';
-import { hasEnded, type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/job-row.ts';
-import { parseJobRowOrThrow } from '../../lib/jobs/malformed-rows.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { CommitResult, Write } from '../../lib/ports/store.ts';
-import { queuedJob, testTime } from '../support/job-rows.ts';
+} from '../../../lib/jobs/client/operator-actions.ts';
+import {
+  hasEnded,
+  type JobRow,
+  jobRowKey,
+  type RunningJob,
+} from '../../../lib/jobs/row/job-row.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { queuedJob, testTime } from '../../support/job-rows.ts';
 import {
   chooseDelay,
   createRequest,

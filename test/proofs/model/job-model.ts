@@ -1,11 +1,11 @@
-import { hours, type Instant } from '../../lib/index.ts';
+import { hours, type Instant } from '../../../lib/index.ts';
 import {
   isOrphan,
   listNeededKeys,
   parseCandidateKey,
-} from '../../lib/jobs/attempt/result-objects.ts';
-import { hasEnded } from '../../lib/jobs/job-row.ts';
-import { testTime } from '../support/job-rows.ts';
+} from '../../../lib/jobs/attempt/result-objects.ts';
+import { hasEnded } from '../../../lib/jobs/row/job-row.ts';
+import { testTime } from '../../support/job-rows.ts';
 import {
   type Attempt,
   type Choice,

@@ -1,21 +1,24 @@
-import { durations } from '../../lib/core/resources.ts';
-import { addDuration } from '../../lib/core/time.ts';
-import { days, type Instant, isFailure } from '../../lib/index.ts';
-import { buildCrash } from '../../lib/jobs/attempt/crash.ts';
+import type { Random } from '../../../lib/core/ports/clock.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { durations } from '../../../lib/core/resources/resources.ts';
+import { addDuration } from '../../../lib/core/time.ts';
+import { days, type Instant, isFailure } from '../../../lib/index.ts';
+import { buildCrash } from '../../../lib/jobs/attempt/ending/crash.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
-} from '../../lib/jobs/client/operator-actions.ts';
-import { hasLeftovers } from '../../lib/jobs/due.ts';
-import type { Decision } from '../../lib/jobs/follow-up/engine.ts';
-import { getLeaseCutoff, hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
-import { buildMark, buildTransition } from '../../lib/jobs/job-writes.ts';
-import { countSweep } from '../../lib/jobs/maintenance/sweeper.ts';
-import { decideNotification, type Notification } from '../../lib/jobs/steps/notifications.ts';
-import { create, wake } from '../../lib/jobs/transitions.ts';
-import type { Random } from '../../lib/ports/clock.ts';
-import type { Write } from '../../lib/ports/store.ts';
-import { draftJob, testTime } from '../support/job-rows.ts';
+} from '../../../lib/jobs/client/operator-actions.ts';
+import { countSweep } from '../../../lib/jobs/maintenance/sweeper.ts';
+import type { Decision } from '../../../lib/jobs/outbox/engine.ts';
+import { hasLeftovers } from '../../../lib/jobs/row/due.ts';
+import { getLeaseCutoff, hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
+import { buildMark, buildTransition } from '../../../lib/jobs/row/job-writes.ts';
+import {
+  decideNotification,
+  type Notification,
+} from '../../../lib/jobs/steps/waits/notifications.ts';
+import { create, wake } from '../../../lib/jobs/transitions.ts';
+import { draftJob, testTime } from '../../support/job-rows.ts';
 import type { Writer } from './write-rules.ts';
 
 const now = testTime(0);

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer } from '../../lib/index.ts';
-import type { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { Store } from '../../lib/ports/store.ts';
-import { createTestBackend, type TestBackend } from '../support/backend.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import type { Store } from '../../../lib/core/ports/store.ts';
+import { defineConsumer } from '../../../lib/index.ts';
+import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
   createCopyJobRow,
@@ -14,8 +14,8 @@ import {
   statesProjection,
   storeJobs,
   sumsProjection,
-} from '../support/copy-job.ts';
-import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
+} from '../../support/copy-job.ts';
+import { advanceUntilSettled, createUnreliableStore } from '../../support/count-job.ts';
 
 function* permutations<T>(all: readonly T[]): Generator<readonly T[]> {
   if (all.length === 0) yield [];

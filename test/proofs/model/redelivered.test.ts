@@ -1,9 +1,14 @@
 import fc from 'fast-check';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { streamHandler } from '../../lib/index.ts';
-import { dynamodbRecord, kafkaEvent, kafkaRecord, kinesisRecord } from '../streams/events.ts';
-import { contextWithoutDeadline } from '../support/sqs-events.ts';
+import { streamHandler } from '../../../lib/index.ts';
+import {
+  dynamodbRecord,
+  kafkaEvent,
+  kafkaRecord,
+  kinesisRecord,
+} from '../../batch/streams/events.ts';
+import { contextWithoutDeadline } from '../../support/sqs-events.ts';
 
 /** A record's key, its distance from the previous offset, and how often it fails before it succeeds. */
 interface RecordPlan {

@@ -1,11 +1,11 @@
-import { canonicalJson } from '../../lib/core/canonical-json.ts';
-import { days } from '../../lib/index.ts';
-import { isOrphan, listNeededKeys } from '../../lib/jobs/attempt/result-objects.ts';
-import { hasEnded, type JobRow, parseJobRow } from '../../lib/jobs/job-row.ts';
-import { isUserRecordField } from '../../lib/jobs/steps/records.ts';
-import { applyWrite, evaluateCondition } from '../../lib/local/dynamodb/apply-write.ts';
-import type { Condition, Row, Write } from '../../lib/ports/store.ts';
-import { testTime, toRow } from '../support/job-rows.ts';
+import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import { canonicalJson } from '../../../lib/core/values/canonical-json.ts';
+import { days } from '../../../lib/index.ts';
+import { isOrphan, listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
+import { hasEnded, type JobRow, parseJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { isUserRecordField } from '../../../lib/jobs/steps/records.ts';
+import { applyWrite, evaluateCondition } from '../../../lib/local/dynamodb/apply-write.ts';
+import { testTime, toRow } from '../../support/job-rows.ts';
 import {
   type Attempt,
   type Choice,

@@ -1,6 +1,6 @@
-import { jobLimits } from '../../lib/core/resources.ts';
-import type { OperatorAction } from '../../lib/jobs/client/operator-actions.ts';
-import type { Notification } from '../../lib/jobs/steps/notifications.ts';
+import { jobLimits } from '../../../lib/core/resources/resources.ts';
+import type { OperatorAction } from '../../../lib/jobs/client/operator-actions.ts';
+import type { Notification } from '../../../lib/jobs/steps/waits/notifications.ts';
 import type { WorkerAction } from './attempt.ts';
 
 /** The bounds of a model: which processes take part, and what they can do. */

@@ -1,5 +1,5 @@
-import { durations } from '../../lib/core/resources.ts';
-import { hasEnded, type JobRow } from '../../lib/jobs/job-row.ts';
+import { durations } from '../../../lib/core/resources/resources.ts';
+import { hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { isCancelOfFailure, isSave, rowRules } from '../simulation/checkers/check-rows.ts';
 import type { RowTransition } from '../simulation/checkers/checker.ts';
 

@@ -36,7 +36,7 @@ for (const folder of folders) {
 }
 
 async function runStryker(files: string[]) {
-  const configFile = 'test/mutation/stryker.config.json';
+  const configFile = 'test/proofs/mutation/stryker.config.json';
   const results = await new Stryker({ configFile, mutate: files }).runMutationTest();
   // An incremental run also returns the mutants of earlier folders.
   const mutants = results.filter(({ fileName }) => files.includes(relative('.', fileName)));

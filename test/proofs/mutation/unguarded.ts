@@ -17,7 +17,7 @@ export async function findUntestedConditions(
   };
   const vitest = await createVitest(
     'test',
-    { config: 'test/mutation/vitest.config.ts', watch: false, reporters: [{}] },
+    { config: 'test/proofs/mutation/vitest.config.ts', watch: false, reporters: [{}] },
     { plugins: [plugin] },
   );
   const testFiles = await vitest.globTestSpecifications();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../../lib/backend/index.ts';
+import type { Store } from '../../../lib/backend.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
 import { days } from '../../../lib/index.ts';
 import { batchKey, outcomeField } from '../../../lib/jobs/children/batches.ts';
-import type { Write } from '../../../lib/ports/store.ts';
 import { parent, plain, race } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 import type { Stage } from './stage.ts';

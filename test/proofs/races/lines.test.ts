@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { tables } from '../../../lib/core/resources.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
 import { days, hours } from '../../../lib/index.ts';
 import { createEngine } from '../../../lib/jobs/client/early-send.ts';
-import { updateJob } from '../../../lib/jobs/follow-up/engine.ts';
-import { createJobId, jobRowKey } from '../../../lib/jobs/job-row.ts';
-import { buildTransition } from '../../../lib/jobs/job-writes.ts';
-import type { Write } from '../../../lib/ports/store.ts';
+import { updateJob } from '../../../lib/jobs/outbox/engine.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { buildTransition } from '../../../lib/jobs/row/job-writes.ts';
 import { grouped, groupedAndLimited, limited, race, rated } from './jobs.ts';
 import { creating, toRow } from './racing-store.ts';
 

@@ -1,5 +1,3 @@
-import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
-import { type HeldRow, RowHeldError } from '../../../lib/local/dynamodb/open-transaction.ts';
 import {
   type CommitResult,
   contentionFailure,
@@ -7,7 +5,9 @@ import {
   type RowQuery,
   type Store,
   type Write,
-} from '../../../lib/ports/store.ts';
+} from '../../../lib/core/ports/store.ts';
+import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { type HeldRow, RowHeldError } from '../../../lib/local/dynamodb/open-transaction.ts';
 
 type Action = () => Promise<unknown>;
 type WriteFilter = (write: Write) => boolean;

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import type { DynamoDBStreamEvent } from 'aws-lambda';
-import { tables, targets } from '../../../lib/core/resources.ts';
+import type { OutgoingMessage, SendResult } from '../../../lib/core/ports/sender.ts';
+import { tables, targets } from '../../../lib/core/resources/resources.ts';
 import { addDuration, zero } from '../../../lib/core/time.ts';
-import { createHandler } from '../../../lib/definitions/create-handler.ts';
 import {
   type Backend,
   createJobs,
@@ -12,12 +12,12 @@ import {
   minutes,
 } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
-import { isJobRow, type JobRow } from '../../../lib/jobs/job-row.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
-import { parseJobRowOrThrow } from '../../../lib/jobs/malformed-rows.ts';
-import { relayHandler } from '../../../lib/outbox/relay.ts';
-import type { OutgoingMessage, SendResult } from '../../../lib/ports/sender.ts';
-import { timerHandler } from '../../../lib/timer/timer-handler.ts';
+import { relayHandler } from '../../../lib/jobs/outbox/relay.ts';
+import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
+import { isJobRow, type JobRow } from '../../../lib/jobs/row/job-row.ts';
+import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,

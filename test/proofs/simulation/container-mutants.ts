@@ -31,7 +31,7 @@ export const containerMutants: Mutants = {
 
   // After an outage of DynamoDB, the timer takes the job of a healthy container for crashed.
   'timer-ends-container-attempt': [
-    { file: 'lib/jobs/follow-up/follow-up.ts', find: ' && !job.renewsLease', replace: '' },
+    { file: 'lib/jobs/outbox/follow-up.ts', find: ' && !job.renewsLease', replace: '' },
   ],
 
   // Finished work is lost if DynamoDB is down at that moment.
@@ -51,7 +51,7 @@ export const containerMutants: Mutants = {
   // Deployments use up a job's `maxAttempts`.
   'shutdown-counts-as-failure': [
     {
-      file: 'lib/jobs/attempt/end-attempt.ts',
+      file: 'lib/jobs/attempt/ending/end-attempt.ts',
       find: 'findHandBackReason(attempt.context) ?? ',
       replace: '',
     },

@@ -1,4 +1,4 @@
-import { allFaults } from '../../lib/local/simulation/simulate.ts';
+import { allFaults } from '../../../lib/local/simulation/simulate.ts';
 import { coveredByTests } from './covered-by-tests.ts';
 import { listSourceCounters } from './instrument.ts';
 
@@ -39,8 +39,8 @@ const minSeedsPerCase = 10;
 
 /** These are created when the scenario is loaded, so they count only for the first seed. */
 const definitions = [
-  'result consumers/delta-projection delta',
-  'result consumers/snapshot-projection snapshot',
+  'result queues/consumers/delta-projection delta',
+  'result queues/consumers/snapshot-projection snapshot',
 ];
 
 /** Finds the cases that so few seeds reached that any change to the plans could lose them. */

@@ -5,19 +5,19 @@ const readStepTest: TestReference = [
   'shows what a failed job has saved, with the keys of its steps',
 ];
 const tracingTest: TestReference = [
-  'test/opentelemetry/tracing-observer.test.ts',
+  'test/core/telemetry/tracing-observer.test.ts',
   'reaches from the submission through the worker to the consumer',
 ];
 const singleGuardTest: TestReference = [
-  'test/contract/guard.contract.ts',
+  'test/support/contract/guard.contract.ts',
   'is refused and changes nothing if only its condition %s fails',
 ];
 const foreignRowTest: TestReference = [
-  'test/consumers/snapshot-projection.test.ts',
+  'test/queues/consumers/snapshot-projection.test.ts',
   'does not overwrite a row that no projection wrote',
 ];
 const blockedGapTest: TestReference = [
-  'test/consumers/delta-projection.test.ts',
+  'test/queues/consumers/delta-projection.test.ts',
   'blocks the group with onGap: "block" until the missing events are applied',
 ];
 const rollbackTest: TestReference = [
@@ -25,16 +25,16 @@ const rollbackTest: TestReference = [
   'defers the job by 60 seconds after a rollback',
 ];
 const repairTest: TestReference = [
-  'test/engine/groups.test.ts',
+  'test/jobs/engine/groups.test.ts',
   'go on, with a report, after an entry was deleted by hand',
 ];
-const edgeCaseFile = 'test/engine/edge-cases.test.ts';
+const edgeCaseFile = 'test/jobs/engine/edge-cases.test.ts';
 
 /** The cases that the simulation does not reach, each with a test that does. */
 export const coveredByTests: Readonly<Record<string, TestReference>> = {
   // The scenario has no tracing.
   'result jobs/client/client submission': tracingTest,
-  'result invocation/handler invocation': tracingTest,
+  'result core/invocation/handler invocation': tracingTest,
   'result batch/telemetry message': tracingTest,
 
   // No consumer of it cleans up after a job.
@@ -46,7 +46,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   // It has only one deployment.
   'guard code-version': rollbackTest,
   'result jobs/attempt/run-job retry': [
-    'test/engine/limit-deployments.test.ts',
+    'test/jobs/engine/limit-deployments.test.ts',
     'runs 2 of 100 queued jobs at once in a %s, and counts no failure',
   ],
   'result jobs/attempt/claim newer-code': rollbackTest,
@@ -68,35 +68,35 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // It does not use these options and operations.
-  'result queue/define-queue queue': [
-    'test/queue/define-queue.test.ts',
+  'result queues/define-queue queue': [
+    'test/queues/define-queue.test.ts',
     'runs from a config, and skips a message whose id its inbox has',
   ],
-  'result consumers/delta-projection table': [
-    'test/consumers/delta-projection.test.ts',
+  'result queues/consumers/delta-projection table': [
+    'test/queues/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
   ],
-  'result streams/stream-handler not-started': [
-    'test/streams/deadline.test.ts',
+  'result batch/streams/stream-handler not-started': [
+    'test/batch/streams/deadline.test.ts',
     'does not start a handler if parsing the body used up the time',
   ],
-  'result streams/stream-handler batch-split': [
-    'test/streams/handle-batch.test.ts',
+  'result batch/streams/stream-handler batch-split': [
+    'test/batch/streams/handle-batch.test.ts',
     'finds the record that makes a call throw, and starts no later one of its key',
   ],
-  'result streams/stream-handler threw': [
-    'test/streams/handle-batch.test.ts',
+  'result batch/streams/stream-handler threw': [
+    'test/batch/streams/handle-batch.test.ts',
     'is not called again after an error that asks for a delay',
   ],
-  'result store/commit unconfirmed': [
+  'result core/ports/commit unconfirmed': [
     'test/local/conflict.test.ts',
     'does not remove the doubt about an earlier send',
   ],
   'result batch/shared-call threw': [
-    'test/queue/standard-batch.test.ts',
+    'test/queues/standard-batch.test.ts',
     'finds the message that makes a call throw',
   ],
-  'result core/classify/classify-error failure': [
+  'result core/failures/classify-error failure': [
     'test/batch/classify-error.test.ts',
     'is a failure even if reading it throws',
   ],
@@ -105,14 +105,14 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'returns after growing delays, and becomes the only dead letter: %s',
   ],
   'result batch/fifo-handler done': [
-    'test/queue/envelopes.test.ts',
+    'test/queues/envelopes.test.ts',
     'is deleted without a failure if it comes %s',
   ],
   'result batch/fifo-handler not-started': [
     'test/batch/busy-handler.test.ts',
     'starts no group within the margin, so the processed messages are acknowledged',
   ],
-  'result queue/process-message not-started': [
+  'result queues/process-message not-started': [
     'test/batch/busy-handler.test.ts',
     'starts no group within the margin with a backend either, and counts no failure',
   ],
@@ -121,16 +121,16 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'leaves a message and the rest of its group in the queue after retryLater',
   ],
   'result batch/telemetry message-redriven': [
-    'test/telemetry/recoveries.test.ts',
+    'test/core/telemetry/recoveries.test.ts',
     'is reported as redriven if %s',
   ],
-  'result outbox/replay events-replayed': [
-    'test/outbox/replay.test.ts',
+  'result jobs/outbox/replay events-replayed': [
+    'test/jobs/outbox/replay.test.ts',
     'publishes events again in order, with their ids and marked as replays',
   ],
-  'result consumers/delta-projection blocked': blockedGapTest,
-  'result consumers/process-event redeliver': blockedGapTest,
-  'result consumers/process-event failed': blockedGapTest,
+  'result queues/consumers/delta-projection blocked': blockedGapTest,
+  'result queues/consumers/process-event redeliver': blockedGapTest,
+  'result queues/consumers/process-event failed': blockedGapTest,
 
   // Its handlers and clients do not make these mistakes.
   'result jobs/telemetry progress-skipped': [
@@ -142,18 +142,18 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'is dead-lettered if its row has %j, and its group goes on',
   ],
   'guard job': foreignRowTest,
-  'result consumers/snapshot-projection shared': foreignRowTest,
+  'result queues/consumers/snapshot-projection shared': foreignRowTest,
   'response create taken': [
     'test/guarantees/jobs.test.ts',
     'accepts the same bytes twice under one name, and never overwrites them with others',
   ],
   'result batch/telemetry not-found-retried': [
-    'test/telemetry/recoveries.test.ts',
+    'test/core/telemetry/recoveries.test.ts',
     'is retried and reported',
   ],
 
-  'result jobs/malformed-rows row-malformed': [
-    'test/outbox/malformed-rows.test.ts',
+  'result jobs/row/malformed-rows row-malformed': [
+    'test/jobs/outbox/malformed-rows.test.ts',
     'is reported by the relay, which publishes the others',
   ],
 
@@ -171,20 +171,20 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // The events of a job are published in order, so only a replay or a redrive makes one stale or leaves a gap.
-  'result consumers/delta-projection gap': blockedGapTest,
-  'result consumers/snapshot-projection stale': [
-    'test/consumers/snapshot-projection.test.ts',
+  'result queues/consumers/delta-projection gap': blockedGapTest,
+  'result queues/consumers/snapshot-projection stale': [
+    'test/queues/consumers/snapshot-projection.test.ts',
     'keeps the newer state, and reports duplicate and stale events separately',
   ],
 
   // The simulated faults cause these too rarely, or never.
   'guard lease': singleGuardTest,
   'response visibility lost': [
-    'test/contract/visibility.contract.ts',
+    'test/support/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
   ],
   'result jobs/telemetry job-stuck': [
-    'test/engine/groups.test.ts',
+    'test/jobs/engine/groups.test.ts',
     'go on when a holder whose kind was removed from a shared queue is cancelled',
   ],
   'result jobs/maintenance/sweeper jobs-overdue': [
@@ -195,7 +195,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
   ],
-  'result jobs/attempt/end-attempt unconfirmed': [
+  'result jobs/attempt/ending/end-attempt unconfirmed': [
     'test/jobs/job-edge-cases.test.ts',
     'counts no failure if all responses are lost, and the redelivered command finds the job ended',
   ],

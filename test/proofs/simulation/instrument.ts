@@ -5,18 +5,7 @@ import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
 
-const folders = [
-  'core/classify',
-  'invocation',
-  'store',
-  'batch',
-  'streams',
-  'queue',
-  'jobs',
-  'timer',
-  'outbox',
-  'consumers',
-];
+const folders = ['core/failures', 'core/invocation', 'core/ports', 'batch', 'jobs', 'queues'];
 
 const conditionKinds = ['absent', 'present', 'equals', 'less', 'greater', 'any'];
 const writeKinds = ['put', 'update', 'delete', 'check'];

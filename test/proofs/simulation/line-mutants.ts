@@ -1,7 +1,7 @@
 import type { Mutants } from './mutants.ts';
 
 const line = 'lib/jobs/lines/line.ts';
-const followUp = 'lib/jobs/follow-up/follow-up.ts';
+const followUp = 'lib/jobs/outbox/follow-up.ts';
 const transitions = 'lib/jobs/transitions.ts';
 
 /** Deliberate bugs in groups, limits and children. */
@@ -31,7 +31,7 @@ export const lineMutants: Mutants = {
 
   // A worker passes the turn on before its job's event is published.
   'turn-passed-before-event': [
-    { file: 'lib/jobs/attempt/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
+    { file: 'lib/jobs/attempt/ending/hand-over.ts', find: 'gaveUpTurn ? ', replace: 'false ? ' },
   ],
 
   // The relay and the timer pass the turn on although the topic has not accepted the job's event.

@@ -1,10 +1,10 @@
 // `npm run simulate` runs scenario/scenario.ts under random faults. docs/contributing/proofs.md describes what it checks.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { formatDiagram, formatTrace } from '../../lib/local/simulation/format-trace.ts';
-import { createPlan, type Plan } from '../../lib/local/simulation/plan.ts';
-import { formatFault } from '../../lib/local/simulation/planned-fault.ts';
-import { runPlan, runPlanTwice } from '../../lib/local/simulation/run.ts';
-import { shrinkPlan } from '../../lib/local/simulation/simulate.ts';
+import { formatDiagram, formatTrace } from '../../../lib/local/simulation/format-trace.ts';
+import { createPlan, type Plan } from '../../../lib/local/simulation/plan.ts';
+import { formatFault } from '../../../lib/local/simulation/planned-fault.ts';
+import { runPlan, runPlanTwice } from '../../../lib/local/simulation/run.ts';
+import { shrinkPlan } from '../../../lib/local/simulation/simulate.ts';
 import {
   type Counts,
   findNeedlessExemptions,
@@ -88,7 +88,7 @@ function checkCoverage(seeds: number, seedCounts: Counts): boolean {
   const uncovered = findUncoveredCases(seedCounts);
   if (uncovered.length === 0) return true;
   console.log(`\nNEVER REACHED: ${uncovered.join(', ')}`);
-  console.log('Extend the scenario, or name a test in test/simulation/covered-by-tests.ts.');
+  console.log('Extend the scenario, or name a test in test/proofs/simulation/covered-by-tests.ts.');
   return false;
 }
 

@@ -23,12 +23,12 @@ export const mutants: Mutants = {
   // An attempt ends its job without checking the generation and the version.
   'unfenced-completion': [
     {
-      file: 'lib/jobs/attempt/ending-write.ts',
+      file: 'lib/jobs/attempt/ending/ending-write.ts',
       find: 'generationIs(job.generation), ',
       replace: '',
     },
     {
-      file: 'lib/jobs/job-writes.ts',
+      file: 'lib/jobs/row/job-writes.ts',
       find: 'const when = [...unchangedConditions(job), ',
       replace: "const when = [...(job.status === 'running' ? [] : unchangedConditions(job)), ",
     },
@@ -46,7 +46,7 @@ export const mutants: Mutants = {
   // A job's new state and its event are committed separately.
   'event-in-second-write': [
     {
-      file: 'lib/jobs/attempt/end-attempt.ts',
+      file: 'lib/jobs/attempt/ending/end-attempt.ts',
       find: 'commitWithSubmissions([...transition.writes, ...userWrites], send);',
       replace: `
         commitWithSubmissions([{ ...transition.writes[0], append: undefined }, ...userWrites], send).then(async (commit) => {
@@ -78,13 +78,13 @@ export const mutants: Mutants = {
 
   // A frozen worker takes the write of its crash for its own ending.
   'crash-keeps-attempt-id': [
-    { file: 'lib/jobs/attempt/crash.ts', find: 'attemptId: undefined,', replace: '' },
+    { file: 'lib/jobs/attempt/ending/crash.ts', find: 'attemptId: undefined,', replace: '' },
   ],
 
   // A job that has crashed keeps other jobs of its limit waiting.
   'crash-keeps-slot': [
     {
-      file: 'lib/jobs/attempt/crash.ts',
+      file: 'lib/jobs/attempt/ending/crash.ts',
       find: 'retryLater(job,',
       replace: 'retryLater({ ...job, slot: undefined },',
     },
@@ -93,7 +93,7 @@ export const mutants: Mutants = {
   // A job that has crashed runs again, although an operator has cancelled it.
   'crash-ignores-cancel': [
     {
-      file: 'lib/jobs/attempt/crash.ts',
+      file: 'lib/jobs/attempt/ending/crash.ts',
       find: 'job.cancelRequestedAt !== undefined',
       replace: 'false',
     },
@@ -102,7 +102,7 @@ export const mutants: Mutants = {
   // An outage of AWS uses up a job's `maxAttempts`.
   'outage-counts-as-failure': [
     {
-      file: 'lib/jobs/attempt/end-attempt.ts',
+      file: 'lib/jobs/attempt/ending/end-attempt.ts',
       find: "cause: 'outage', failure",
       replace: "cause: 'failure', failure",
     },
@@ -119,13 +119,13 @@ export const mutants: Mutants = {
 
   // A partner that is down uses up the attempts of a healthy message.
   'unavailable-counts-as-failure': [
-    { file: 'lib/queue/backoff.ts', find: '< retry.maxUnavailable', replace: '< 0' },
+    { file: 'lib/batch/retries/delays.ts', find: '< retry.maxUnavailable', replace: '< 0' },
   ],
 
   // SQS's receive count replaces the stored count of failures.
   'receives-count-as-failures': [
     {
-      file: 'lib/queue/failure-rows.ts',
+      file: 'lib/queues/failure-rows.ts',
       find: '=== 1) return parseFailureRow();',
       replace: '> 0) return parseFailureRow({ failures: readReceiveCount(message.record) - 1 });',
     },
@@ -134,7 +134,7 @@ export const mutants: Mutants = {
   // A message that kills its process is tried again and again.
   'crashes-not-counted': [
     {
-      file: 'lib/queue/crashes.ts',
+      file: 'lib/queues/crashes.ts',
       find: 'await updateFailureRow(delivery, { crashes: crashes + 1 });',
       replace: '',
     },
@@ -143,17 +143,21 @@ export const mutants: Mutants = {
   // After a crash, messages still share their process, so they are all blamed for the next one.
   'suspect-not-isolated': [
     {
-      file: 'lib/queue/isolation.ts',
+      file: 'lib/batch/retries/isolation.ts',
       find: 'await this.#findSuspect([...heads.values()])',
       replace: 'undefined',
     },
-    { file: 'lib/queue/isolation.ts', find: 'this.#chosen?.id !== message.id', replace: 'false' },
+    {
+      file: 'lib/batch/retries/isolation.ts',
+      find: 'this.#chosen?.id !== message.id',
+      replace: 'false',
+    },
   ],
 
   // The inbox entry is committed after the handler's writes instead of with them.
   'inbox-outside-transaction': [
     {
-      file: 'lib/queue/inbox.ts',
+      file: 'lib/queues/inbox.ts',
       find: 'const commit = await commitWithSubmissions(all, send);',
       replace: `
         if (inboxWrites.length > 0 && all.length > 1) {
@@ -170,7 +174,7 @@ export const mutants: Mutants = {
   // The key of an inbox entry lacks the consumer.
   'inbox-shared-by-consumers': [
     {
-      file: 'lib/queue/inbox.ts',
+      file: 'lib/queues/inbox.ts',
       find: `\${consumer}#`,
       replace: '',
     },
@@ -179,7 +183,7 @@ export const mutants: Mutants = {
   // An event counts as published although the topic didn't accept it.
   'unsent-event-marked': [
     {
-      file: 'lib/jobs/follow-up/publish-events.ts',
+      file: 'lib/jobs/outbox/publish-events.ts',
       find: "result.kind !== 'sent'",
       replace: 'false',
     },
@@ -188,7 +192,7 @@ export const mutants: Mutants = {
   // Only the stream knows that a job has ended.
   'ended-job-not-due': [
     {
-      file: 'lib/jobs/due.ts',
+      file: 'lib/jobs/row/due.ts',
       find: "...dueIn('check', job, dueAt),",
       replace: "...(hasEnded(job) ? { dueKey: undefined } : dueIn('check', job, dueAt)),",
     },
@@ -197,7 +201,7 @@ export const mutants: Mutants = {
   // A late mark takes a job out of the index although an operator has retried it.
   'unguarded-mark': [
     {
-      file: 'lib/jobs/job-writes.ts',
+      file: 'lib/jobs/row/job-writes.ts',
       find: 'buildUpdate(job, fields, unchangedConditions(job))',
       replace: 'buildUpdate(job, fields, unchangedConditions(job).slice(0, 1))',
     },
@@ -215,7 +219,7 @@ export const mutants: Mutants = {
   // Projections apply their latest event again if it is redelivered.
   'projection-accepts-duplicates': [
     {
-      file: 'lib/consumers/delta-projection.ts',
+      file: 'lib/queues/consumers/delta-projection.ts',
       find: 'if (change !== undefined) writes.push(',
       replace: `
         const isLatest = [{ kind: 'equals', field: '_sequence', value: sequence, guard: 'next' }];
@@ -223,7 +227,7 @@ export const mutants: Mutants = {
         if (change !== undefined) writes.push(`,
     },
     {
-      file: 'lib/consumers/snapshot-projection.ts',
+      file: 'lib/queues/consumers/snapshot-projection.ts',
       find: 'value: version,',
       replace: 'value: version + 1,',
     },
@@ -258,7 +262,7 @@ export function mutateSources(name: string): ReadonlyMap<string, string> {
     const parts = (sources.get(file) ?? readFileSync(file, 'utf8')).split(find);
     if (parts.length !== 2)
       throw new Error(
-        `the mutant ${name} expects "${find}" once in ${file}, but found it ${parts.length - 1} times. Update test/simulation/mutants.ts`,
+        `the mutant ${name} expects "${find}" once in ${file}, but found it ${parts.length - 1} times. Update test/proofs/simulation/mutants.ts`,
       );
     sources.set(file, parts.join(replace));
   }

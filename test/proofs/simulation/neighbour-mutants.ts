@@ -9,11 +9,11 @@ export const neighbourMutants: Mutants = {
 
   // A message starts as long as any time is left.
   'work-starts-without-time': [
-    { file: 'lib/invocation/pace.ts', find: 'this.#longest <= remaining', replace: 'true' },
+    { file: 'lib/core/invocation/pace.ts', find: 'this.#longest <= remaining', replace: 'true' },
   ],
 
   // The jobs of a crash run together again.
   'crashed-job-not-isolated': [
-    { file: 'lib/jobs/follow-up/messages.ts', find: 'job.crashes > 0', replace: 'false' },
+    { file: 'lib/jobs/outbox/messages.ts', find: 'job.crashes > 0', replace: 'false' },
   ],
 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
-import { days, defineJob, hours, minutes, permanent } from '../../lib/index.ts';
-import { listNeededKeys } from '../../lib/jobs/attempt/result-objects.ts';
-import { assembleParts, type LocalParts } from '../../lib/local/assemble.ts';
-import type { LocalEnvironment } from '../../lib/local/index.ts';
-import { readJobs, startEnvironment } from '../../lib/local/start-local.ts';
+import { days, defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
+import { listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
+import { assembleParts, type LocalParts } from '../../../lib/local/assemble.ts';
+import type { LocalEnvironment } from '../../../lib/local/index.ts';
+import { readJobs, startEnvironment } from '../../../lib/local/start-local.ts';
 import { checkEndState } from './checkers/check-end.ts';
 import { createRunChecker } from './checkers/run-checker.ts';
 

@@ -15,7 +15,11 @@ export const retentionMutants: Mutants = {
 
   // A job expires while its event waits for the topic.
   'expiry-ignores-unpublished-event': [
-    { file: 'lib/jobs/due.ts', find: 'if (job.published < job.lastEvent)', replace: 'if (false)' },
+    {
+      file: 'lib/jobs/row/due.ts',
+      find: 'if (job.published < job.lastEvent)',
+      replace: 'if (false)',
+    },
   ],
 
   // The row goes, and the result stays.

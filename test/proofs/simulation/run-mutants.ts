@@ -1,8 +1,8 @@
 // `npm run simulate -- mutants [name…]` loads lib/ with each bug of mutants.ts in turn. The simulation must catch it.
 import { on } from 'node:events';
 import pLimit from 'p-limit';
-import { createPlan } from '../../lib/local/simulation/plan.ts';
-import { runPlan } from '../../lib/local/simulation/run.ts';
+import { createPlan } from '../../../lib/local/simulation/plan.ts';
+import { runPlan } from '../../../lib/local/simulation/run.ts';
 import { minSeedsForCoverage } from './coverage.ts';
 import { mutants } from './mutants.ts';
 import { type SeedReport, startWorker } from './run-seeds.ts';

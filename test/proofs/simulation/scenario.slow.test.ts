@@ -1,8 +1,8 @@
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { formatDiagram } from '../../lib/local/simulation/format-trace.ts';
-import { createPlan, type Plan } from '../../lib/local/simulation/plan.ts';
-import { runPlanTwice, runSeed } from '../../lib/local/simulation/run.ts';
+import { formatDiagram } from '../../../lib/local/simulation/format-trace.ts';
+import { createPlan, type Plan } from '../../../lib/local/simulation/plan.ts';
+import { runPlanTwice, runSeed } from '../../../lib/local/simulation/run.ts';
 import type { Action } from './scenario/actions.ts';
 import { scenario } from './scenario/scenario.ts';
 
@@ -13,11 +13,14 @@ describe('the simulation of jobs, queues and consumers', () => {
     expect((await runSeed(scenario, seed)).violation).toBeUndefined();
   });
 
-  it.each(globSync('test/simulation/regressions/*.json'))('passes the plan %s', async (file) => {
-    const plan = JSON.parse(readFileSync(file, 'utf8')) as Plan<Action>;
+  it.each(globSync('test/proofs/simulation/regressions/*.json'))(
+    'passes the plan %s',
+    async (file) => {
+      const plan = JSON.parse(readFileSync(file, 'utf8')) as Plan<Action>;
 
-    expect((await runPlanTwice(scenario, plan)).violation).toBeUndefined();
-  });
+      expect((await runPlanTwice(scenario, plan)).violation).toBeUndefined();
+    },
+  );
 
   it('creates plans that can be saved as JSON', () => {
     const plan = createPlan(scenario, 7);

@@ -78,13 +78,13 @@ export const stepMutants: Mutants = {
 
   // Two waits take the same notification.
   'notification-taken-twice': [
-    { file: 'lib/jobs/steps/waits.ts', find: '!takenIds.has(id)', replace: 'true' },
+    { file: 'lib/jobs/steps/waits/waits.ts', find: '!takenIds.has(id)', replace: 'true' },
   ],
 
   // A wait times out although a notification has just arrived.
   'timeout-misses-notification': [
     {
-      file: 'lib/jobs/steps/waits.ts',
+      file: 'lib/jobs/steps/waits/waits.ts',
       find: '...timeout.when, noNewNotification(job)',
       replace: '...timeout.when',
     },
@@ -93,7 +93,7 @@ export const stepMutants: Mutants = {
   // A job begins to wait although its notification has just arrived.
   'wait-misses-notification': [
     {
-      file: 'lib/jobs/attempt/ending-write.ts',
+      file: 'lib/jobs/attempt/ending/ending-write.ts',
       find: 'when: [noNewNotification(job)]',
       replace: 'when: []',
     },
@@ -102,7 +102,7 @@ export const stepMutants: Mutants = {
   // A notification is saved without a wake-up, although its job has begun to wait since it was read.
   'notification-misses-wait': [
     {
-      file: 'lib/jobs/steps/notifications.ts',
+      file: 'lib/jobs/steps/waits/notifications.ts',
       find: '[...unchangedConditions(job), ...when]',
       replace: 'when',
     },
@@ -111,7 +111,7 @@ export const stepMutants: Mutants = {
   // Of two senders with the same id, the later one overwrites the data.
   'notification-accepted-twice': [
     {
-      file: 'lib/jobs/steps/notifications.ts',
+      file: 'lib/jobs/steps/waits/notifications.ts',
       find: "{ kind: 'absent', field, guard: 'new-notification' },",
       replace: '',
     },
@@ -120,7 +120,7 @@ export const stepMutants: Mutants = {
   // A late wake-up queues a job whose wait has ended in another way.
   'unguarded-wake-up': [
     {
-      file: 'lib/jobs/follow-up/follow-up.ts',
+      file: 'lib/jobs/outbox/follow-up.ts',
       find: 'tryCommit(run, writes, run.scope)',
       replace: 'tryCommit(run, writes.with(0, { ...writes[0], when: [] }), run.scope)',
     },
@@ -129,7 +129,7 @@ export const stepMutants: Mutants = {
   // A job with several waits is due only when the last one ends.
   'last-wait-decides': [
     {
-      file: 'lib/jobs/steps/waits.ts',
+      file: 'lib/jobs/steps/waits/waits.ts',
       find: '? findEarliestEnd(waits) : undefined',
       replace: '? Math.max(...waits.map(({ record }) => record.until)) : undefined',
     },
@@ -138,7 +138,7 @@ export const stepMutants: Mutants = {
   // The timer reads half of its index only once an hour.
   'timer-skips-shards': [
     {
-      file: 'lib/timer/due-jobs.ts',
+      file: 'lib/jobs/outbox/due-jobs.ts',
       find: 'listDueKeys(partition).map(',
       replace: 'listDueKeys(partition).slice(now % 3_600_000 < 60_000 ? 0 : 4).map(',
     },
@@ -147,7 +147,7 @@ export const stepMutants: Mutants = {
   // The key of a scheduled job has the time of its submission, so a tick can become two jobs.
   'tick-keyed-by-clock': [
     {
-      file: 'lib/timer/submit-ticks.ts',
+      file: 'lib/jobs/schedules/submit-ticks.ts',
       find: 'createRequest(schedule, time)',
       replace: 'createRequest(schedule, run.engine.clock.now())',
     },
@@ -156,7 +156,7 @@ export const stepMutants: Mutants = {
   // A tick counts as handled before its job exists.
   'tick-recorded-first': [
     {
-      file: 'lib/timer/submit-ticks.ts',
+      file: 'lib/jobs/schedules/submit-ticks.ts',
       find: '[move, ...submissions.flatMap(',
       replace: '[...(await commit(run, [move]), []), ...submissions.flatMap(',
     },
@@ -164,6 +164,6 @@ export const stepMutants: Mutants = {
 
   // A late write moves a schedule back.
   'schedule-moves-back': [
-    { file: 'lib/timer/submit-ticks.ts', find: 'when: [isAsRead]', replace: 'when: []' },
+    { file: 'lib/jobs/schedules/submit-ticks.ts', find: 'when: [isAsRead]', replace: 'when: []' },
   ],
 };

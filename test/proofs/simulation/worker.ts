@@ -11,8 +11,8 @@ const resultCounts =
     ? (await import('./instrument.ts')).instrumentResults()
     : new Map<string, number>();
 // Static imports would load lib/ before it can be instrumented.
-const { createPlan } = await import('../../lib/local/simulation/plan.ts');
-const { runPlan, runPlanTwice } = await import('../../lib/local/simulation/run.ts');
+const { createPlan } = await import('../../../lib/local/simulation/plan.ts');
+const { runPlan, runPlanTwice } = await import('../../../lib/local/simulation/run.ts');
 const { scenario } = await import('./scenario/scenario.ts');
 
 const run = once ? runPlan : runPlanTwice;

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
+import { resolveTable } from '../../../lib/core/ports/table.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import {
   buildCursorWrite,
   cursorKey,
   explainCursorConflict,
   parseCursorSequence,
-} from '../../lib/consumers/delta-projection.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { resolveTable } from '../../lib/ports/table.ts';
-import { guardContract } from '../contract/guard.contract.ts';
-import { incarnation, queuedJob, testTime } from '../support/job-rows.ts';
+} from '../../../lib/queues/consumers/delta-projection.ts';
+import { guardContract } from '../../support/contract/guard.contract.ts';
+import { incarnation, queuedJob, testTime } from '../../support/job-rows.ts';
 
 const job = queuedJob().id;
 const delta = { name: 'totals', cursorTable: resolveTable('read') };

@@ -1,19 +1,24 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { OnGap } from '../../lib/consumers/delta-projection.ts';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { tables } from '../../lib/core/resources.ts';
-import type { Gap } from '../../lib/core/telemetry-event.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, deltaProjection, permanent, snapshotProjection } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import type { Gap } from '../../../lib/core/telemetry/telemetry-event.ts';
+import {
+  defineConsumer,
+  deltaProjection,
+  permanent,
+  snapshotProjection,
+} from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import type { OnGap } from '../../../lib/queues/consumers/delta-projection.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   copyJob,
   createCopyJobRow,
@@ -22,9 +27,9 @@ import {
   getEnvelopes,
   storeJobs,
   sumsProjection,
-} from '../support/copy-job.ts';
-import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
-import { own } from '../support/tables.ts';
+} from '../../support/copy-job.ts';
+import { advanceUntilSettled, createUnreliableStore } from '../../support/count-job.ts';
+import { own } from '../../support/tables.ts';
 
 const job = createCopyJobRow('a', { events: 3 });
 const events = getEnvelopes(job);

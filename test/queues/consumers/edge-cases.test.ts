@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { type Backend, defineConsumer, hours, snapshotProjection } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createTestBackend } from '../support/backend.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { type Backend, defineConsumer, hours, snapshotProjection } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend } from '../../support/backend.ts';
 import {
   copyJob,
   createCopyJobRow,
@@ -12,9 +12,9 @@ import {
   statesProjection,
   storeJobs,
   sumsProjection,
-} from '../support/copy-job.ts';
-import { defineQueues, type HandlerFactory } from '../support/queues.ts';
-import { own } from '../support/tables.ts';
+} from '../../support/copy-job.ts';
+import { defineQueues, type HandlerFactory } from '../../support/queues.ts';
+import { own } from '../../support/tables.ts';
 
 const job = createCopyJobRow('a');
 const [first] = getEnvelopes(job) as [Envelope];

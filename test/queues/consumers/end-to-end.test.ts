@@ -6,9 +6,9 @@ import {
   deltaProjection,
   minutes,
   snapshotProjection,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { definePlainTable } from '../support/tables.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { definePlainTable } from '../../support/tables.ts';
 
 const countJob = defineJob({
   name: 'count',

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { eventBusHandler } from '../../lib/consumers/event-bus.ts';
-import type { SendResult } from '../../lib/ports/sender.ts';
+import type { SendResult } from '../../../lib/core/ports/sender.ts';
+import { eventBusHandler } from '../../../lib/queues/consumers/event-bus.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 
 /** Forwards one event to a bus that returns these results. */
 async function forwardEvent(results: SendResult[] = [], attributes: object = {}) {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { tables } from '../../lib/core/resources.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, minutes } from '../../lib/index.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { createTestBackend, type TestBackend } from '../support/backend.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { defineConsumer, minutes } from '../../../lib/index.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
   createCopyJobRow,
@@ -15,9 +15,9 @@ import {
   statesProjection,
   storeJobs,
   sumsProjection,
-} from '../support/copy-job.ts';
-import { advanceUntilSettled, createUnreliableStore } from '../support/count-job.ts';
-import { own } from '../support/tables.ts';
+} from '../../support/copy-job.ts';
+import { advanceUntilSettled, createUnreliableStore } from '../../support/count-job.ts';
+import { own } from '../../support/tables.ts';
 
 const [first, second] = getEnvelopes(createCopyJobRow('a')) as [Envelope, Envelope, ...Envelope[]];
 const incrementCount = { update: own, key: { pk: 'sum', sk: 'row' }, add: { count: 1 } };

@@ -1,15 +1,15 @@
 import { expect, expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, defineJob, permanent, type SqsHandler } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { subscribeHandler } from '../support/consumers.ts';
+import { defineConsumer, defineJob, permanent, type SqsHandler } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { subscribeHandler } from '../../support/consumers.ts';
 import {
   contextWithoutDeadline,
   failedIds,
   QueueBackend,
   sqsRecord,
-} from '../support/sqs-events.ts';
+} from '../../support/sqs-events.ts';
 
 /** Returns the published events of jobs with these inputs. The job with the input 0 fails. */
 async function publishEvents(inputs: readonly number[]): Promise<readonly string[]> {

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import type { SnapshotChange } from '../../lib/consumers/snapshot-projection.ts';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { durations } from '../../lib/core/resources.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { defineConsumer, snapshotProjection } from '../../lib/index.ts';
-import { createTestBackend, type TestBackend } from '../support/backend.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { durations } from '../../../lib/core/resources/resources.ts';
+import { defineConsumer, snapshotProjection } from '../../../lib/index.ts';
+import type { SnapshotChange } from '../../../lib/queues/consumers/snapshot-projection.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
   createCopyJobRow,
   deliverEvents,
   getDeadLetterCodes,
   getEnvelopes,
-} from '../support/copy-job.ts';
+} from '../../support/copy-job.ts';
 
 const events = getEnvelopes(createCopyJobRow('a', { events: 3 }));
 const [first, second, third] = events as [Envelope, Envelope, Envelope];

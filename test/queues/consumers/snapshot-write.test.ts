@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { buildSnapshotWrite, explainRowConflict } from '../../lib/consumers/snapshot-projection.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { Row } from '../../lib/ports/store.ts';
-import { guardContract } from '../contract/guard.contract.ts';
-import { queuedJob, testTime } from '../support/job-rows.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import {
+  buildSnapshotWrite,
+  explainRowConflict,
+} from '../../../lib/queues/consumers/snapshot-projection.ts';
+import { guardContract } from '../../support/contract/guard.contract.ts';
+import { queuedJob, testTime } from '../../support/job-rows.ts';
 
 const job = queuedJob().id;
 const jobVersion = { job, incarnation: 'B', version: 5 };

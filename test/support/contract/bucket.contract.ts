@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { days, seconds } from '../../lib/core/time.ts';
-import { type Bucket, readText } from '../../lib/ports/bucket.ts';
+import { type Bucket, readText } from '../../../lib/core/ports/bucket.ts';
+import { days, seconds } from '../../../lib/core/time.ts';
 
 export interface BucketFixture {
   readonly bucket: Bucket;

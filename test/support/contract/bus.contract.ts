@@ -1,6 +1,6 @@
 import { describe, expect } from 'vitest';
-import type { GroupId } from '../../lib/core/ids.ts';
-import type { OutgoingMessage, Sender } from '../../lib/ports/sender.ts';
+import type { GroupId } from '../../../lib/core/ids.ts';
+import type { OutgoingMessage, Sender } from '../../../lib/core/ports/sender.ts';
 import { expectDeviations } from './deviations.ts';
 
 /** An event as an EventBridge rule delivers it. */

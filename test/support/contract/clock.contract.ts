@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Duration, Instant } from '../../lib/core/time.ts';
-import { addDuration, milliseconds, seconds } from '../../lib/core/time.ts';
-import type { Clock } from '../../lib/ports/clock.ts';
+import type { Clock } from '../../../lib/core/ports/clock.ts';
+import type { Duration, Instant } from '../../../lib/core/time.ts';
+import { addDuration, milliseconds, seconds } from '../../../lib/core/time.ts';
 
 export interface ClockFixture {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import type { Condition, Row, Write } from '../../lib/ports/store.ts';
+import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 
 /** A conditional write, and the rows to try it on. `undefined` stands for a missing row. */
 export interface GuardedWrite {

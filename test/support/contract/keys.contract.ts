@@ -1,30 +1,19 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import type { Store } from '../../lib/backend/index.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
+import type { Store } from '../../../lib/backend.ts';
+import type { Condition, Write } from '../../../lib/core/ports/store.ts';
+import type { PrimaryKey, TableReference } from '../../../lib/core/ports/table.ts';
 import {
   defineConsumer,
   defineTable,
   deltaProjection,
   snapshotProjection,
   type Table,
-} from '../../lib/index.ts';
-import type { Condition, Write } from '../../lib/ports/store.ts';
-import type { PrimaryKey, TableReference } from '../../lib/ports/table.ts';
-import {
-  createContext,
-  createRecord,
-  createSqsEvent,
-  createTestBackend,
-} from '../support/backend.ts';
-import {
-  copyJob,
-  createCopyJobRow,
-  deliverEvents,
-  getEnvelopes,
-  storeJobs,
-} from '../support/copy-job.ts';
-import { createQueueHandler } from '../support/queues.ts';
+} from '../../../lib/index.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createContext, createRecord, createSqsEvent, createTestBackend } from '../backend.ts';
+import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes, storeJobs } from '../copy-job.ts';
+import { createQueueHandler } from '../queues.ts';
 
 interface KeyCase {
   readonly table: Table;

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect } from 'vitest';
-import type { Json } from '../../lib/core/json.ts';
-import type { Condition, Row, Write } from '../../lib/ports/store.ts';
+import type { Condition, Row, Write } from '../../../lib/core/ports/store.ts';
+import type { Json } from '../../../lib/core/values/json.ts';
 import { expectDeviations } from './deviations.ts';
 import type { StoreFixture } from './store.contract.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { applyProjection } from '../../lib/consumers/process-event.ts';
-import { getProjectionDefinition } from '../../lib/consumers/projection.ts';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { deltaProjection, snapshotProjection } from '../../lib/index.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { copyJob, createCopyJobRow, getEnvelopes, storeJobs } from '../support/copy-job.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { deltaProjection, snapshotProjection } from '../../../lib/index.ts';
+import { SeededRandom } from '../../../lib/local/seeded-random.ts';
+import { applyProjection } from '../../../lib/queues/consumers/process-event.ts';
+import { getProjectionDefinition } from '../../../lib/queues/consumers/projection.ts';
+import { copyJob, createCopyJobRow, getEnvelopes, storeJobs } from '../copy-job.ts';
 import type { StoreFixture } from './store.contract.ts';
 
 /** Checks that the conditional writes of projections work on a store. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Row, RowQuery, Store } from '../../lib/ports/store.ts';
+import type { Row, RowQuery, Store } from '../../../lib/core/ports/store.ts';
 import { collect, type StoreFixture } from './store.contract.ts';
 
 /** The tests for the pages, directions and indexes of a {@link Store}'s queries. Each test uses its own keys. */

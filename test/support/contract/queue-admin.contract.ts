@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { QueueAdmin } from '../../lib/ports/queue-admin.ts';
+import type { QueueAdmin } from '../../../lib/core/ports/queue-admin.ts';
 
 interface QueueAdminFixture {
   readonly admin: QueueAdmin;

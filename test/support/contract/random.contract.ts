@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Random } from '../../lib/ports/clock.ts';
+import type { Random } from '../../../lib/core/ports/clock.ts';
 
 export interface RandomFixture {
   readonly random: Random;

@@ -1,6 +1,6 @@
 import { describe, expect } from 'vitest';
-import { type Duration, minutes, seconds, zero } from '../../lib/core/time.ts';
-import type { ReceiveRequest, Receiver } from '../../lib/ports/receiver.ts';
+import type { ReceiveRequest, Receiver } from '../../../lib/core/ports/receiver.ts';
+import { type Duration, minutes, seconds, zero } from '../../../lib/core/time.ts';
 import { expectDeviations } from './deviations.ts';
 
 interface ReceiverFixture {

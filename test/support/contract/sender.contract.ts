@@ -1,7 +1,7 @@
 import { describe, expect } from 'vitest';
-import type { GroupId } from '../../lib/core/ids.ts';
-import { seconds } from '../../lib/core/time.ts';
-import type { OutgoingMessage, Sender } from '../../lib/ports/sender.ts';
+import type { GroupId } from '../../../lib/core/ids.ts';
+import type { OutgoingMessage, Sender } from '../../../lib/core/ports/sender.ts';
+import { seconds } from '../../../lib/core/time.ts';
 import { expectDeviations } from './deviations.ts';
 
 interface ReceivedMessage {

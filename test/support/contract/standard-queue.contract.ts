@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { milliseconds, minutes, seconds } from '../../lib/core/time.ts';
-import type { Sender } from '../../lib/ports/sender.ts';
+import type { Sender } from '../../../lib/core/ports/sender.ts';
+import { milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
 import { createMessage } from './sender.contract.ts';
 
 /** A sender with an empty standard queue. `arrived` waits for `count` messages, and takes all that are visible. */

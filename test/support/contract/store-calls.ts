@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { isFailure } from '../../lib/core/failure.ts';
-import type { Json } from '../../lib/core/json.ts';
-import type { Condition, Row, RowQuery, Store, Write } from '../../lib/ports/store.ts';
-import type { PrimaryKey } from '../../lib/ports/table.ts';
+import { isFailure } from '../../../lib/core/failures/failure.ts';
+import type { Condition, Row, RowQuery, Store, Write } from '../../../lib/core/ports/store.ts';
+import type { PrimaryKey } from '../../../lib/core/ports/table.ts';
+import type { Json } from '../../../lib/core/values/json.ts';
 
 /** One call of a store, on keys that are relative to a prefix. */
 export type StoreCall =

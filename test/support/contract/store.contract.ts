@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { LongDecimal } from '../../lib/core/dynamodb-number.ts';
-import type { Condition, Key, Row, Store, Write } from '../../lib/ports/store.ts';
+import type { Condition, Key, Row, Store, Write } from '../../../lib/core/ports/store.ts';
+import { LongDecimal } from '../../../lib/core/values/dynamodb-number.ts';
 
 /** A store with the tables `own` and `jobs`. The second has the indexes of `jobIndexes`. */
 export interface StoreFixture {

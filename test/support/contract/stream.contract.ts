@@ -1,7 +1,7 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import { type AttributeValue, unmarshall } from '../../lib/core/dynamodb-json.ts';
-import type { Key, Row, Store, Write } from '../../lib/ports/store.ts';
+import type { Key, Row, Store, Write } from '../../../lib/core/ports/store.ts';
+import { type AttributeValue, unmarshall } from '../../../lib/core/values/dynamodb-json.ts';
 
 /** A store whose table `jobs` has a stream with new and old images. */
 export interface StreamFixture {

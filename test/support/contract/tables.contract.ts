@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { defineTable, type Table } from '../../lib/index.ts';
-import { createLocalTables, type LocalTables } from '../../lib/local/local-tables.ts';
-import type { Store } from '../../lib/ports/store.ts';
-import { buildCursorKey, resolveTable } from '../../lib/ports/table.ts';
-import type { Condition } from '../../lib/tables/writes.ts';
-import { createTestBackend } from '../support/backend.ts';
+import type { Store } from '../../../lib/core/ports/store.ts';
+import { buildCursorKey, resolveTable } from '../../../lib/core/ports/table.ts';
+import { defineTable, type Table } from '../../../lib/index.ts';
+import type { Condition } from '../../../lib/jobs/tables/writes.ts';
+import { createLocalTables, type LocalTables } from '../../../lib/local/local-tables.ts';
+import { createTestBackend } from '../backend.ts';
 
 const account = z.object({
   id: z.string(),

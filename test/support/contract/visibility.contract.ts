@@ -1,6 +1,6 @@
 import { describe, expect } from 'vitest';
-import { hours, minutes, seconds, zero } from '../../lib/core/time.ts';
-import type { Visibility } from '../../lib/ports/visibility.ts';
+import type { Visibility } from '../../../lib/core/ports/visibility.ts';
+import { hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
 import { expectDeviations } from './deviations.ts';
 
 interface ReceivedMessage {

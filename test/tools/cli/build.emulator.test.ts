@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Manifest } from '../../lib/plan/manifest.ts';
-import { copySample } from '../examples/project.ts';
-import { runCli } from '../support/cli.ts';
+import type { Manifest } from '../../../lib/plan/manifest.ts';
+import { copySample } from '../../project/terraform/project.ts';
+import { runCli } from '../../support/cli.ts';
 
 /** Copies the sample. With `settings`, the config has only a queue with them. */
 function createProject(settings?: string) {

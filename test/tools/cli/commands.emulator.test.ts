@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { commands } from '../../lib/cli/commands.ts';
-import { reportError, usageError } from '../../lib/cli/errors.ts';
-import { permanent } from '../../lib/core/failure.ts';
-import { runCli, spawnCli, splitLines } from '../support/cli.ts';
+import { permanent } from '../../../lib/core/failures/failure.ts';
+import { commands } from '../../../lib/tools/cli/commands.ts';
+import { reportError, usageError } from '../../../lib/tools/cli/errors.ts';
+import { runCli, spawnCli, splitLines } from '../../support/cli.ts';
 
 describe('help', () => {
   it.each(commands.map(({ name }) => name))('describes the options of %s', async (name) => {

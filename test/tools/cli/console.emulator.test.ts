@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deploymentEnv, runCli, spawnCli, unreachableEndpoint } from '../support/cli.ts';
+import { deploymentEnv, runCli, spawnCli, unreachableEndpoint } from '../../support/cli.ts';
 import { createCliDeployment, createQueuedJob, readJobRow } from './deployment.ts';
 
-const config = 'test/cli/count.config.ts';
+const config = 'test/tools/cli/count.config.ts';
 
 /** Returns the variables of a deployment that doesn't answer. */
 function createUnreachableEnv(target: string) {

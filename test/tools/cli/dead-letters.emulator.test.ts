@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { deadLetterAttribute } from '../../lib/batch/sqs-messages.ts';
-import { parseDeadLetterReason } from '../../lib/queue/dead-letter.ts';
-import { splitLines } from '../support/cli.ts';
+import { parseDeadLetterReason } from '../../../lib/batch/retries/dead-letter.ts';
+import { deadLetterAttribute } from '../../../lib/batch/sqs-messages.ts';
+import { splitLines } from '../../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
 const queue = await createOrdersQueue();

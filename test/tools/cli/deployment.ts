@@ -1,16 +1,16 @@
 import { EventEmitter, once } from 'node:events';
 import type { Context } from 'aws-lambda';
-import type { JobId } from '../../lib/core/ids.ts';
-import { addDuration, subtractDuration } from '../../lib/core/time.ts';
-import { createHandler } from '../../lib/definitions/create-handler.ts';
-import { type Backend, createJobs, type JobView, minutes, permanent } from '../../lib/index.ts';
-import { historyKey } from '../../lib/jobs/history.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { followUpJob, readCommandRecord } from '../aws/support/command-record.ts';
-import { createTestResources } from '../aws/support/resources.ts';
-import { createSqsEvent } from '../support/backend.ts';
-import { deploymentEnv, runCli } from '../support/cli.ts';
-import { type CountRun, countJob } from '../support/count-job.ts';
+import type { JobId } from '../../../lib/core/ids.ts';
+import { addDuration, subtractDuration } from '../../../lib/core/time.ts';
+import { type Backend, createJobs, type JobView, minutes, permanent } from '../../../lib/index.ts';
+import { historyKey } from '../../../lib/jobs/row/history.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { followUpJob, readCommandRecord } from '../../aws/support/command-record.ts';
+import { createTestResources } from '../../aws/support/resources.ts';
+import { createSqsEvent } from '../../support/backend.ts';
+import { deploymentEnv, runCli } from '../../support/cli.ts';
+import { type CountRun, countJob } from '../../support/count-job.ts';
 import { order } from './order-config.ts';
 
 /** Creates resources in the emulator, and a function that runs commands against them. */

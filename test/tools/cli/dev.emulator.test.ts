@@ -5,7 +5,15 @@ import { join } from 'node:path';
 import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { formatRunHint } from '../../lib/cli/dev.ts';
+import { formatRunHint } from '../../../lib/tools/cli/project/dev.ts';
+import {
+  deploymentEnv,
+  emulatorEndpoint,
+  runCli,
+  spawnCli,
+  splitLines,
+  unreachableEndpoint,
+} from '../../support/cli.ts';
 import {
   configWithIdleQueues,
   configWithJobs,
@@ -14,14 +22,6 @@ import {
   waitUntil,
   writeConfig,
 } from '../dev/project.ts';
-import {
-  deploymentEnv,
-  emulatorEndpoint,
-  runCli,
-  spawnCli,
-  splitLines,
-  unreachableEndpoint,
-} from '../support/cli.ts';
 
 describe('lanekeeper dev refuses to start', () => {
   const args = ['dev', '--endpoint', unreachableEndpoint];

@@ -7,8 +7,8 @@ import {
   createStack,
   queueMappingSettings,
   type TestDeployment,
-} from '../aws/support/deployment.ts';
-import { createFifoQueue, readQueueArn } from '../aws/support/queues.ts';
+} from '../../aws/support/deployment.ts';
+import { createFifoQueue, readQueueArn } from '../../aws/support/queues.ts';
 import {
   deploymentEnv,
   emulatorEndpoint,
@@ -16,7 +16,7 @@ import {
   runCli,
   splitLines,
   unreachableEndpoint,
-} from '../support/cli.ts';
+} from '../../support/cli.ts';
 
 const doctor = (args: readonly string[], env: Readonly<Record<string, string | undefined>> = {}) =>
   runCli(['doctor', ...args], { env });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { parseTime } from '../../lib/cli/command.ts';
-import { formatTable, formatTime } from '../../lib/cli/format.ts';
-import { hours, milliseconds, minutes, seconds } from '../../lib/core/time.ts';
-import { formatAge } from '../../lib/operations/format.ts';
-import { testTime } from '../support/job-rows.ts';
+import { hours, milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
+import { parseTime } from '../../../lib/tools/cli/command.ts';
+import { formatTable, formatTime } from '../../../lib/tools/cli/format.ts';
+import { formatAge } from '../../../lib/tools/operations/format.ts';
+import { testTime } from '../../support/job-rows.ts';
 
 describe('--since', () => {
   it.each([

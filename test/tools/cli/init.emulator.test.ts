@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { runCli } from '../support/cli.ts';
+import { runCli } from '../../support/cli.ts';
 
 interface PackageJson {
   readonly name: string;
@@ -128,7 +128,7 @@ describe('lanekeeper init', () => {
       ...ownPackage.dependencies,
       ...ownPackage.devDependencies,
       lanekeeper: ownPackage.version,
-      // Only test/packed runs tsx, and it installs the starter's version.
+      // Only test/project/packed runs tsx, and it installs the starter's version.
       tsx: devDependencies['tsx'],
     };
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { formatReport, readReport } from '../../lib/cli/jobs-show.ts';
-import type { JobId } from '../../lib/core/ids.ts';
-import { minutes } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { requireJob } from '../../lib/operations/jobs/rows.ts';
-import type { Source } from '../../lib/operations/source.ts';
+import type { JobId } from '../../../lib/core/ids.ts';
+import { minutes } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { formatReport, readReport } from '../../../lib/tools/cli/jobs/show.ts';
+import { requireJob } from '../../../lib/tools/operations/jobs/rows.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
+import { countJob } from '../../support/count-job.ts';
 import { plantParent } from '../operations/plant.ts';
 import { denyReads, payout, secret, startProject } from '../operations/project.ts';
-import { countJob } from '../support/count-job.ts';
 
 async function show(source: Source, id: JobId, hasData = false) {
   let getProgress = () => '';

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { createJobId } from '../../lib/jobs/job-row.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
 import { createCliDeployment, readJobRow } from './deployment.ts';
 
 const { backend, lanekeeper } = await createCliDeployment();
 const submit = (...args: string[]) =>
-  lanekeeper('jobs', 'submit', ...args, '--config', 'test/cli/count.config.ts');
+  lanekeeper('jobs', 'submit', ...args, '--config', 'test/tools/cli/count.config.ts');
 
 describe('lanekeeper jobs submit', () => {
   it('creates one job, however often it is run', async () => {

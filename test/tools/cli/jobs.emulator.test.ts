@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { describeErasure } from '../../lib/cli/jobs-erase.ts';
-import { createJobs } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { followUpJob } from '../aws/support/command-record.ts';
-import { createStack } from '../aws/support/deployment.ts';
-import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
+import { createJobs } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { describeErasure } from '../../../lib/tools/cli/jobs/erase.ts';
+import { followUpJob } from '../../aws/support/command-record.ts';
+import { createStack } from '../../aws/support/deployment.ts';
+import { emulatorEndpoint, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import {
   createCliDeployment,
   createFailedJob,

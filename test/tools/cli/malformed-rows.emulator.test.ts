@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { parseJsonLines } from '../support/cli.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { parseJsonLines } from '../../support/cli.ts';
 import { createCliDeployment, createQueuedJob } from './deployment.ts';
 
 const { backend, lanekeeper } = await createCliDeployment();

@@ -1,8 +1,8 @@
 import { type MessageAttributeValue, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { parseGroupId } from '../../lib/core/ids.ts';
-import { startStubEndpoint } from '../aws/support/stub-endpoint.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { parseGroupId } from '../../../lib/core/ids.ts';
+import { startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
 const trace = 'Root=1-5759e988-bd862e3fe1be46a994272793;Parent=53995c3f42cd8ad8;Sampled=1';

@@ -1,5 +1,5 @@
-import { defineConfig } from '../../lib/index.ts';
-import { orderJob } from '../support/order-job.ts';
+import { defineConfig } from '../../../lib/index.ts';
+import { orderJob } from '../../support/order-job.ts';
 
 export const order = orderJob(async () => ({ id: 'payment-7' }));
 

@@ -1,14 +1,14 @@
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
-import { onAws } from '../../lib/aws/index.ts';
-import { parseGroupId } from '../../lib/core/ids.ts';
-import { permanent } from '../../lib/index.ts';
-import { QueueSource } from '../aws/support/queue-source.ts';
-import { readQueueArn } from '../aws/support/queues.ts';
-import { createTestResources } from '../aws/support/resources.ts';
-import { deploymentEnv, emulatorEndpoint, runCli } from '../support/cli.ts';
-import { createQueueHandler } from '../support/queues.ts';
-import { contextWithoutDeadline } from '../support/sqs-events.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { parseGroupId } from '../../../lib/core/ids.ts';
+import { permanent } from '../../../lib/index.ts';
+import { QueueSource } from '../../aws/support/queue-source.ts';
+import { readQueueArn } from '../../aws/support/queues.ts';
+import { createTestResources } from '../../aws/support/resources.ts';
+import { deploymentEnv, emulatorEndpoint, runCli } from '../../support/cli.ts';
+import { createQueueHandler } from '../../support/queues.ts';
+import { contextWithoutDeadline } from '../../support/sqs-events.ts';
 
 /** Creates the target `orders` with a dead-letter queue, and a handler that fails for the bodies in `poisonBodies`. */
 export async function createOrdersQueue() {

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { JobId } from '../../lib/core/ids.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { followUpJob } from '../aws/support/command-record.ts';
-import { deploymentEnv, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
+import type { JobId } from '../../../lib/core/ids.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { followUpJob } from '../../aws/support/command-record.ts';
+import { deploymentEnv, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import {
   createCliDeployment,
   createFailedJob,

@@ -1,8 +1,8 @@
 import { LambdaClient, ListEventSourceMappingsCommand } from '@aws-sdk/client-lambda';
 import { describe, expect, it } from 'vitest';
-import { createMapping } from '../aws/support/mappings.ts';
-import { readQueueArn } from '../aws/support/queues.ts';
-import { parseJsonLines } from '../support/cli.ts';
+import { createMapping } from '../../aws/support/mappings.ts';
+import { readQueueArn } from '../../aws/support/queues.ts';
+import { parseJsonLines } from '../../support/cli.ts';
 import { createCliDeployment } from './deployment.ts';
 
 const { settings, lanekeeper } = await createCliDeployment();

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Progress, type ProgressStream, withProgress } from '../../lib/cli/progress.ts';
+import { Progress, type ProgressStream, withProgress } from '../../../lib/tools/cli/progress.ts';
 
 function createStream(overrides: Partial<ProgressStream> = {}) {
   const output: string[] = [];

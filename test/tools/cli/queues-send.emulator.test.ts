@@ -6,7 +6,7 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import { deploymentEnv, runCli } from '../support/cli.ts';
+import { deploymentEnv, runCli } from '../../support/cli.ts';
 import { createOrdersQueue } from './orders-queue.ts';
 
 const orders = await createOrdersQueue();

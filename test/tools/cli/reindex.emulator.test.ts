@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { followUpJob } from '../aws/support/command-record.ts';
-import { deploymentEnv, runCli } from '../support/cli.ts';
+import { followUpJob } from '../../aws/support/command-record.ts';
+import { deploymentEnv, runCli } from '../../support/cli.ts';
 import { createCliDeployment, createSucceededJob, readJobRow } from './deployment.ts';
 
 const { backend, settings, lanekeeper } = await createCliDeployment();

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { formatTable } from '../../lib/cli/format.ts';
-import { createJobs, permanent } from '../../lib/index.ts';
-import { quoteForShell } from '../../lib/operations/format.ts';
-import { jsonLinesObserver } from '../../lib/telemetry/log-lines.ts';
-import { runCli, splitLines } from '../support/cli.ts';
-import { testTime } from '../support/job-rows.ts';
+import { jsonLinesObserver } from '../../../lib/core/telemetry/log-lines.ts';
+import { createJobs, permanent } from '../../../lib/index.ts';
+import { formatTable } from '../../../lib/tools/cli/format.ts';
+import { quoteForShell } from '../../../lib/tools/operations/format.ts';
+import { runCli, splitLines } from '../../support/cli.ts';
+import { testTime } from '../../support/job-rows.ts';
 import { createCliDeployment, testJob } from './deployment.ts';
 
 const hostile = 'é\u001b[2K\u0007\r\u007f\u009b\u2028\u202e\u2066😀';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createCliDeployment, createWaitingJob, readJobRow } from './deployment.ts';
 
 const notifyFlags = [
-  `--config=${resolve('test/cli/order-config.ts')}`,
+  `--config=${resolve('test/tools/cli/order-config.ts')}`,
   '--name=approval',
   '--id=review-1',
   '--data={"approved":true}',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkAccess } from '../../lib/console/access.ts';
+import { checkAccess } from '../../../lib/tools/console/access.ts';
 
 type TestRequest = Readonly<Record<string, string | undefined>>;
 

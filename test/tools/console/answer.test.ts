@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { intervals, readAnswer } from '../../lib/console/answer.ts';
-import type { ConsoleSource } from '../../lib/console/source.ts';
-import { seconds } from '../../lib/core/time.ts';
-import { startLocal } from '../../lib/local/start-local.ts';
-import type { Source } from '../../lib/operations/source.ts';
+import { seconds } from '../../../lib/core/time.ts';
+import { startLocal } from '../../../lib/local/start-local.ts';
+import { intervals, readAnswer } from '../../../lib/tools/console/answer.ts';
+import type { ConsoleSource } from '../../../lib/tools/console/source.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
 
 /** Reads a row of 5 KB several times, which costs two units each. */
 async function readRows(count: number, more: Partial<ConsoleSource> = {}) {

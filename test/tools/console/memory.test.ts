@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { listTableRows, listWaitingMessages } from '../../lib/console/memory.ts';
 import {
   defineConsumer,
   defineJob,
   defineQueue,
   deltaProjection,
   seconds,
-} from '../../lib/index.ts';
-import { startLocalSource } from '../support/local-source.ts';
+} from '../../../lib/index.ts';
+import { listTableRows, listWaitingMessages } from '../../../lib/tools/console/memory.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the console of services in memory', () => {
   it('shows the messages of each group in order, and which one is in flight', async () => {

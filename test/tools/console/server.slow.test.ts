@@ -3,9 +3,9 @@ import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type ConsoleServer, startConsoleServer } from '../../lib/console/server.ts';
-import { defineJob } from '../../lib/index.ts';
-import { startLocalSource } from '../support/local-source.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { type ConsoleServer, startConsoleServer } from '../../../lib/tools/console/server.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 const order = defineJob({ name: 'order', input: v.object({ shop: v.string() }), async run() {} });
 

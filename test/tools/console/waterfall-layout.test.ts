@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { days, type Instant } from '../../../lib/core/time.ts';
 import {
   findRowToShow,
   listRows,
   placeMarks,
-} from '../../lib/console/page/job/waterfall-layout.ts';
-import { days, type Instant } from '../../lib/core/time.ts';
-import type { Span } from '../../lib/operations/jobs/views.ts';
+} from '../../../lib/tools/console/page/job/waterfall-layout.ts';
+import type { Span } from '../../../lib/tools/operations/jobs/views.ts';
 
 function createSpan(id: string, start: number, end?: number, rest: Partial<Span> = {}): Span {
   const times = { start: start as Instant, end: end as Instant | undefined };

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { milliseconds, min } from '../../lib/core/time.ts';
-import { runBuiltInFunctions } from '../../lib/dev/built-in-functions.ts';
-import type { DevEvent } from '../../lib/dev/events.ts';
-import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { type Observer, overrideBackend } from '../../lib/ports/backend.ts';
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { type Observer, overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { milliseconds, min } from '../../../lib/core/time.ts';
+import { runBuiltInFunctions } from '../../../lib/tools/dev/built-in-functions.ts';
+import type { DevEvent } from '../../../lib/tools/dev/events.ts';
+import { MemoryServices } from '../../../lib/tools/dev/memory/memory-services.ts';
 import { waitUntil } from './project.ts';
 import { emptyPlan } from './services.ts';
 

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { saveServer, saveVariables } from '../../lib/cli/dev-files.ts';
-import { runCli, spawnCli, splitLines } from '../support/cli.ts';
+import { saveServer, saveVariables } from '../../../lib/tools/cli/project/dev-files.ts';
+import { runCli, spawnCli, splitLines } from '../../support/cli.ts';
 import {
   configWithIdleQueues,
   configWithJobs,

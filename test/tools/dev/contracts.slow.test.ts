@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll } from 'vitest';
-import { sizeLimits } from '../../lib/core/resources.ts';
-import { planQueue } from '../../lib/plan/topology.ts';
-import { bucketContract } from '../contract/bucket.contract.ts';
-import { limitsContract } from '../contract/limits.contract.ts';
-import { queryContract } from '../contract/query.contract.ts';
-import { senderContract } from '../contract/sender.contract.ts';
-import { storeContract } from '../contract/store.contract.ts';
-import { visibilityContract } from '../contract/visibility.contract.ts';
-import { drainQueue } from '../local/queues.ts';
+import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { planQueue } from '../../../lib/plan/topology.ts';
+import { drainQueue } from '../../local/queues.ts';
+import { bucketContract } from '../../support/contract/bucket.contract.ts';
+import { limitsContract } from '../../support/contract/limits.contract.ts';
+import { queryContract } from '../../support/contract/query.contract.ts';
+import { senderContract } from '../../support/contract/sender.contract.ts';
+import { storeContract } from '../../support/contract/store.contract.ts';
+import { visibilityContract } from '../../support/contract/visibility.contract.ts';
 import { serveServices } from './services.ts';
 
 const served = await serveServices();

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { type Project, startProject, waitUntil } from './project.ts';
 
 /** The tests submit with this definition. The code that runs is in `copyJobSource`. */

@@ -2,9 +2,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join, resolve } from 'node:path';
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
 import { onTestFinished, vi } from 'vitest';
-import { type DevConsoleSettings, startDevWithConsole } from '../../lib/cli/dev-console.ts';
-import type { DevEvent } from '../../lib/dev/events.ts';
-import { compileCacheEnv } from '../support/cli.ts';
+import {
+  type DevConsoleSettings,
+  startDevWithConsole,
+} from '../../../lib/tools/cli/project/dev-console.ts';
+import type { DevEvent } from '../../../lib/tools/dev/events.ts';
+import { compileCacheEnv } from '../../support/cli.ts';
 import { createSqsClient } from './services.ts';
 
 export type Project = Awaited<ReturnType<typeof startProject>>;
@@ -73,7 +76,7 @@ export async function startProject(source: string, settings: Partial<DevConsoleS
 
 /** Returns the source of a config whose FIFO queues do nothing. It works in any folder. */
 export function configWithIdleQueues(...names: readonly string[]): string {
-  const library = new URL('../../lib/queue/define-queue.ts', import.meta.url);
+  const library = new URL('../../../lib/queues/define-queue.ts', import.meta.url);
   return `
     import { defineQueue as defineIdleQueue } from '${library}';
     const idle = (name) => defineIdleQueue({ name, parse: String, async handle() {} });

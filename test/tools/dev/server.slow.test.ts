@@ -5,14 +5,14 @@ import {
 } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { addDuration, minutes } from '../../lib/core/time.ts';
-import { encode, readVersion } from '../../lib/dev-client/encoding.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { systemClock } from '../../lib/invocation/system-clock.ts';
-import { planQueue } from '../../lib/plan/topology.ts';
-import { collect } from '../contract/store.contract.ts';
-import { drainQueue } from '../local/queues.ts';
+import { encode, readVersion } from '../../../lib/aws/dev-client/encoding.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { systemClock } from '../../../lib/core/invocation/system-clock.ts';
+import { addDuration, minutes } from '../../../lib/core/time.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { planQueue } from '../../../lib/plan/topology.ts';
+import { drainQueue } from '../../local/queues.ts';
+import { collect } from '../../support/contract/store.contract.ts';
 import { createSqsClient, openBackend, serveServices } from './services.ts';
 
 const served = await serveServices();

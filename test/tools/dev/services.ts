@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { SQSClient } from '@aws-sdk/client-sqs';
 import { serve } from '@hono/node-server';
 import { vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { DevEvent } from '../../lib/dev/events.ts';
-import { MemoryServices } from '../../lib/dev/memory/memory-services.ts';
-import { createServiceRoutes } from '../../lib/dev/memory/routes.ts';
-import { describeDefinitions } from '../../lib/plan/describe-config.ts';
-import { createTopology, type PlannedQueue } from '../../lib/plan/topology.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
-import { resolveTable, type TableReference } from '../../lib/ports/table.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import type { Backend } from '../../../lib/core/ports/backend.ts';
+import { resolveTable, type TableReference } from '../../../lib/core/ports/table.ts';
+import { describeDefinitions } from '../../../lib/plan/config/describe-config.ts';
+import { createTopology, type PlannedQueue } from '../../../lib/plan/topology.ts';
+import type { DevEvent } from '../../../lib/tools/dev/events.ts';
+import { MemoryServices } from '../../../lib/tools/dev/memory/memory-services.ts';
+import { createServiceRoutes } from '../../../lib/tools/dev/memory/routes.ts';
 
 export const emptyPlan = createTopology(describeDefinitions({}), { engine: true });
 

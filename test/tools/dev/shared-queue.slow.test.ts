@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob } from '../../lib/index.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
 import { startProject, waitUntil } from './project.ts';
 
 describe('a dev server', () => {

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { planQueue } from '../../lib/plan/topology.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { planQueue } from '../../../lib/plan/topology.ts';
 import { startProject, waitUntil } from './project.ts';
 import { serveServices } from './services.ts';
 

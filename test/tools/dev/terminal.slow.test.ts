@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { addDuration, seconds } from '../../lib/core/time.ts';
-import type { DevEvent, Outcome } from '../../lib/dev/events.ts';
-import { formatJobCounts } from '../../lib/dev/job-counts.ts';
-import { Terminal } from '../../lib/dev/terminal.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { testTime } from '../support/job-rows.ts';
+import { addDuration, seconds } from '../../../lib/core/time.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
+import type { DevEvent, Outcome } from '../../../lib/tools/dev/events.ts';
+import { formatJobCounts } from '../../../lib/tools/dev/job-counts.ts';
+import { Terminal } from '../../../lib/tools/dev/terminal.ts';
+import { testTime } from '../../support/job-rows.ts';
 import { startProject, waitUntil } from './project.ts';
 
 function openTerminal(hasColor = false) {

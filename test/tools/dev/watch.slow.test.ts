@@ -11,10 +11,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addDuration, minutes } from '../../lib/core/time.ts';
-import { watchSources } from '../../lib/dev/watch.ts';
-import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
-import { testTime } from '../support/job-rows.ts';
+import { addDuration, minutes } from '../../../lib/core/time.ts';
+import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
+import { watchSources } from '../../../lib/tools/dev/watch.ts';
+import { testTime } from '../../support/job-rows.ts';
 
 let folder = '';
 const watchers: AsyncDisposable[] = [];

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type Duration, seconds } from '../../lib/core/time.ts';
-import type { DevEvent } from '../../lib/dev/events.ts';
-import { readPlan } from '../../lib/dev/worker-process.ts';
-import { compileCacheEnv } from '../support/cli.ts';
+import { type Duration, seconds } from '../../../lib/core/time.ts';
+import type { DevEvent } from '../../../lib/tools/dev/events.ts';
+import { readPlan } from '../../../lib/tools/dev/worker-process.ts';
+import { compileCacheEnv } from '../../support/cli.ts';
 import { configWithIdleQueues, startProject, waitUntil } from './project.ts';
 
 /** Reads the plan of a config that runs `code` while it loads. */

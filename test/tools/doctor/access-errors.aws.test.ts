@@ -1,8 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { checkQueueType } from '../../lib/aws/doctor/check-resources.ts';
-import { checkResources } from '../../lib/aws/doctor/check-resources.ts';
-import { startServer, startStubEndpoint } from './support/stub-endpoint.ts';
+import { checkQueueType, checkResources } from '../../../lib/tools/doctor/check-resources.ts';
+import { startServer, startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
 
 interface ErrorResponse {
   readonly status: number;

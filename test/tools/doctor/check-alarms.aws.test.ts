@@ -4,9 +4,13 @@ import {
   type PutMetricAlarmInput,
 } from '@aws-sdk/client-cloudwatch';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import { createAlarmTopic, createDeployment, type TestDeployment } from './support/deployment.ts';
-import { uniqueName } from './support/queues.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
+import {
+  createAlarmTopic,
+  createDeployment,
+  type TestDeployment,
+} from '../../aws/support/deployment.ts';
+import { uniqueName } from '../../aws/support/queues.ts';
 
 const cloudWatch = new CloudWatchClient({});
 const topic = await createAlarmTopic();

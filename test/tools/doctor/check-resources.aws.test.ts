@@ -6,11 +6,11 @@ import {
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { buildJobsTableInput } from '../../lib/aws/emulator/create-resources.ts';
-import { checkResources } from '../../lib/aws/doctor/check-resources.ts';
-import type { ResourceCheckSettings } from '../../lib/aws/settings.ts';
-import { uniqueName } from './support/queues.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import type { ResourceCheckSettings } from '../../../lib/aws/settings.ts';
+import { buildJobsTableInput } from '../../../lib/tools/dev/emulator/create-resources.ts';
+import { checkResources } from '../../../lib/tools/doctor/check-resources.ts';
+import { uniqueName } from '../../aws/support/queues.ts';
+import { createTestResources, type TestResources } from '../../aws/support/resources.ts';
 
 const findCodes = async (settings: ResourceCheckSettings) =>
   (await checkResources(settings)).map(({ code }) => code);

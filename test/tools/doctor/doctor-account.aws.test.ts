@@ -2,19 +2,19 @@ import { CloudWatchClient, PutMetricAlarmCommand } from '@aws-sdk/client-cloudwa
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import { checkLatestAction } from '../../lib/aws/doctor/check-alarm-delivery.ts';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import { findDeadLetterArn, readQueueAttributes } from '../../lib/aws/queues.ts';
-import type { DoctorSettings } from '../../lib/aws/settings.ts';
-import { resolveQueueUrl } from '../../lib/aws/sqs-client.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
+import { findDeadLetterArn, readQueueAttributes } from '../../../lib/aws/sqs/queues.ts';
+import { resolveQueueUrl } from '../../../lib/aws/sqs/sqs-client.ts';
+import { checkLatestAction } from '../../../lib/tools/doctor/check-alarm-delivery.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createAlarmTopic,
   createCommandQueue,
   createDeployment,
   createMapping,
   queueMappingSettings,
-} from './support/deployment.ts';
-import { readQueueArn, uniqueName } from './support/queues.ts';
+} from '../../aws/support/deployment.ts';
+import { readQueueArn, uniqueName } from '../../aws/support/queues.ts';
 
 const sqs = new SQSClient({});
 const sns = new SNSClient({});

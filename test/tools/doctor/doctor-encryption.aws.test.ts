@@ -1,8 +1,8 @@
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { describe, expect, it } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import type { DoctorSettings } from '../../lib/aws/settings.ts';
-import { uniqueName } from './support/queues.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
+import { uniqueName } from '../../aws/support/queues.ts';
 
 async function findCodes(settings: DoctorSettings) {
   const { findings } = await runDoctor({ tables: {}, bucket: '', targets: {}, ...settings });

@@ -4,19 +4,19 @@ import { type LifecycleRule, S3 } from '@aws-sdk/client-s3';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import { readQueueAttributes } from '../../lib/aws/queues.ts';
-import type { DoctorSettings } from '../../lib/aws/settings.ts';
-import { tryParseJson } from '../../lib/core/json.ts';
-import { days } from '../../lib/core/time.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
+import { readQueueAttributes } from '../../../lib/aws/sqs/queues.ts';
+import { days } from '../../../lib/core/time.ts';
+import { tryParseJson } from '../../../lib/core/values/json.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createCommandQueue,
   createDeployment,
   createFunction,
   createMapping,
   queueMappingSettings,
-} from './support/deployment.ts';
-import { readQueueArn, uniqueName } from './support/queues.ts';
+} from '../../aws/support/deployment.ts';
+import { readQueueArn, uniqueName } from '../../aws/support/queues.ts';
 
 const sqs = new SQS({ useQueueUrlAsEndpoint: false });
 const clients = { sqs, dynamodb: new DynamoDB({}), s3api: new S3({ forcePathStyle: true }) };

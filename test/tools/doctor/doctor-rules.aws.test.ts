@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { checkClock } from '../../lib/aws/doctor/check-clock.ts';
-import { checkUnmappedSources } from '../../lib/aws/doctor/check-mappings.ts';
-import { formatReportAsJsonLines } from '../../lib/aws/doctor/finding.ts';
-import { parseStackOutputs } from '../../lib/aws/stack-outputs.ts';
+import { checkClock } from '../../../lib/tools/doctor/check-clock.ts';
+import { checkUnmappedSources } from '../../../lib/tools/doctor/check-mappings.ts';
+import { formatReportAsJsonLines } from '../../../lib/tools/doctor/finding.ts';
+import { parseStackOutputs } from '../../../lib/tools/operations/aws/stack-outputs.ts';
 
 describe('the check for sources without a mapping', () => {
   const url = 'https://sqs.eu-west-1.amazonaws.com/123456789012/count.fifo';

@@ -1,13 +1,13 @@
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { describe, expect, it } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createCommandQueue,
   createDeployment,
   createMapping,
   queueMappingSettings,
-} from './support/deployment.ts';
-import { readQueueArn, uniqueName } from './support/queues.ts';
+} from '../../aws/support/deployment.ts';
+import { readQueueArn, uniqueName } from '../../aws/support/queues.ts';
 
 const sns = new SNSClient({});
 const { name, settings } = await createDeployment();

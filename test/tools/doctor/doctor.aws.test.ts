@@ -6,8 +6,8 @@ import {
 } from '@aws-sdk/client-lambda';
 import { SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { runDoctor } from '../../lib/aws/doctor/doctor.ts';
-import type { DoctorSettings } from '../../lib/aws/settings.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createCommandQueue,
   createDeployment,
@@ -18,10 +18,10 @@ import {
   readStreamArn,
   streamMappingSettings,
   type TestDeployment,
-} from './support/deployment.ts';
-import { startProxy } from './support/proxy.ts';
-import { readQueueArn, uniqueName } from './support/queues.ts';
-import { createTestResources } from './support/resources.ts';
+} from '../../aws/support/deployment.ts';
+import { startProxy } from '../../aws/support/proxy.ts';
+import { readQueueArn, uniqueName } from '../../aws/support/queues.ts';
+import { createTestResources } from '../../aws/support/resources.ts';
 
 const findCodes = async (settings: DoctorSettings) =>
   (await runDoctor(settings)).findings.map(({ level, code }) => `${level} ${code}`);

@@ -1,7 +1,7 @@
 import type { EventSourceMappingConfiguration } from '@aws-sdk/client-lambda';
 import { describe, expect, it } from 'vitest';
-import { checkMappingSettings } from '../../lib/aws/doctor/mapping-rules.ts';
-import { relayStreamFilter } from '../../lib/core/resources.ts';
+import { relayStreamFilter } from '../../../lib/core/resources/resources.ts';
+import { checkMappingSettings } from '../../../lib/tools/doctor/mapping-rules.ts';
 
 const arn = (service: string, name: string) => `arn:aws:${service}:eu-west-1:123456789012:${name}`;
 const stream = arn('dynamodb', 'table/jobs/stream/2026-01-01T00:00:00.000');

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { minutes } from '../../../lib/index.ts';
 import {
   checkDeadLetterQueue,
   checkSourceQueue,
   checkSubscribedQueue,
-} from '../../lib/aws/doctor/queue-rules.ts';
-import { minutes } from '../../lib/index.ts';
-import { queueCases, toAttributes } from '../support/queue-settings.ts';
+} from '../../../lib/tools/doctor/queue-rules.ts';
+import { queueCases, toAttributes } from '../../support/queue-settings.ts';
 
 const queue = {
   kind: 'queue',

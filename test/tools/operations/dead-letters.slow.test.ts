@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { visitDeadLetters } from '../../lib/operations/queues/dead-letters.ts';
-import type { QueueAdmin } from '../../lib/ports/queue-admin.ts';
+import type { QueueAdmin } from '../../../lib/core/ports/queue-admin.ts';
+import { visitDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 
 describe('a long visit of a dead-letter queue', () => {
   /** Visits a queue that delivers these ids, each with its position as the receipt handle. */

@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { applyQueueAction, previewQueueAction } from '../../lib/operations/queues/actions.ts';
-import { listDeadLetters } from '../../lib/operations/queues/dead-letters.ts';
+import {
+  applyQueueAction,
+  previewQueueAction,
+} from '../../../lib/tools/operations/queues/actions.ts';
+import { listDeadLetters } from '../../../lib/tools/operations/queues/dead-letters.ts';
 import { startShop } from './queue-shop.ts';
 
 type Shop = ReturnType<typeof startShop>;

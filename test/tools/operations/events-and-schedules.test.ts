@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { hours, minutes, seconds } from '../../lib/core/time.ts';
-import { checkEvents, readEvents } from '../../lib/operations/events.ts';
-import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
-import { checkSchedules, readSchedules } from '../../lib/operations/schedules.ts';
+import { hours, minutes, seconds } from '../../../lib/core/time.ts';
+import { checkEvents, readEvents } from '../../../lib/tools/operations/events.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { checkSchedules, readSchedules } from '../../../lib/tools/operations/schedules.ts';
 import { listTitles, report, startShop } from './queue-shop.ts';
 
 describe('an event that its target does not accept', () => {

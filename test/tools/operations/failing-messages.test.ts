@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { defineQueue, hours, minutes, seconds, unavailable } from '../../lib/index.ts';
+import { defineQueue, hours, minutes, seconds, unavailable } from '../../../lib/index.ts';
 import {
   applyMessageAction,
   readFailingMessages,
-} from '../../lib/operations/queues/failing-messages.ts';
-import { findQueue } from '../../lib/operations/queues/find-queue.ts';
-import { listItems } from '../../lib/operations/section.ts';
-import { formatText } from '../../lib/operations/text.ts';
-import { startLocalSource } from '../support/local-source.ts';
+} from '../../../lib/tools/operations/queues/failing-messages.ts';
+import { findQueue } from '../../../lib/tools/operations/queues/find-queue.ts';
+import { listItems } from '../../../lib/tools/operations/section.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 /** Sends A1, A2 and B1. A1 throws until `fix` is called. */
 async function startWebhooks({

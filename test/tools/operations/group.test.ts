@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, defineQueue, hours, minutes, seconds } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { applyResend } from '../../lib/operations/events.ts';
-import type { GroupView } from '../../lib/operations/jobs/views.ts';
-import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
+import { defineJob, defineQueue, hours, minutes, seconds } from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { applyResend } from '../../../lib/tools/operations/events.ts';
+import type { GroupView } from '../../../lib/tools/operations/jobs/views.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import { denyReads, requireValue, secret, startProject, toWords, transfer } from './project.ts';
 
 const listTitles = ({ causes }: GroupView) => causes.map(({ title }) => toWords(title));

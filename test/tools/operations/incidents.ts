@@ -13,17 +13,20 @@ import {
   httpFailure,
   minutes,
   permanent,
-} from '../../lib/index.ts';
-import { assembleParts, type SimulationHooks } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
-import { startEnvironment } from '../../lib/local/start-local.ts';
-import type { Outcome } from '../../lib/operations/action.ts';
-import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
-import { applyBulkAction, previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
-import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
-import { applyMessageAction } from '../../lib/operations/queues/failing-messages.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { createCatalog } from '../../lib/plan/catalog.ts';
+} from '../../../lib/index.ts';
+import { assembleParts, type SimulationHooks } from '../../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
+import { startEnvironment } from '../../../lib/local/start-local.ts';
+import { createCatalog } from '../../../lib/plan/catalog.ts';
+import type { Outcome } from '../../../lib/tools/operations/action.ts';
+import { applyJobAction } from '../../../lib/tools/operations/jobs/actions/actions.ts';
+import {
+  applyBulkAction,
+  previewBulkAction,
+} from '../../../lib/tools/operations/jobs/actions/bulk.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import { applyMessageAction } from '../../../lib/tools/operations/queues/failing-messages.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
 
 /** What the shop's code, its partners or AWS do at the moment. */
 type Trouble =

@@ -1,12 +1,15 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, permanent } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
-import { applyBulkAction, previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
-import { readJobData } from '../../lib/operations/jobs/data.ts';
-import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
-import type { JobAction } from '../../lib/operations/jobs/requests.ts';
+import { defineJob, hours, permanent } from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { applyJobAction } from '../../../lib/tools/operations/jobs/actions/actions.ts';
+import {
+  applyBulkAction,
+  previewBulkAction,
+} from '../../../lib/tools/operations/jobs/actions/bulk.ts';
+import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
+import type { JobAction } from '../../../lib/tools/operations/jobs/actions/requests.ts';
+import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
 import { payout, requireValue, startProject, toWords, transfer, wrapStore } from './project.ts';
 
 const input = { seller: 'ada', plan: 'succeed', iban: 'new' };

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, permanent, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/job-row.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { readJobData } from '../../lib/operations/jobs/data.ts';
-import { readJob } from '../../lib/operations/jobs/details.ts';
-import type { JobDetails } from '../../lib/operations/jobs/views.ts';
-import { readGroup } from '../../lib/operations/lines/groups.ts';
+import { defineJob, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
+import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
+import type { JobDetails } from '../../../lib/tools/operations/jobs/views.ts';
+import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
 import {
   denyReads,
   payout,

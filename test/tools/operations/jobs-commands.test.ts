@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, permanent } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { createCli, parseJsonLines, runCli, splitLines } from '../support/cli.ts';
+import { defineJob, hours, minutes, permanent } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { createCli, parseJsonLines, runCli, splitLines } from '../../support/cli.ts';
 import { startProject, transfer, wrapStore } from './project.ts';
 
 /** Starts a project whose invoices throw until `deployFix`. A key such as `ada-3` names the group. */
@@ -149,7 +149,7 @@ it('corrects the input of one job, unless it is invalid', async () => {
   const { id } = await local.jobs.submit(count, { key: 'a', input: { n: 1 } });
   await local.runUntilIdle();
   const correct = (input: string) =>
-    createCli(source)(`jobs retry ${id} --config test/cli/count.config.ts --input ${input}`);
+    createCli(source)(`jobs retry ${id} --config test/tools/cli/count.config.ts --input ${input}`);
 
   expect((await correct('{}')).stderr).toMatch(/^input-invalid: /);
   expect((await correct('{"n":3}')).stdout).toBe('count a: The job runs again.\n');

@@ -1,22 +1,29 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { defineJob, defineQueue, hours, httpFailure, minutes, permanent } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/job-row.ts';
-import { readFailures } from '../../lib/operations/failures.ts';
-import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
-import { readJobData } from '../../lib/operations/jobs/data.ts';
-import { readJob } from '../../lib/operations/jobs/details.ts';
-import { readJobs } from '../../lib/operations/jobs/list.ts';
-import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
-import { search } from '../../lib/operations/jobs/search.ts';
-import type { JobsQuery } from '../../lib/operations/jobs/views.ts';
-import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
-import { readLimits } from '../../lib/operations/lines/limits.ts';
-import { type Overview, readOverview, readStatus } from '../../lib/operations/overview.ts';
-import { applyQueueAction } from '../../lib/operations/queues/actions.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { formatText } from '../../lib/operations/text.ts';
-import type { Row } from '../../lib/ports/store.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import {
+  defineJob,
+  defineQueue,
+  hours,
+  httpFailure,
+  minutes,
+  permanent,
+} from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { readFailures } from '../../../lib/tools/operations/failures.ts';
+import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
+import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
+import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
+import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
+import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
+import { search } from '../../../lib/tools/operations/jobs/search.ts';
+import type { JobsQuery } from '../../../lib/tools/operations/jobs/views.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
+import { readLimits } from '../../../lib/tools/operations/lines/limits.ts';
+import { type Overview, readOverview, readStatus } from '../../../lib/tools/operations/overview.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
 import { plantEndedJobs, plantLine } from './plant.ts';
 import {
   denyReads,

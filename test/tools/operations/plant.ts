@@ -1,27 +1,27 @@
 // Writes the rows of very many jobs directly, as the engine leaves them once it has followed them up. Running them
 // would take minutes. No worker runs a planted job until an operator changes it.
 
-import type { GroupId, JobId } from '../../lib/core/ids.ts';
-import { tables } from '../../lib/core/resources.ts';
-import { ticketKey } from '../../lib/core/table-keys.ts';
-import { type Instant, maxTime } from '../../lib/core/time.ts';
+import type { GroupId, JobId } from '../../../lib/core/ids.ts';
+import type { Backend } from '../../../lib/core/ports/backend.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { ticketKey } from '../../../lib/core/resources/table-keys.ts';
+import { type Instant, maxTime } from '../../../lib/core/time.ts';
 import {
   batchCountField,
   batchKey,
   batchSize,
   outcomeField,
   toStepKey,
-} from '../../lib/jobs/children/batches.ts';
-import { dueIn } from '../../lib/jobs/due.ts';
-import { recordFailure } from '../../lib/jobs/errors.ts';
-import { createJobId, getShard, type JobRow } from '../../lib/jobs/job-row.ts';
-import { buildPut, formatListKey } from '../../lib/jobs/job-writes.ts';
-import { buildCounterRaise } from '../../lib/jobs/lines/counter.ts';
-import { buildSlotWrite } from '../../lib/jobs/lines/line.ts';
-import { formatLine } from '../../lib/jobs/lines/settings.ts';
-import { recordField } from '../../lib/jobs/steps/records.ts';
-import type { Backend } from '../../lib/ports/backend.ts';
-import type { Write } from '../../lib/ports/store.ts';
+} from '../../../lib/jobs/children/batches.ts';
+import { buildCounterRaise } from '../../../lib/jobs/lines/counter.ts';
+import { buildSlotWrite } from '../../../lib/jobs/lines/line.ts';
+import { formatLine } from '../../../lib/jobs/lines/settings.ts';
+import { dueIn } from '../../../lib/jobs/row/due.ts';
+import { recordFailure } from '../../../lib/jobs/row/errors.ts';
+import { createJobId, getShard, type JobRow } from '../../../lib/jobs/row/job-row.ts';
+import { buildPut, formatListKey } from '../../../lib/jobs/row/job-writes.ts';
+import { recordField } from '../../../lib/jobs/steps/records.ts';
 
 type Ground = Pick<Backend, 'store' | 'clock'>;
 

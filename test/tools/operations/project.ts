@@ -1,5 +1,7 @@
 import * as v from 'valibot';
 import { onTestFinished } from 'vitest';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import type { Store, Write } from '../../../lib/core/ports/store.ts';
 import {
   days,
   defineJob,
@@ -9,22 +11,20 @@ import {
   permanent,
   seconds,
   transient,
-} from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { assembleParts } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
-import { type LocalSettings, startEnvironment } from '../../lib/local/start-local.ts';
-import { createJobChecks } from '../../lib/operations/job-checks.ts';
-import { applyJobAction } from '../../lib/operations/jobs/actions.ts';
-import { readJob } from '../../lib/operations/jobs/details.ts';
-import type { JobAction, Offer } from '../../lib/operations/jobs/requests.ts';
-import { readGroup } from '../../lib/operations/lines/groups.ts';
-import type { Section } from '../../lib/operations/section.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { formatText, type Text } from '../../lib/operations/text.ts';
-import { createCatalog } from '../../lib/plan/catalog.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
-import type { Store, Write } from '../../lib/ports/store.ts';
+} from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { assembleParts } from '../../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
+import { type LocalSettings, startEnvironment } from '../../../lib/local/start-local.ts';
+import { createCatalog } from '../../../lib/plan/catalog.ts';
+import { createJobChecks } from '../../../lib/tools/operations/job-checks.ts';
+import { applyJobAction } from '../../../lib/tools/operations/jobs/actions/actions.ts';
+import type { JobAction, Offer } from '../../../lib/tools/operations/jobs/actions/requests.ts';
+import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
+import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
+import type { Section } from '../../../lib/tools/operations/section.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
+import { formatText, type Text } from '../../../lib/tools/operations/text.ts';
 
 /** Every job puts this into all its data that may be personal. */
 export const secret = 'DE89-3704';

@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { seconds } from '../../lib/core/time.ts';
-import { defineJob, defineQueue, permanent } from '../../lib/index.ts';
-import { assembleParts } from '../../lib/local/assemble.ts';
-import { createMemoryQueueAdmin } from '../../lib/local/sqs/memory-queue-admin.ts';
-import { startEnvironment } from '../../lib/local/start-local.ts';
-import type { Alert } from '../../lib/operations/findings.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { formatText } from '../../lib/operations/text.ts';
-import { createCatalog } from '../../lib/plan/catalog.ts';
+import { seconds } from '../../../lib/core/time.ts';
+import { defineJob, defineQueue, permanent } from '../../../lib/index.ts';
+import { assembleParts } from '../../../lib/local/assemble.ts';
+import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
+import { startEnvironment } from '../../../lib/local/start-local.ts';
+import { createCatalog } from '../../../lib/plan/catalog.ts';
+import type { Alert } from '../../../lib/tools/operations/findings.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
 
 export const report = defineJob({
   name: 'report',

@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { permanent } from '../../lib/core/failure.ts';
-import { formatCommand } from '../../lib/operations/action.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import { applyQueueAction, previewQueueAction } from '../../lib/operations/queues/actions.ts';
-import { findQueue } from '../../lib/operations/queues/find-queue.ts';
-import { readQueues } from '../../lib/operations/queues/queues.ts';
-import { formatText } from '../../lib/operations/text.ts';
+import { permanent } from '../../../lib/core/failures/failure.ts';
+import { formatCommand } from '../../../lib/tools/operations/action.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import {
+  applyQueueAction,
+  previewQueueAction,
+} from '../../../lib/tools/operations/queues/actions.ts';
+import { findQueue } from '../../../lib/tools/operations/queues/find-queue.ts';
+import { readQueues } from '../../../lib/tools/operations/queues/queues.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
 import { listTitles, startShop } from './queue-shop.ts';
 
 describe('the overview of queues', () => {

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { readFailures } from '../../lib/operations/failures.ts';
-import { readJob } from '../../lib/operations/jobs/details.ts';
-import { readJobs } from '../../lib/operations/jobs/list.ts';
-import { search } from '../../lib/operations/jobs/search.ts';
-import { readGroup, readGroups } from '../../lib/operations/lines/groups.ts';
-import { readLimits } from '../../lib/operations/lines/limits.ts';
-import { MeteredStore } from '../../lib/operations/metered-store.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { overrideBackend } from '../../lib/ports/backend.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { readFailures } from '../../../lib/tools/operations/failures.ts';
+import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
+import { readJobs } from '../../../lib/tools/operations/jobs/list.ts';
+import { search } from '../../../lib/tools/operations/jobs/search.ts';
+import { readGroup, readGroups } from '../../../lib/tools/operations/lines/groups.ts';
+import { readLimits } from '../../../lib/tools/operations/lines/limits.ts';
+import { MeteredStore } from '../../../lib/tools/operations/metered-store.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import type { Source } from '../../../lib/tools/operations/source.ts';
 import { plantEndedJobs, plantLine, plantParent } from './plant.ts';
 import { requireValue, startProject, transfer, wrapStore } from './project.ts';
 

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, permanent } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { previewBulkAction } from '../../lib/operations/jobs/bulk.ts';
-import { previewJobAction } from '../../lib/operations/jobs/preview.ts';
+import { defineJob, permanent } from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
+import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
 import { payout, startProject, toWords } from './project.ts';
 
 const order = defineJob({

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineQueue, hours, minutes } from '../../lib/index.ts';
-import { readOverview } from '../../lib/operations/overview.ts';
-import { formatText } from '../../lib/operations/text.ts';
-import { createCli, parseJsonLines } from '../support/cli.ts';
+import { defineQueue, hours, minutes } from '../../../lib/index.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
+import { createCli, parseJsonLines } from '../../support/cli.ts';
 import { denyReads, payout, secret, startProject, transfer } from './project.ts';
 import { startShop } from './queue-shop.ts';
 

@@ -1,20 +1,20 @@
 // A worker that crashes can't end its attempt. So whoever finds its expired lease does that: the timer, or the worker to
 // which SQS delivers the command again. The job then waits for a retry, as it does after any other failure.
 
-import { type Failure, permanent, transient } from '../../core/failure.ts';
-import { createFailureText } from '../../core/failure-text.ts';
-import { jobLimits } from '../../core/resources.ts';
-import { addDuration, type Duration, type Instant, minutes, multiply } from '../../core/time.ts';
-import type { Random } from '../../ports/clock.ts';
-import type { Condition } from '../../ports/store.ts';
-import { tryCommit } from '../../store/commit.ts';
-import { recordFailure } from '../errors.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import { addPastAttempt } from '../history.ts';
-import { getLeaseCutoff, type JobRow, type RunningJob, schemaIsKnown } from '../job-row.ts';
-import { buildTransition, extendChange, type Transition } from '../job-writes.ts';
-import { emitCrash } from '../telemetry.ts';
-import { type Change, end, newOrphans, retryLater } from '../transitions.ts';
+import { type Failure, permanent, transient } from '../../../core/failures/failure.ts';
+import { createFailureText } from '../../../core/failures/failure-text.ts';
+import type { Random } from '../../../core/ports/clock.ts';
+import { tryCommit } from '../../../core/ports/commit.ts';
+import type { Condition } from '../../../core/ports/store.ts';
+import { jobLimits } from '../../../core/resources/resources.ts';
+import { addDuration, type Duration, type Instant, minutes, multiply } from '../../../core/time.ts';
+import type { Engine } from '../../outbox/engine.ts';
+import { recordFailure } from '../../row/errors.ts';
+import { addPastAttempt } from '../../row/history.ts';
+import { getLeaseCutoff, type JobRow, type RunningJob, schemaIsKnown } from '../../row/job-row.ts';
+import { buildTransition, extendChange, type Transition } from '../../row/job-writes.ts';
+import { emitCrash } from '../../telemetry.ts';
+import { type Change, end, newOrphans, retryLater } from '../../transitions.ts';
 
 /**
  * Ends the attempt of a job whose lease has expired, and returns the job's new row.

@@ -1,32 +1,32 @@
-import { type CompleteAnswer, isAnswer, type RetryLaterAnswer } from '../../batch/answers.ts';
-import { assertNever } from '../../core/assert-never.ts';
-import { classifyError } from '../../core/classify/classify-error.ts';
-import { findOwnFailure } from '../../core/classify/classify-own-error.ts';
-import { type Failure, isFailure, permanent, transient } from '../../core/failure.ts';
-import { countJsonBytes, type Json } from '../../core/json.ts';
-import { jobLimits, sizeLimits } from '../../core/resources.ts';
-import { elapsed } from '../../core/time.ts';
-import { checkValue } from '../../core/values.ts';
+import { type CompleteAnswer, isAnswer, type RetryLaterAnswer } from '../../../batch/answers.ts';
+import type { RetryPolicy } from '../../../batch/retries/retry-policy.ts';
+import { assertNever } from '../../../core/assert-never.ts';
+import { classifyError } from '../../../core/failures/classify-error.ts';
+import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
+import { type Failure, isFailure, permanent, transient } from '../../../core/failures/failure.ts';
 import {
   findHandBackReason,
   hasTimeLeft,
   type RunResult,
-} from '../../invocation/handler-context.ts';
-import type { ObjectInfo } from '../../ports/bucket.ts';
-import type { Write } from '../../ports/store.ts';
-import type { RetryPolicy } from '../../queue/retry-policy.ts';
-import { commitWithRetry } from '../../store/commit.ts';
-import { commitWithSubmissions } from '../../store/submissions.ts';
+} from '../../../core/invocation/handler-context.ts';
+import type { ObjectInfo } from '../../../core/ports/bucket.ts';
+import { commitWithRetry } from '../../../core/ports/commit.ts';
+import type { Write } from '../../../core/ports/store.ts';
+import { jobLimits, sizeLimits } from '../../../core/resources/resources.ts';
+import { elapsed } from '../../../core/time.ts';
+import { countJsonBytes, type Json } from '../../../core/values/json.ts';
+import { checkValue } from '../../../core/values/values.ts';
+import { commitWithSubmissions } from '../../client/commit-submissions.ts';
+import type { JobLimit, JobRow, RunningJob } from '../../row/job-row.ts';
+import { fitsInEvent } from '../../row/job-writes.ts';
+import { findRecord } from '../../steps/records.ts';
+import type { WaitingEnding } from '../../steps/waits/waits.ts';
 import { describeRefusal, type PreparedWrite } from '../../tables/prepare-writes.ts';
-import type { JobLimit, JobRow, RunningJob } from '../job-row.ts';
-import { fitsInEvent } from '../job-writes.ts';
-import { findRecord } from '../steps/records.ts';
-import type { WaitingEnding } from '../steps/waits.ts';
-import type { AttemptAction, AttemptState } from './attempt.ts';
+import type { AttemptAction, AttemptState } from '../attempt.ts';
+import { interpretCommit, type Superseded, type WriteResult } from '../write-results.ts';
 import { buildEnding } from './ending-write.ts';
 import { chooseRetryDelay } from './retry-delay.ts';
 import type { PreparedEnd } from './user-writes.ts';
-import { interpretCommit, type Superseded, type WriteResult } from './write-results.ts';
 
 /** How an attempt ends. Except for `retry`, the kind is the job's new status. */
 export type Ending =

@@ -1,17 +1,24 @@
-import { assertNever } from '../../core/assert-never.ts';
-import type { TraceContext } from '../../core/cloud-event.ts';
-import { nameError } from '../../core/error-names.ts';
-import type { Failure } from '../../core/failure.ts';
-import { createFailureText } from '../../core/failure-text.ts';
-import { addDuration, type Duration, type Instant } from '../../core/time.ts';
-import { noError, recordFailure } from '../errors.ts';
-import { addPastAttempt } from '../history.ts';
-import { generationIs, type RunningJob, statusIs } from '../job-row.ts';
-import { buildTransition, extendChange, type Transition } from '../job-writes.ts';
-import { listSavedCalls } from '../steps/forget-steps.ts';
-import { describeSave, noNewNotification } from '../steps/records.ts';
-import type { WaitingEnding } from '../steps/waits.ts';
-import { beginWait, type Change, end, interrupt, newOrphans, retryLater } from '../transitions.ts';
+import { assertNever } from '../../../core/assert-never.ts';
+import type { TraceContext } from '../../../core/cloud-event.ts';
+import { nameError } from '../../../core/failures/error-names.ts';
+import type { Failure } from '../../../core/failures/failure.ts';
+import { createFailureText } from '../../../core/failures/failure-text.ts';
+import { addDuration, type Duration, type Instant } from '../../../core/time.ts';
+import { noError, recordFailure } from '../../row/errors.ts';
+import { addPastAttempt } from '../../row/history.ts';
+import { generationIs, type RunningJob, statusIs } from '../../row/job-row.ts';
+import { buildTransition, extendChange, type Transition } from '../../row/job-writes.ts';
+import { listSavedCalls } from '../../steps/forget-steps.ts';
+import { describeSave, noNewNotification } from '../../steps/records.ts';
+import type { WaitingEnding } from '../../steps/waits/waits.ts';
+import {
+  beginWait,
+  type Change,
+  end,
+  interrupt,
+  newOrphans,
+  retryLater,
+} from '../../transitions.ts';
 import type { Ending, RetryEnding } from './end-attempt.ts';
 
 interface EndingContext {

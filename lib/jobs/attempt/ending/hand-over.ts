@@ -1,13 +1,13 @@
-import { addDuration, seconds } from '../../core/time.ts';
-import type { MessageContext } from '../../invocation/handler-context.ts';
-import { tryCommit } from '../../store/commit.ts';
-import type { Engine } from '../follow-up/engine.ts';
-import { markFollowedUp } from '../follow-up/follow-up.ts';
-import { publishEvents } from '../follow-up/publish-events.ts';
-import { hasEnded, type JobRow, unchangedConditions } from '../job-row.ts';
-import { buildUpdate } from '../job-writes.ts';
-import { noteStart, releaseSlots } from '../lines/advance-line.ts';
-import { reportFailedFollowUp } from '../telemetry.ts';
+import type { MessageContext } from '../../../core/invocation/handler-context.ts';
+import { tryCommit } from '../../../core/ports/commit.ts';
+import { addDuration, seconds } from '../../../core/time.ts';
+import { noteStart, releaseSlots } from '../../lines/advance-line.ts';
+import type { Engine } from '../../outbox/engine.ts';
+import { markFollowedUp } from '../../outbox/follow-up.ts';
+import { publishEvents } from '../../outbox/publish-events.ts';
+import { hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
+import { buildUpdate } from '../../row/job-writes.ts';
+import { reportFailedFollowUp } from '../../telemetry.ts';
 
 /** In a busy limit there is always another slot to fill. After this time the worker leaves that to others. */
 const maxDuration = seconds(2);

@@ -1,5 +1,9 @@
-import { shortestDelay } from '../../batch/backoff.ts';
-import { assertNever } from '../../core/assert-never.ts';
+import { shortestDelay } from '../../../batch/backoff.ts';
+import { randomDelay, retryDelay } from '../../../batch/retries/delays.ts';
+import type { RetryPolicy } from '../../../batch/retries/retry-policy.ts';
+import { assertNever } from '../../../core/assert-never.ts';
+import type { Backend } from '../../../core/ports/backend.ts';
+import type { Random } from '../../../core/ports/clock.ts';
 import {
   type Duration,
   days,
@@ -10,12 +14,8 @@ import {
   multiply,
   seconds,
   zero,
-} from '../../core/time.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { Random } from '../../ports/clock.ts';
-import { randomDelay, retryDelay } from '../../queue/backoff.ts';
-import type { RetryPolicy } from '../../queue/retry-policy.ts';
-import type { JobRow } from '../job-row.ts';
+} from '../../../core/time.ts';
+import type { JobRow } from '../../row/job-row.ts';
 import type { RetryEnding } from './end-attempt.ts';
 
 /** A `Retry-After` header comes from another system, which must not be able to delay a job for years. */

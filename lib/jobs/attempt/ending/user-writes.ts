@@ -1,10 +1,10 @@
-import { type CompleteAnswer, isAnswer } from '../../batch/answers.ts';
-import { findOwnFailure } from '../../core/classify/classify-own-error.ts';
+import { type CompleteAnswer, isAnswer } from '../../../batch/answers.ts';
+import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
+import type { JobDefinition } from '../../define/define-job.ts';
+import { getPermissions } from '../../define/get-definition.ts';
+import type { RunEnd } from '../../steps/step-runner.ts';
 import { type PreparedWrite, prepareWrites } from '../../tables/prepare-writes.ts';
-import type { JobDefinition } from '../define/define-job.ts';
-import { getPermissions } from '../define/get-definition.ts';
-import type { RunEnd } from '../steps/step-runner.ts';
-import type { AttemptState } from './attempt.ts';
+import type { AttemptState } from '../attempt.ts';
 
 /** DynamoDB accepts 100 writes in a transaction, and one of them changes the job. */
 const maxWrites = 99;

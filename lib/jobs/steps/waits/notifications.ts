@@ -1,21 +1,21 @@
-import { countRowBytes } from '../../core/dynamodb-json.ts';
-import { permanent, unavailable } from '../../core/failure.ts';
-import { checkKeyText, encodeKey, type JobId } from '../../core/ids.ts';
-import { countBytes } from '../../core/json.ts';
-import { sizeLimits } from '../../core/resources.ts';
-import { formatIssues, type Schema } from '../../core/schema.ts';
-import { checkRequestFields } from '../../core/setting-names.ts';
-import type { Instant } from '../../core/time.ts';
-import { checkValue } from '../../core/values.ts';
-import type { Condition } from '../../ports/store.ts';
-import type { JobDefinition } from '../define/define-job.ts';
-import { type Decision, type Engine, type JobCheck, updateJob } from '../follow-up/engine.ts';
-import { absentOrAtMost, hasEnded, type JobRow, unchangedConditions } from '../job-row.ts';
-import { buildTransition, buildUpdate, extendChange } from '../job-writes.ts';
-import { emitNotification } from '../telemetry.ts';
-import { wake } from '../transitions.ts';
-import type { NotifyResult, ReceivedNotification } from './api.ts';
-import { findRecord, recordField } from './records.ts';
+import { permanent, unavailable } from '../../../core/failures/failure.ts';
+import { checkKeyText, encodeKey, type JobId } from '../../../core/ids.ts';
+import type { Condition } from '../../../core/ports/store.ts';
+import { sizeLimits } from '../../../core/resources/resources.ts';
+import { checkRequestFields } from '../../../core/setting-names.ts';
+import type { Instant } from '../../../core/time.ts';
+import { countRowBytes } from '../../../core/values/dynamodb-json.ts';
+import { countBytes } from '../../../core/values/json.ts';
+import { formatIssues, type Schema } from '../../../core/values/schema.ts';
+import { checkValue } from '../../../core/values/values.ts';
+import type { JobDefinition } from '../../define/define-job.ts';
+import { type Decision, type Engine, type JobCheck, updateJob } from '../../outbox/engine.ts';
+import { absentOrAtMost, hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
+import { buildTransition, buildUpdate, extendChange } from '../../row/job-writes.ts';
+import { emitNotification } from '../../telemetry.ts';
+import { wake } from '../../transitions.ts';
+import type { NotifyResult, ReceivedNotification } from '../api.ts';
+import { findRecord, recordField } from '../records.ts';
 
 /** A checked notification, with its data as JSON. */
 export interface Notification {

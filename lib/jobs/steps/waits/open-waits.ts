@@ -1,16 +1,16 @@
 import { AsyncResource } from 'node:async_hooks';
-import { type Failure, permanent } from '../../core/failure.ts';
-import { elapsed, maxTime, toDate } from '../../core/time.ts';
-import type { Call } from '../../invocation/call.ts';
-import type { AttemptState } from '../attempt/attempt.ts';
-import { haveAllEnded } from '../children/batches.ts';
-import type { JobDefinition } from '../define/define-job.ts';
-import { resolveWith } from './call.ts';
+import { type Failure, permanent } from '../../../core/failures/failure.ts';
+import type { Call } from '../../../core/invocation/call.ts';
+import { elapsed, maxTime, toDate } from '../../../core/time.ts';
+import type { AttemptState } from '../../attempt/attempt.ts';
+import { haveAllEnded } from '../../children/batches.ts';
+import type { JobDefinition } from '../../define/define-job.ts';
+import { resolveWith } from '../call.ts';
+import { findRecord, recordField, type WaitRecord } from '../records.ts';
+import type { ResultQueue } from '../result-queue.ts';
+import { requireSameWait } from '../step-names.ts';
+import { maxRecordsPerWrite, type StepStore } from '../step-store.ts';
 import { readNotification } from './notifications.ts';
-import { findRecord, recordField, type WaitRecord } from './records.ts';
-import type { ResultQueue } from './result-queue.ts';
-import { requireSameWait } from './step-names.ts';
-import { maxRecordsPerWrite, type StepStore } from './step-store.ts';
 import { type OpenWait, resolveUntil } from './waits.ts';
 
 export type WaitCall = Call & OpenWait & { readNotification(): Promise<unknown> };

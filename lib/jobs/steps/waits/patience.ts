@@ -6,8 +6,8 @@ import {
   min,
   minutes,
   multiply,
-} from '../../core/time.ts';
-import type { AttemptState } from '../attempt/attempt.ts';
+} from '../../../core/time.ts';
+import type { AttemptState } from '../../attempt/attempt.ts';
 
 /**
  * How long the runner waits for the code to call a step that an earlier attempt has saved.

@@ -1,5 +1,6 @@
-import { permanent } from '../../core/failure.ts';
-import { durations } from '../../core/resources.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import type { Write } from '../../../core/ports/store.ts';
+import { durations } from '../../../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -8,9 +9,8 @@ import {
   type Instant,
   maxTime,
   seconds,
-} from '../../core/time.ts';
-import type { Write } from '../../ports/store.ts';
-import type { JobRow, RunningJob } from '../job-row.ts';
+} from '../../../core/time.ts';
+import type { JobRow, RunningJob } from '../../row/job-row.ts';
 import {
   findRecord,
   listRecords,
@@ -19,8 +19,8 @@ import {
   type RecordFields,
   recordField,
   type WaitRecord,
-} from './records.ts';
-import { buildSaveWrite } from './save-write.ts';
+} from '../records.ts';
+import { buildSaveWrite } from '../save-write.ts';
 
 /** A call of `job.sleep`, `job.waitFor` or `job.all` that has no outcome yet. */
 export interface OpenWait {

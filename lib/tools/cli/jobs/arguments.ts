@@ -1,14 +1,18 @@
 // How a command selects jobs: by `NAME KEY`, by an id, or by `NAME` and filters.
 
-import { permanent } from '../core/failure.ts';
-import { tables } from '../core/resources.ts';
-import { createJobId, type JobRow } from '../jobs/job-row.ts';
-import { readJobOrThrow } from '../jobs/malformed-rows.ts';
-import { isJobId, requireJob } from '../operations/jobs/rows.ts';
-import { type JobFilters, selectJobs, statusFilters } from '../operations/jobs/select.ts';
-import type { Source } from '../operations/source.ts';
-import { type Arguments, defineSinceOption, type OptionValues, parseTime } from './command.ts';
-import { unknownNameError, usageError } from './errors.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { tables } from '../../../core/resources/resources.ts';
+import { createJobId, type JobRow } from '../../../jobs/row/job-row.ts';
+import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
+import {
+  type JobFilters,
+  selectJobs,
+  statusFilters,
+} from '../../operations/jobs/actions/select.ts';
+import { isJobId, requireJob } from '../../operations/jobs/rows.ts';
+import type { Source } from '../../operations/source.ts';
+import { type Arguments, defineSinceOption, type OptionValues, parseTime } from '../command.ts';
+import { unknownNameError, usageError } from '../errors.ts';
 
 export const jobArguments: Arguments = {
   usage: 'NAME KEY',

@@ -1,9 +1,9 @@
-import { checkReason } from '../jobs/client/operator-actions.ts';
-import { formatCount, formatNumber } from '../operations/format.ts';
-import { applyBulkAction, previewBulkAction } from '../operations/jobs/bulk.ts';
-import type { BulkAction, JobAction } from '../operations/jobs/requests.ts';
-import { formatText } from '../operations/text.ts';
-import { runJobAction } from './actions.ts';
+import { checkReason } from '../../../jobs/client/operator-actions.ts';
+import { formatCount, formatNumber } from '../../operations/format.ts';
+import { applyBulkAction, previewBulkAction } from '../../operations/jobs/actions/bulk.ts';
+import type { BulkAction, JobAction } from '../../operations/jobs/actions/requests.ts';
+import { formatText } from '../../operations/text.ts';
+import { runJobAction } from '../actions.ts';
 import {
   type Arguments,
   type CommandResult,
@@ -11,13 +11,13 @@ import {
   defineCommand,
   type OptionValues,
   type Shell,
-} from './command.ts';
-import { actionOptions, connect, type Deployment, withReadProgress } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { alignColumns } from './format.ts';
-import { filterOptions, findJob, namesOneJob, parseFilters } from './job-arguments.ts';
-import { toJobJson } from './jobs-list.ts';
-import { addChecks, parseJsonOption } from './jobs-submit.ts';
+} from '../command.ts';
+import { actionOptions, connect, type Deployment, withReadProgress } from '../deployment.ts';
+import { usageError } from '../errors.ts';
+import { alignColumns } from '../format.ts';
+import { filterOptions, findJob, namesOneJob, parseFilters } from './arguments.ts';
+import { toJobJson } from './list.ts';
+import { addChecks, parseJsonOption } from './submit.ts';
 
 const oneOrManyJobs: Arguments = {
   usage: 'NAME [KEY]',

@@ -1,10 +1,10 @@
-import { previewChange } from '../jobs/client/operator-actions.ts';
-import { type EraseResult, eraseJob } from '../jobs/maintenance/erase.ts';
-import { formatCount } from '../operations/format.ts';
-import { defineCommand } from './command.ts';
-import { actionOptions, connect } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { findJob, jobArguments } from './job-arguments.ts';
+import { previewChange } from '../../../jobs/client/operator-actions.ts';
+import { type EraseResult, eraseJob } from '../../../jobs/maintenance/erase.ts';
+import { formatCount } from '../../operations/format.ts';
+import { defineCommand } from '../command.ts';
+import { actionOptions, connect } from '../deployment.ts';
+import { usageError } from '../errors.ts';
+import { findJob, jobArguments } from './arguments.ts';
 
 export const jobsErase = defineCommand({
   arguments: jobArguments,

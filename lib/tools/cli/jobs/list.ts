@@ -1,13 +1,13 @@
-import type { JobRow } from '../jobs/job-row.ts';
-import { formatDistance, formatKey } from '../operations/format.ts';
-import { selectJobs } from '../operations/jobs/select.ts';
-import { summarizeJob } from '../operations/jobs/state.ts';
-import type { JobSummary } from '../operations/jobs/views.ts';
-import { formatText } from '../operations/text.ts';
-import { defineCommand, parseInteger } from './command.ts';
-import { connect, deploymentOptions, withReadProgress } from './deployment.ts';
-import { formatTable } from './format.ts';
-import { filterOptions, parseFilters } from './job-arguments.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { formatDistance, formatKey } from '../../operations/format.ts';
+import { selectJobs } from '../../operations/jobs/actions/select.ts';
+import { summarizeJob } from '../../operations/jobs/state.ts';
+import type { JobSummary } from '../../operations/jobs/views.ts';
+import { formatText } from '../../operations/text.ts';
+import { defineCommand, parseInteger } from '../command.ts';
+import { connect, deploymentOptions, withReadProgress } from '../deployment.ts';
+import { formatTable } from '../format.ts';
+import { filterOptions, parseFilters } from './arguments.ts';
 
 export const jobsList = defineCommand({
   arguments: { usage: 'NAME', help: 'the name of the jobs', min: 1, max: 1 },

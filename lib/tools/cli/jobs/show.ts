@@ -1,29 +1,35 @@
-import { identifyError, nameError } from '../core/error-names.ts';
-import { entryPrefix } from '../core/table-keys.ts';
-import { elapsed, formatIsoTime } from '../core/time.ts';
-import { listNeededKeys, parseCandidateKey } from '../jobs/attempt/result-objects.ts';
-import type { JobRow } from '../jobs/job-row.ts';
-import { getIncarnationPrefix } from '../jobs/row-format.ts';
+import { identifyError, nameError } from '../../../core/failures/error-names.ts';
+import type { Bucket } from '../../../core/ports/bucket.ts';
+import type { Store } from '../../../core/ports/store.ts';
+import { entryPrefix } from '../../../core/resources/table-keys.ts';
+import { elapsed, formatIsoTime } from '../../../core/time.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../jobs/attempt/result-objects.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { getIncarnationPrefix } from '../../../jobs/row/row-format.ts';
 import {
   isKeyGenerationField,
   keyGenerationField,
   listSavedCalls,
-} from '../jobs/steps/forget-steps.ts';
-import { formatAge, formatCount, formatNumber } from '../operations/format.ts';
-import { readJobData } from '../operations/jobs/data.ts';
-import { describeJob } from '../operations/jobs/details.ts';
-import { type AttemptFailure, readAttemptFailures } from '../operations/jobs/history.ts';
-import { queryRows } from '../operations/jobs/indexes.ts';
-import type { ChildrenView, JobData, JobDetails, Span } from '../operations/jobs/views.ts';
-import { listItems } from '../operations/section.ts';
-import { formatText } from '../operations/text.ts';
-import type { Bucket } from '../ports/bucket.ts';
-import type { Store } from '../ports/store.ts';
-import { defineCommand } from './command.ts';
-import { connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { alignColumns, formatGaps, formatTable, joinParagraphs, splitAndIndent } from './format.ts';
-import { findJob, jobArguments } from './job-arguments.ts';
-import { toJobJson } from './jobs-list.ts';
+} from '../../../jobs/steps/forget-steps.ts';
+import { formatAge, formatCount, formatNumber } from '../../operations/format.ts';
+import { readJobData } from '../../operations/jobs/data.ts';
+import { describeJob } from '../../operations/jobs/details.ts';
+import { type AttemptFailure, readAttemptFailures } from '../../operations/jobs/history.ts';
+import { queryRows } from '../../operations/jobs/indexes.ts';
+import type { ChildrenView, JobData, JobDetails, Span } from '../../operations/jobs/views.ts';
+import { listItems } from '../../operations/section.ts';
+import { formatText } from '../../operations/text.ts';
+import { defineCommand } from '../command.ts';
+import { connect, type Deployment, deploymentOptions } from '../deployment.ts';
+import {
+  alignColumns,
+  formatGaps,
+  formatTable,
+  joinParagraphs,
+  splitAndIndent,
+} from '../format.ts';
+import { findJob, jobArguments } from './arguments.ts';
+import { toJobJson } from './list.ts';
 
 export const jobsShow = defineCommand({
   arguments: jobArguments,

@@ -1,14 +1,14 @@
 // These commands check their data against the schemas of the project's config.
 
 import { pathToFileURL } from 'node:url';
-import { parseForeignJson, tryParseJson } from '../core/json.ts';
-import { findConfigFile, loadConfig } from '../dev/load-config.ts';
-import { createJobChecks } from '../operations/job-checks.ts';
-import { runJobAction } from './actions.ts';
-import { configOption, defineCommand, readTextOrFile, type Shell } from './command.ts';
-import { actionOptions, connect, type Deployment } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { findJob, jobArguments } from './job-arguments.ts';
+import { parseForeignJson, tryParseJson } from '../../../core/values/json.ts';
+import { findConfigFile, loadConfig } from '../../dev/load-config.ts';
+import { createJobChecks } from '../../operations/job-checks.ts';
+import { runJobAction } from '../actions.ts';
+import { configOption, defineCommand, readTextOrFile, type Shell } from '../command.ts';
+import { actionOptions, connect, type Deployment } from '../deployment.ts';
+import { usageError } from '../errors.ts';
+import { findJob, jobArguments } from './arguments.ts';
 
 export const jobsSubmit = defineCommand({
   arguments: { usage: 'NAME KEY', help: "the job's name, and your id for it", min: 2, max: 2 },

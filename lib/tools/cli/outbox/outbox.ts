@@ -1,16 +1,16 @@
-import type { Instant } from '../core/time.ts';
-import { createEngine } from '../jobs/client/early-send.ts';
-import { updateJob } from '../jobs/follow-up/engine.ts';
-import { buildTransition } from '../jobs/job-writes.ts';
-import { findUnpublished, readBacklog, resendEvents } from '../operations/events.ts';
-import { formatCount, formatDistance, formatNumber } from '../operations/format.ts';
-import { getJobName } from '../operations/jobs/rows.ts';
-import { configOption, defineCommand, parseInteger } from './command.ts';
-import { actionOptions, connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { formatTable } from './format.ts';
-import { findJob, jobArguments } from './job-arguments.ts';
-import { dropRow, listRows } from './postgres.ts';
+import type { Instant } from '../../../core/time.ts';
+import { createEngine } from '../../../jobs/client/early-send.ts';
+import { updateJob } from '../../../jobs/outbox/engine.ts';
+import { buildTransition } from '../../../jobs/row/job-writes.ts';
+import { findUnpublished, readBacklog, resendEvents } from '../../operations/events.ts';
+import { formatCount, formatDistance, formatNumber } from '../../operations/format.ts';
+import { getJobName } from '../../operations/jobs/rows.ts';
+import { configOption, defineCommand, parseInteger } from '../command.ts';
+import { actionOptions, connect, type Deployment, deploymentOptions } from '../deployment.ts';
+import { usageError } from '../errors.ts';
+import { formatTable } from '../format.ts';
+import { findJob, jobArguments } from '../jobs/arguments.ts';
+import { dropRow, listRows } from '../postgres.ts';
 
 const limitOption = {
   type: 'string',

@@ -1,11 +1,11 @@
-import { busConsumerName } from '../core/resources.ts';
-import { formatIsoTime } from '../core/time.ts';
-import { formatCount, formatNumber } from '../operations/format.ts';
-import { type ReplayReport, replayEvents } from '../outbox/replay.ts';
-import { defineCommand, defineSinceOption, parseInteger, parseTime } from './command.ts';
-import { actionOptions, connect, type Deployment, withReadProgress } from './deployment.ts';
-import { unknownNameError, usageError } from './errors.ts';
-import { checkJobName, findJob, namesOneJob } from './job-arguments.ts';
+import { busConsumerName } from '../../../core/resources/resources.ts';
+import { formatIsoTime } from '../../../core/time.ts';
+import { type ReplayReport, replayEvents } from '../../../jobs/outbox/replay.ts';
+import { formatCount, formatNumber } from '../../operations/format.ts';
+import { defineCommand, defineSinceOption, parseInteger, parseTime } from '../command.ts';
+import { actionOptions, connect, type Deployment, withReadProgress } from '../deployment.ts';
+import { unknownNameError, usageError } from '../errors.ts';
+import { checkJobName, findJob, namesOneJob } from '../jobs/arguments.ts';
 
 export const outboxReplay = defineCommand({
   arguments: { usage: '[NAME [KEY]]', help: 'only events of these jobs', min: 0, max: 2 },

@@ -1,11 +1,11 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { findConfigFile } from '../dev/load-config.ts';
-import { createBundler, defineCommonJsGlobals } from '../plan/bundler.ts';
-import { createManifest } from '../plan/manifest.ts';
-import { createPlan, type PlannedFunction } from '../plan/plan.ts';
-import { readProject } from '../plan/read-project.ts';
-import { configOption, defineCommand } from './command.ts';
+import { createBundler, defineCommonJsGlobals } from '../../../plan/bundler.ts';
+import { readProject } from '../../../plan/config/read-project.ts';
+import { createManifest } from '../../../plan/manifest.ts';
+import { createPlan, type PlannedFunction } from '../../../plan/plan.ts';
+import { findConfigFile } from '../../dev/load-config.ts';
+import { configOption, defineCommand } from '../command.ts';
 
 export const build = defineCommand({
   options: { config: configOption },

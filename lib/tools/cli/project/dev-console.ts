@@ -1,11 +1,11 @@
 import { basename, dirname } from 'node:path';
-import { createToken } from '../console/access.ts';
-import { startConsoleServer } from '../console/server.ts';
-import type { ConsoleSource } from '../console/source.ts';
-import { DevServer, type DevSettings } from '../dev/dev.ts';
-import { MemoryServices } from '../dev/memory/memory-services.ts';
-import { createServiceRoutes } from '../dev/memory/routes.ts';
-import type { Services } from '../dev/services.ts';
+import { createToken } from '../../console/access.ts';
+import { startConsoleServer } from '../../console/server.ts';
+import type { ConsoleSource } from '../../console/source.ts';
+import { DevServer, type DevSettings } from '../../dev/dev.ts';
+import { MemoryServices } from '../../dev/memory/memory-services.ts';
+import { createServiceRoutes } from '../../dev/memory/routes.ts';
+import type { Services } from '../../dev/services.ts';
 
 export interface DevConsoleSettings extends Omit<DevSettings, 'services'> {
   /** @default the services are in memory, and share the console's port */

@@ -1,9 +1,9 @@
-import { onAws } from '../aws/on-aws.ts';
-import { environmentVariables } from '../core/resources.ts';
-import { DevConnection } from '../dev-client/connection.ts';
-import { createDevQueueAdmin } from '../dev-client/ports.ts';
-import type { Source } from '../operations/source.ts';
-import type { Shell } from './command.ts';
+import { DevConnection } from '../../../aws/dev-client/connection.ts';
+import { createDevQueueAdmin } from '../../../aws/dev-client/ports.ts';
+import { onAws } from '../../../aws/on-aws.ts';
+import { environmentVariables } from '../../../core/resources/resources.ts';
+import type { Source } from '../../operations/source.ts';
+import type { Shell } from '../command.ts';
 import { findRunningDev } from './dev-files.ts';
 
 type DeploymentOptions = Partial<Record<'stack' | 'endpoint' | 'region', string | undefined>>;

@@ -1,27 +1,27 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { extname, relative, resolve } from 'node:path';
-import { permanent } from '../core/failure.ts';
-import { environmentVariables } from '../core/resources.ts';
-import { seconds } from '../core/time.ts';
-import type { DevEvent } from '../dev/events.ts';
-import { formatJobCounts } from '../dev/job-counts.ts';
-import { findConfigFile, findTsx } from '../dev/load-config.ts';
-import type { Services, Variables } from '../dev/services.ts';
-import { Terminal } from '../dev/terminal.ts';
-import { systemClock } from '../invocation/system-clock.ts';
-import { formatCount, quoteForShell } from '../operations/format.ts';
-import { isInstalled } from '../plan/own-files.ts';
-import { defineCommand, type OptionValues, parseInteger, type Shell } from './command.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { systemClock } from '../../../core/invocation/system-clock.ts';
+import { environmentVariables } from '../../../core/resources/resources.ts';
+import { seconds } from '../../../core/time.ts';
+import { isInstalled } from '../../../plan/own-files.ts';
+import type { DevEvent } from '../../dev/events.ts';
+import { formatJobCounts } from '../../dev/job-counts.ts';
+import { findConfigFile, findTsx } from '../../dev/load-config.ts';
+import type { Services, Variables } from '../../dev/services.ts';
+import { Terminal } from '../../dev/terminal.ts';
+import { formatCount, quoteForShell } from '../../operations/format.ts';
+import { defineCommand, type OptionValues, parseInteger, type Shell } from '../command.ts';
 import {
   deploymentOptions,
   emulatorCredentials,
   parseEndpoint,
   setEmulatorDefaults,
-} from './deployment.ts';
+} from '../deployment.ts';
+import { usageError } from '../errors.ts';
 import { type RunningDev, startDevWithConsole } from './dev-console.ts';
 import { envFile, findRunningDev, readLastServer, saveServer, saveVariables } from './dev-files.ts';
-import { usageError } from './errors.ts';
 
 const devOptions = {
   config: {
@@ -139,7 +139,7 @@ async function openEmulator(
       `lanekeeper dev --endpoint needs ${missing.join(' and ')}. Run: npm install --save-dev ${missing.join(' ')}`,
     );
   setEmulatorDefaults(env);
-  const { createEmulatorServices } = await import('../dev/emulator/emulator-services.ts');
+  const { createEmulatorServices } = await import('../../dev/emulator/emulator-services.ts');
   return createEmulatorServices({ endpoint, prefix, env, emit });
 }
 

@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { permanent } from '../core/failure.ts';
-import { quoteForShell } from '../operations/format.ts';
-import { defineCommand } from './command.ts';
-import { usageError } from './errors.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { quoteForShell } from '../../operations/format.ts';
+import { defineCommand } from '../command.ts';
+import { usageError } from '../errors.ts';
 
-const packageRoot = fileURLToPath(new URL('../../', import.meta.url));
-const starterFolder = join(packageRoot, 'starter');
+const packageRoot = fileURLToPath(new URL('../../../../', import.meta.url));
+const starterFolder = join(packageRoot, 'lib/tools/starter');
 
 export const init = defineCommand({
   arguments: { usage: 'FOLDER', help: 'an empty or new folder (default: .)', min: 0, max: 1 },
@@ -72,7 +72,7 @@ function resolvePackageSpec(spec: string | undefined, cwd: string, folder: strin
   );
 }
 
-/** Writes the files of `starter/` with the project's own name, and returns their paths in the project. */
+/** Writes the files of `lib/tools/starter/` with the project's own name, and returns their paths in the project. */
 function copyStarter(folder: string, packageSpec: string): string[] {
   const packageJson = readJson(join(starterFolder, '_package.json'));
   packageJson.dependencies.lanekeeper = packageSpec;

@@ -1,14 +1,14 @@
-import { nameError } from '../core/error-names.ts';
-import { type Instant, milliseconds } from '../core/time.ts';
-import { formatCount, formatDistance } from '../operations/format.ts';
+import { nameError } from '../../../core/failures/error-names.ts';
+import { type Instant, milliseconds } from '../../../core/time.ts';
+import { formatCount, formatDistance } from '../../operations/format.ts';
 import {
   type DeadLetterSelection,
   maxPassedOver,
   type Visit,
   visitDeadLetters,
-} from '../operations/queues/dead-letters.ts';
-import { removeDeadLetters } from '../operations/queues/redrive.ts';
-import type { DeadLetterView } from '../operations/queues/views.ts';
+} from '../../operations/queues/dead-letters.ts';
+import { removeDeadLetters } from '../../operations/queues/redrive.ts';
+import type { DeadLetterView } from '../../operations/queues/views.ts';
 import {
   type CommandResult,
   defineCommand,
@@ -18,10 +18,10 @@ import {
   parseTime,
   queueArgument,
   type Shell,
-} from './command.ts';
-import { actionOptions, connect, type Deployment, deploymentOptions } from './deployment.ts';
-import { usageError } from './errors.ts';
-import { formatTable, joinParagraphs } from './format.ts';
+} from '../command.ts';
+import { actionOptions, connect, type Deployment, deploymentOptions } from '../deployment.ts';
+import { usageError } from '../errors.ts';
+import { formatTable, joinParagraphs } from '../format.ts';
 
 const filterOptions = {
   id: { type: 'string', value: 'ID', help: 'only the message with this id' },

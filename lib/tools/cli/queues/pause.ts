@@ -1,11 +1,11 @@
-import { transient } from '../core/failure.ts';
-import { addDuration, type Duration, seconds } from '../core/time.ts';
-import { findQueue } from '../operations/queues/find-queue.ts';
-import { mappingStates } from '../operations/queues/pause.ts';
-import type { PauseAction } from '../operations/queues/views.ts';
-import { runQueueAction } from './actions.ts';
-import { type Command, defineCommand, parseInteger, queueArgument } from './command.ts';
-import { actionOptions, connect, type Deployment } from './deployment.ts';
+import { transient } from '../../../core/failures/failure.ts';
+import { addDuration, type Duration, seconds } from '../../../core/time.ts';
+import { findQueue } from '../../operations/queues/find-queue.ts';
+import { mappingStates } from '../../operations/queues/pause.ts';
+import type { PauseAction } from '../../operations/queues/views.ts';
+import { runQueueAction } from '../actions.ts';
+import { type Command, defineCommand, parseInteger, queueArgument } from '../command.ts';
+import { actionOptions, connect, type Deployment } from '../deployment.ts';
 
 export const queuesPause = definePauseCommand('pause');
 export const queuesResume = definePauseCommand('resume');

@@ -1,12 +1,12 @@
-import { permanent } from '../core/failure.ts';
-import { parseGroupId } from '../core/ids.ts';
-import { countBytes } from '../core/json.ts';
-import { formatCount } from '../operations/format.ts';
-import { findQueue } from '../operations/queues/find-queue.ts';
-import type { OutgoingMessage, Sender } from '../ports/sender.ts';
-import { defineCommand, readTextOrFile } from './command.ts';
-import { actionOptions, connect } from './deployment.ts';
-import { usageError } from './errors.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { parseGroupId } from '../../../core/ids.ts';
+import type { OutgoingMessage, Sender } from '../../../core/ports/sender.ts';
+import { countBytes } from '../../../core/values/json.ts';
+import { formatCount } from '../../operations/format.ts';
+import { findQueue } from '../../operations/queues/find-queue.ts';
+import { defineCommand, readTextOrFile } from '../command.ts';
+import { actionOptions, connect } from '../deployment.ts';
+import { usageError } from '../errors.ts';
 
 export const queuesSend = defineCommand({
   arguments: {

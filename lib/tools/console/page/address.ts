@@ -1,6 +1,6 @@
 import { useLocation } from 'preact-iso/router';
 
-/** A page and its parameters. Every `LinkTarget` of `lib/operations` is one. */
+/** A page and its parameters. Every `LinkTarget` of `lib/tools/operations` is one. */
 interface Page {
   readonly kind: string;
   readonly [parameter: string]: string | undefined;

@@ -1,4 +1,4 @@
-import type { Duration } from '../../core/time.ts';
+import type { Duration } from '../../../core/time.ts';
 import { formatAge, formatNumber } from '../../operations/format.ts';
 import type { Section } from '../../operations/section.ts';
 

@@ -11,22 +11,22 @@ import {
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { permanent } from '../../core/failure.ts';
-import type { FunctionLimits } from '../../core/queue-limits.ts';
-import { jobIndexes, tables } from '../../core/resources.ts';
-import { formatKeys } from '../../core/table-rules.ts';
+import { createClientConfig } from '../../../aws/clients.ts';
+import { getErrorName } from '../../../aws/errors.ts';
+import { createS3Config } from '../../../aws/s3/s3-bucket.ts';
+import type { NameMap } from '../../../aws/settings.ts';
+import { describeQueue, type QueueAddress, type QueueAttributes } from '../../../aws/sqs/queues.ts';
+import { permanent } from '../../../core/failures/failure.ts';
 import {
   defaultKeySchema,
   type KeySchema,
   listKeyAttributes,
   resolveTable,
   type TableReference,
-} from '../../ports/table.ts';
-import { createClientConfig } from '../clients.ts';
-import { getErrorName } from '../errors.ts';
-import { describeQueue, type QueueAddress, type QueueAttributes } from '../queues.ts';
-import { createS3Config } from '../s3-bucket.ts';
-import type { NameMap } from '../settings.ts';
+} from '../../../core/ports/table.ts';
+import type { FunctionLimits } from '../../../core/resources/queue-limits.ts';
+import { jobIndexes, tables } from '../../../core/resources/resources.ts';
+import { formatKeys } from '../../../core/resources/table-rules.ts';
 
 interface ResourcePlan {
   readonly endpoint: string;

@@ -1,20 +1,20 @@
-import { formatDeployedJobs } from '../../aws/deployed-jobs.ts';
-import { StreamSource } from '../../aws/emulator/stream-source.ts';
-import { onAws } from '../../aws/on-aws.ts';
-import { SqsQueueAdmin } from '../../aws/queue-admin.ts';
-import { createReceiverClient, openReceiver } from '../../aws/receiver.ts';
-import { environmentVariables, tables, targets } from '../../core/resources.ts';
-import { systemClock } from '../../invocation/system-clock.ts';
-import { needsRelay } from '../../outbox/relay.ts';
-import { formatCatalogJobs } from '../../plan/deployed-catalog.ts';
-import type { Topology } from '../../plan/topology.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { QueueAdmin } from '../../ports/queue-admin.ts';
+import { formatDeployedJobs } from '../../../aws/deployed-jobs.ts';
+import { onAws } from '../../../aws/on-aws.ts';
+import { createReceiverClient, openReceiver } from '../../../aws/sqs/receiver.ts';
+import { systemClock } from '../../../core/invocation/system-clock.ts';
+import type { Backend } from '../../../core/ports/backend.ts';
+import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
+import { environmentVariables, tables, targets } from '../../../core/resources/resources.ts';
+import { needsRelay } from '../../../jobs/outbox/relay.ts';
+import { formatCatalogJobs } from '../../../plan/deployed-catalog.ts';
+import type { Topology } from '../../../plan/topology.ts';
+import { SqsQueueAdmin } from '../../operations/aws/queue-admin.ts';
 import type { DevEvent } from '../events.ts';
 import { Reporter } from '../reporter.ts';
 import type { Deployment, Services } from '../services.ts';
 import { prepareResources, type ResourceSettings } from './resources.ts';
 import { pollStream } from './stream-poller.ts';
+import { StreamSource } from './stream-source.ts';
 
 interface EmulatorSettings extends ResourceSettings {
   /** Receives what the built-in functions report. @default nobody does */

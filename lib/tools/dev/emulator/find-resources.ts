@@ -1,18 +1,18 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
-import { permanent } from '../../core/failure.ts';
-import { environmentVariables } from '../../core/resources.ts';
-import { createClientConfig } from '../clients.ts';
-import { onAws } from '../on-aws.ts';
-import { describeQueue, type QueueAddress } from '../queues.ts';
+import { createClientConfig } from '../../../aws/clients.ts';
+import { onAws } from '../../../aws/on-aws.ts';
 import {
   type EnvironmentVariables,
   resolveBucket,
   resolveTables,
   resolveTargets,
-} from '../settings.ts';
-import { resolveQueueUrl } from '../sqs-client.ts';
-import { loadNames } from '../stored-names.ts';
-import { parseTargets } from '../targets/targets.ts';
+} from '../../../aws/settings.ts';
+import { describeQueue, type QueueAddress } from '../../../aws/sqs/queues.ts';
+import { resolveQueueUrl } from '../../../aws/sqs/sqs-client.ts';
+import { loadNames } from '../../../aws/stored-names.ts';
+import { parseTargets } from '../../../aws/targets/targets.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { environmentVariables } from '../../../core/resources/resources.ts';
 import type { Resources } from './create-resources.ts';
 
 /**

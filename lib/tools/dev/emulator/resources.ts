@@ -1,11 +1,11 @@
-import { checkResources, notFifoFailure } from '../../aws/doctor/check-resources.ts';
-import { createResources, type Resources } from '../../aws/emulator/create-resources.ts';
-import { findResources } from '../../aws/emulator/find-resources.ts';
-import { resolveTargets } from '../../aws/settings.ts';
-import type { Failure } from '../../core/failure.ts';
-import { environmentVariables, needsFifo } from '../../core/resources.ts';
-import type { PlannedQueue, Topology } from '../../plan/topology.ts';
-import { hasWorker } from '../../plan/topology.ts';
+import { resolveTargets } from '../../../aws/settings.ts';
+import type { Failure } from '../../../core/failures/failure.ts';
+import { environmentVariables, needsFifo } from '../../../core/resources/resources.ts';
+import type { PlannedQueue, Topology } from '../../../plan/topology.ts';
+import { hasWorker } from '../../../plan/topology.ts';
+import { checkResources, notFifoFailure } from '../../doctor/check-resources.ts';
+import { createResources, type Resources } from './create-resources.ts';
+import { findResources } from './find-resources.ts';
 
 export interface ResourceSettings {
   /** The URL of the emulator. */

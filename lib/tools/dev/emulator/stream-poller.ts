@@ -1,11 +1,11 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import type { StreamShard, StreamSource } from '../../aws/emulator/stream-source.ts';
-import { getErrorName } from '../../aws/errors.ts';
-import { milliseconds, min, multiply, seconds } from '../../core/time.ts';
-import { findCheckpoint } from '../../local/compute/stream-mapping.ts';
+import { getErrorName } from '../../../aws/errors.ts';
+import type { Clock } from '../../../core/ports/clock.ts';
+import { milliseconds, min, multiply, seconds } from '../../../core/time.ts';
+import { findCheckpoint } from '../../../local/compute/stream-mapping.ts';
 import { formatError } from '../../operations/format.ts';
-import type { Clock } from '../../ports/clock.ts';
 import type { DevEvent } from '../events.ts';
+import type { StreamShard, StreamSource } from './stream-source.ts';
 
 export interface StreamPoller {
   readonly source: Pick<StreamSource, 'listShards' | 'getIterator' | 'read' | 'close'>;

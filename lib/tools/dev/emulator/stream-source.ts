@@ -7,10 +7,10 @@ import {
   type _Record as SdkRecord,
 } from '@aws-sdk/client-dynamodb-streams';
 import type { DynamoDBRecord } from 'aws-lambda';
-import { permanent } from '../../core/failure.ts';
-import { createClientConfig } from '../clients.ts';
-import { toStreamImage } from '../dynamo-format.ts';
-import { getErrorName } from '../errors.ts';
+import { createClientConfig } from '../../../aws/clients.ts';
+import { toStreamImage } from '../../../aws/dynamodb/dynamo-format.ts';
+import { getErrorName } from '../../../aws/errors.ts';
+import { permanent } from '../../../core/failures/failure.ts';
 
 export interface StreamShard {
   readonly id: string;

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { permanent } from '../../core/failure.ts';
-import type { Page } from '../../dev-client/connection.ts';
+import type { Page } from '../../../aws/dev-client/connection.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import type { ObjectMetadata } from '../../../core/ports/bucket.ts';
+import type { ReceiveRequest } from '../../../core/ports/receiver.ts';
+import type { Store } from '../../../core/ports/store.ts';
+import type { VisibilityChange } from '../../../core/ports/visibility.ts';
 import type { Source } from '../../operations/source.ts';
-import type { ObjectMetadata } from '../../ports/bucket.ts';
-import type { ReceiveRequest } from '../../ports/receiver.ts';
-import type { Store } from '../../ports/store.ts';
-import type { VisibilityChange } from '../../ports/visibility.ts';
 import type { MemoryServices } from './memory-services.ts';
 import { createWaitingReceiver } from './waiting-receiver.ts';
 
@@ -22,7 +22,7 @@ type Call = (args: never, request: CallRequest) => unknown;
 const itemsPerPage = 100;
 const bytesPerPage = 1024 * 1024;
 
-/** Lists what lib/dev-client can call, by port and method. */
+/** Lists what lib/aws/dev-client can call, by port and method. */
 export function createCalls(
   services: MemoryServices,
   getSource: () => Source,

@@ -1,7 +1,12 @@
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
-import { isEqualInConstantTime } from '../../core/constant-time.ts';
-import { decode, encodeAnswer, readVersion, versionHeader } from '../../dev-client/encoding.ts';
+import {
+  decode,
+  encodeAnswer,
+  readVersion,
+  versionHeader,
+} from '../../../aws/dev-client/encoding.ts';
+import { isEqualInConstantTime } from '../../../core/constant-time.ts';
 import type { Source } from '../../operations/source.ts';
 import { createCalls } from './calls.ts';
 import type { MemoryServices } from './memory-services.ts';

@@ -1,8 +1,8 @@
-import { addDuration, type Duration, elapsed } from '../../core/time.ts';
-import { systemClock } from '../../invocation/system-clock.ts';
-import type { MemoryQueue } from '../../local/sqs/fifo-queue.ts';
-import { createMemoryReceiver } from '../../local/sqs/memory-receiver.ts';
-import type { Receiver } from '../../ports/receiver.ts';
+import { systemClock } from '../../../core/invocation/system-clock.ts';
+import type { Receiver } from '../../../core/ports/receiver.ts';
+import { addDuration, type Duration, elapsed } from '../../../core/time.ts';
+import type { MemoryQueue } from '../../../local/sqs/fifo-queue.ts';
+import { createMemoryReceiver } from '../../../local/sqs/memory-receiver.ts';
 
 /**
  * Creates a receiver that waits for messages, as SQS's long polling does.

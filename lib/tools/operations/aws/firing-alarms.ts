@@ -1,8 +1,8 @@
 // This file imports an optional SDK client, so load it with `importOptional`.
 
 import { CloudWatchClient, paginateDescribeAlarms } from '@aws-sdk/client-cloudwatch';
-import type { Instant } from '../core/time.ts';
-import { createClientConfig } from './clients.ts';
+import { createClientConfig } from '../../../aws/clients.ts';
+import type { Instant } from '../../../core/time.ts';
 
 /** Lists the alarms below a construct's path that are firing now. It needs `cloudwatch:DescribeAlarms`. */
 export async function listFiringAlarms(construct: string) {

@@ -6,18 +6,18 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
-import { permanent } from '../core/failure.ts';
+import { type Connection, createClientConfig, importOptional } from '../../../aws/clients.ts';
+import { getErrorName } from '../../../aws/errors.ts';
+import { findDeadLetterArn, readQueueAttributes } from '../../../aws/sqs/queues.ts';
+import { toLambdaRecord } from '../../../aws/sqs/receiver.ts';
+import { readQueueUrl, resolveQueueUrl } from '../../../aws/sqs/sqs-client.ts';
+import { permanent } from '../../../core/failures/failure.ts';
 import {
   inspectionTimeout,
   type Mapping,
   type QueueAdmin,
   type QueueDescription,
-} from '../ports/queue-admin.ts';
-import { type Connection, createClientConfig, importOptional } from './clients.ts';
-import { getErrorName } from './errors.ts';
-import { findDeadLetterArn, readQueueAttributes } from './queues.ts';
-import { toLambdaRecord } from './receiver.ts';
-import { readQueueUrl, resolveQueueUrl } from './sqs-client.ts';
+} from '../../../core/ports/queue-admin.ts';
 
 const maxBatchSize = 10;
 

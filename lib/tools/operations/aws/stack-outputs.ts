@@ -5,11 +5,11 @@ import {
   DescribeStacksCommand,
   type Output,
 } from '@aws-sdk/client-cloudformation';
-import { isFailure, permanent } from '../core/failure.ts';
-import { tryParseJson } from '../core/json.ts';
-import { type Connection, createClientConfig } from './clients.ts';
-import { DiagnosticHttpHandler, explainAccessError } from './doctor/access-errors.ts';
-import { type ConstructResources, hasJobs } from './settings.ts';
+import { type Connection, createClientConfig } from '../../../aws/clients.ts';
+import { type ConstructResources, hasJobs } from '../../../aws/settings.ts';
+import { isFailure, permanent } from '../../../core/failures/failure.ts';
+import { tryParseJson } from '../../../core/values/json.ts';
+import { DiagnosticHttpHandler, explainAccessError } from '../../doctor/access-errors.ts';
 
 interface StackResources {
   readonly resources: ConstructResources;

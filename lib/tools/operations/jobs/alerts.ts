@@ -1,7 +1,7 @@
 // Finds the jobs and groups that need attention, for the overview.
 
-import { elapsed, type Instant, seconds } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
+import { elapsed, type Instant, seconds } from '../../../core/time.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCommand } from '../action.ts';
 import { countByError } from '../failures.ts';
 import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';
@@ -11,8 +11,8 @@ import { readWaiting } from '../lines/line-front.ts';
 import { found, joinSections, listItems, readSection, type Section } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, say, time } from '../text.ts';
+import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
 import { type DueEntry, type ErrorEntry, readDue } from './indexes.ts';
-import { findCancelOffer, listOffersToContinue } from './offers.ts';
 import { findGroup, linkJob, nameFailure } from './phrases.ts';
 import { getJobName, readRows } from './rows.ts';
 import { describeOutage, failingAfter, overdueAfter } from './state.ts';

@@ -1,10 +1,10 @@
-import type { JobId } from '../../core/ids.ts';
-import { type Json, tryParseJson } from '../../core/json.ts';
-import { stepValueKey } from '../../jobs/attempt/result-objects.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { findRecord, listRecords, recordField } from '../../jobs/steps/records.ts';
-import { parseStepValue } from '../../jobs/steps/step-json.ts';
-import { readStoredInput } from '../../jobs/stored-input.ts';
+import type { JobId } from '../../../core/ids.ts';
+import { type Json, tryParseJson } from '../../../core/values/json.ts';
+import { stepValueKey } from '../../../jobs/attempt/result-objects.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { readStoredInput } from '../../../jobs/row/stored-input.ts';
+import { findRecord, listRecords, recordField } from '../../../jobs/steps/records.ts';
+import { parseStepValue } from '../../../jobs/steps/step-json.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { readAttemptFailures } from './history.ts';

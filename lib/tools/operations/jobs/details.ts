@@ -1,8 +1,8 @@
-import type { JobId } from '../../core/ids.ts';
-import { countBytes } from '../../core/json.ts';
-import { isGroupLine } from '../../core/table-keys.ts';
-import type { Instant } from '../../core/time.ts';
-import { type JobRow } from '../../jobs/job-row.ts';
+import type { JobId } from '../../../core/ids.ts';
+import { isGroupLine } from '../../../core/resources/table-keys.ts';
+import type { Instant } from '../../../core/time.ts';
+import { countBytes } from '../../../core/values/json.ts';
+import { type JobRow } from '../../../jobs/row/job-row.ts';
 import {
   formatCount,
   formatDistance,
@@ -17,9 +17,9 @@ import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
+import { listOffers } from './actions/offers.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
-import { listOffers } from './offers.ts';
 import { findLimit, linkGroup, linkId, linkLimit, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeOutage, describeRemoval, describeState, summarizeJob } from './state.ts';

@@ -1,12 +1,12 @@
 // What has happened to a job apart from its steps: the changes that its row shows, and its rows in the table `messages`.
 
-import type { FailureText } from '../../core/failure-text.ts';
-import { tables } from '../../core/resources.ts';
-import type { Instant } from '../../core/time.ts';
-import { historyKey } from '../../jobs/history.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { listRecords } from '../../jobs/steps/records.ts';
-import type { Row, Store } from '../../ports/store.ts';
+import type { FailureText } from '../../../core/failures/failure-text.ts';
+import type { Row, Store } from '../../../core/ports/store.ts';
+import { tables } from '../../../core/resources/resources.ts';
+import type { Instant } from '../../../core/time.ts';
+import { historyKey } from '../../../jobs/row/history.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { listRecords } from '../../../jobs/steps/records.ts';
 import { cutOff, readSection, type Section } from '../section.ts';
 import { queryRows } from './indexes.ts';
 import type { JobChange } from './views.ts';

@@ -1,12 +1,12 @@
 // Reads the first entries of the indexes of the table `jobs`. The cost is the same for a table of any size.
 
-import type { JobId } from '../../core/ids.ts';
-import { dueIndex, errorsIndex, tables } from '../../core/resources.ts';
-import type { Instant } from '../../core/time.ts';
-import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
-import { type ErrorPartition, listErrorKeys } from '../../jobs/errors.ts';
-import { parseJobId } from '../../jobs/job-row.ts';
-import type { Row, RowQuery, Store } from '../../ports/store.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { Row, RowQuery, Store } from '../../../core/ports/store.ts';
+import { dueIndex, errorsIndex, tables } from '../../../core/resources/resources.ts';
+import type { Instant } from '../../../core/time.ts';
+import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
+import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts';
+import { parseJobId } from '../../../jobs/row/job-row.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
 
 export interface DueEntry {

@@ -1,12 +1,18 @@
-import { permanent } from '../../core/failure.ts';
-import type { JobId } from '../../core/ids.ts';
-import { dueIndex, errorsIndex, groupIndex, listIndex, shards } from '../../core/resources.ts';
-import { type DuePartition, listDueKeys } from '../../jobs/due.ts';
-import { listErrorKeys } from '../../jobs/errors.ts';
-import { type JobRow, parseJobId } from '../../jobs/job-row.ts';
-import { formatListKey } from '../../jobs/job-writes.ts';
-import { formatLine } from '../../jobs/lines/settings.ts';
-import type { RowQuery, Store } from '../../ports/store.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { RowQuery, Store } from '../../../core/ports/store.ts';
+import {
+  dueIndex,
+  errorsIndex,
+  groupIndex,
+  listIndex,
+  shards,
+} from '../../../core/resources/resources.ts';
+import { formatLine } from '../../../jobs/lines/settings.ts';
+import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
+import { listErrorKeys } from '../../../jobs/row/errors.ts';
+import { type JobRow, parseJobId } from '../../../jobs/row/job-row.ts';
+import { formatListKey } from '../../../jobs/row/job-writes.ts';
 import { listGroupNames, selectJobNames } from '../catalog.ts';
 import { formatError } from '../format.ts';
 import { found } from '../section.ts';

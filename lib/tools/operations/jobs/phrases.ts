@@ -1,11 +1,11 @@
 // The names and phrases that several sentences about jobs share.
 
-import { parseErrorName } from '../../core/error-names.ts';
-import type { JobId } from '../../core/ids.ts';
-import { elapsed, type Instant, seconds } from '../../core/time.ts';
-import type { JobRow, JobState } from '../../jobs/job-row.ts';
-import { nameStartStep } from '../../jobs/steps/forget-steps.ts';
-import { listRecords } from '../../jobs/steps/records.ts';
+import { parseErrorName } from '../../../core/failures/error-names.ts';
+import type { JobId } from '../../../core/ids.ts';
+import { elapsed, type Instant, seconds } from '../../../core/time.ts';
+import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
+import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
+import { listRecords } from '../../../jobs/steps/records.ts';
 import { formatDistance, formatKey } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';

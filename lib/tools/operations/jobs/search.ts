@@ -1,6 +1,6 @@
-import { groupIndex } from '../../core/resources.ts';
-import { createJobId } from '../../jobs/job-row.ts';
-import { formatLine } from '../../jobs/lines/settings.ts';
+import { groupIndex } from '../../../core/resources/resources.ts';
+import { formatLine } from '../../../jobs/lines/settings.ts';
+import { createJobId } from '../../../jobs/row/job-row.ts';
 import { listGroupNames, listLimits } from '../catalog.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';

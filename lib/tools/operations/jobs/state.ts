@@ -1,21 +1,21 @@
 // Says in words what a job does or waits for. Each page and command takes its wording from here.
 
-import { assertNever } from '../../core/assert-never.ts';
-import { addDuration, type Duration, elapsed, type Instant, minutes } from '../../core/time.ts';
+import { assertNever } from '../../../core/assert-never.ts';
+import { addDuration, type Duration, elapsed, type Instant, minutes } from '../../../core/time.ts';
 import {
   getLeaseCutoff,
   hasEnded,
   type JobRow,
   type RunningJob,
   type WaitingJob,
-} from '../../jobs/job-row.ts';
-import { findRecord } from '../../jobs/steps/records.ts';
+} from '../../../jobs/row/job-row.ts';
+import { findRecord } from '../../../jobs/steps/records.ts';
 import { isRemoved } from '../catalog.ts';
 import { formatAge, formatCount, formatDistance } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
+import { listNextWaits } from './actions/skip-wait.ts';
 import { findGroup, formatWakeUp, linkGroup, linkLimit, nameFailure } from './phrases.ts';
-import { listNextWaits } from './skip-wait.ts';
 import type { JobSummary } from './views.ts';
 
 export interface State {

@@ -1,14 +1,14 @@
 // What the pages about jobs show. All of it is plain JSON, and only `JobData` has data that may be personal.
 
-import type { FailureText } from '../../core/failure-text.ts';
-import type { JobId } from '../../core/ids.ts';
-import type { Json } from '../../core/json.ts';
-import type { Duration, Instant } from '../../core/time.ts';
-import type { JobRow, WaitReason } from '../../jobs/job-row.ts';
+import type { FailureText } from '../../../core/failures/failure-text.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { Duration, Instant } from '../../../core/time.ts';
+import type { Json } from '../../../core/values/json.ts';
+import type { JobRow, WaitReason } from '../../../jobs/row/job-row.ts';
 import type { FailingMessageView } from '../queues/views.ts';
 import type { Section } from '../section.ts';
 import type { JobTab, LinkTarget, Text } from '../text.ts';
-import type { Offer, SeenJob } from './requests.ts';
+import type { Offer, SeenJob } from './actions/requests.ts';
 
 export interface JobSummary extends SeenJob {
   readonly name: string;

@@ -1,11 +1,16 @@
 // Turns a job's row into the rows of its waterfall. The row has all steps and waits, but only the last attempt, the last
 // ten that didn't succeed, and the last wait for a turn, a slot and the rate.
 
-import type { Instant } from '../../core/time.ts';
-import { hasEnded, type JobRow, type PastAttempt } from '../../jobs/job-row.ts';
-import { nameStartStep } from '../../jobs/steps/forget-steps.ts';
-import { createStepKey } from '../../jobs/steps/read-step.ts';
-import { findRecord, listRecords, recordField, type WaitRecord } from '../../jobs/steps/records.ts';
+import type { Instant } from '../../../core/time.ts';
+import { hasEnded, type JobRow, type PastAttempt } from '../../../jobs/row/job-row.ts';
+import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
+import { createStepKey } from '../../../jobs/steps/read-step.ts';
+import {
+  findRecord,
+  listRecords,
+  recordField,
+  type WaitRecord,
+} from '../../../jobs/steps/records.ts';
 import { formatCount, formatDistance } from '../format.ts';
 import { code, say, type Text, time } from '../text.ts';
 import { findLimit } from './phrases.ts';

@@ -1,6 +1,6 @@
 // A job passes its group's turn on only once its event is published. This says so, and names the ways out.
 
-import type { JobRow } from '../../jobs/job-row.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCommand } from '../action.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { JobSource } from '../source.ts';

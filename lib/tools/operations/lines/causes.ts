@@ -1,11 +1,11 @@
 // Answers "why does this group not move?": its line, what the holder waits for, what that waits for, and so on.
 
-import { isGroupLine } from '../../core/table-keys.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import { isGroupLine } from '../../../core/resources/table-keys.ts';
+import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
+import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { findOpenChild } from '../jobs/children.ts';
-import { findCancelOffer, listOffersToContinue } from '../jobs/offers.ts';
 import { describeSavedSteps, linkId, nameJob } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeOutage, describeRemoval, describeState } from '../jobs/state.ts';

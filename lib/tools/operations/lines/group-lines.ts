@@ -1,9 +1,9 @@
 // Reads the lines of groups, and says for each why it doesn't move and whether somebody has to act.
 
-import { isGroupLine } from '../../core/table-keys.ts';
-import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../../core/ports/store.ts';
+import { isGroupLine } from '../../../core/resources/table-keys.ts';
+import type { Instant } from '../../../core/time.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { DueEntry } from '../jobs/indexes.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';

@@ -1,7 +1,7 @@
-import { toMessageGroupId } from '../../core/ids.ts';
-import { groupIndex } from '../../core/resources.ts';
-import { hasEnded, type JobRow, parseJobId } from '../../jobs/job-row.ts';
-import { formatLine } from '../../jobs/lines/settings.ts';
+import { toMessageGroupId } from '../../../core/ids.ts';
+import { groupIndex } from '../../../core/resources/resources.ts';
+import { formatLine } from '../../../jobs/lines/settings.ts';
+import { hasEnded, type JobRow, parseJobId } from '../../../jobs/row/job-row.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { queryRows, readDue } from '../jobs/indexes.ts';
 import { getJobName, readRows } from '../jobs/rows.ts';

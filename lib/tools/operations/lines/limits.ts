@@ -1,5 +1,5 @@
-import { formatLine } from '../../jobs/lines/settings.ts';
-import type { CatalogLimit } from '../../plan/catalog.ts';
+import { formatLine } from '../../../jobs/lines/settings.ts';
+import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
 import { type DueEntry, readDue } from '../jobs/indexes.ts';
 import { getLineName } from '../jobs/phrases.ts';

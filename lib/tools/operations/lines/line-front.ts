@@ -1,12 +1,12 @@
 // Reads the front of a line: who has its slots, and the first jobs that wait. A long line costs no more than a short one.
 
-import type { JobId } from '../../core/ids.ts';
-import { entryPrefix } from '../../core/table-keys.ts';
-import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { parseHolder, slotPrefix } from '../../jobs/lines/line.ts';
-import { maxConcurrency } from '../../jobs/lines/settings.ts';
-import type { Store } from '../../ports/store.ts';
+import type { JobId } from '../../../core/ids.ts';
+import type { Store } from '../../../core/ports/store.ts';
+import { entryPrefix } from '../../../core/resources/table-keys.ts';
+import type { Instant } from '../../../core/time.ts';
+import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
+import { maxConcurrency } from '../../../jobs/lines/settings.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../jobs/indexes.ts';
 import { readRows } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';

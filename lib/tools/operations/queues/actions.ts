@@ -1,4 +1,4 @@
-import { assertNever } from '../../core/assert-never.ts';
+import { assertNever } from '../../../core/assert-never.ts';
 import type { Outcome, Preview } from '../action.ts';
 import { applyResend, previewResend } from '../events.ts';
 import type { Source } from '../source.ts';

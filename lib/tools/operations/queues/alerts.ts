@@ -1,9 +1,9 @@
 // Finds the queues and messages that need attention, for the overview.
 
-import { tables } from '../../core/resources.ts';
-import { elapsed, type Instant } from '../../core/time.ts';
-import type { CatalogQueue } from '../../plan/catalog.ts';
-import type { QueueDescription } from '../../ports/queue-admin.ts';
+import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
+import { tables } from '../../../core/resources/resources.ts';
+import { elapsed, type Instant } from '../../../core/time.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { formatCommand } from '../action.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';

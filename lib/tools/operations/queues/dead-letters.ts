@@ -1,10 +1,10 @@
 import type { SQSRecord } from 'aws-lambda';
-import { nameError } from '../../core/error-names.ts';
-import { permanent } from '../../core/failure.ts';
-import { toMessageGroupId } from '../../core/ids.ts';
-import type { Instant } from '../../core/time.ts';
-import type { QueueAdmin } from '../../ports/queue-admin.ts';
-import { copyAttributes, parseDeadLetterReason } from '../../queue/dead-letter.ts';
+import { copyAttributes, parseDeadLetterReason } from '../../../batch/retries/dead-letter.ts';
+import { nameError } from '../../../core/failures/error-names.ts';
+import { permanent } from '../../../core/failures/failure.ts';
+import { toMessageGroupId } from '../../../core/ids.ts';
+import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
+import type { Instant } from '../../../core/time.ts';
 import { type Found, found } from '../section.ts';
 import { findQueue, type QueueSource } from './find-queue.ts';
 import type { DeadLetterView } from './views.ts';

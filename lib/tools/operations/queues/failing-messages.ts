@@ -1,18 +1,18 @@
 // The messages that have failed and wait for their next attempt, and what an operator can do about them.
 
-import { nameError } from '../../core/error-names.ts';
-import { tables } from '../../core/resources.ts';
-import { days, elapsed, type Instant, seconds } from '../../core/time.ts';
-import { checkReason } from '../../jobs/client/operator-actions.ts';
-import type { CatalogQueue } from '../../plan/catalog.ts';
-import type { Write } from '../../ports/store.ts';
+import { nameError } from '../../../core/failures/error-names.ts';
+import { tryCommit } from '../../../core/ports/commit.ts';
+import type { Write } from '../../../core/ports/store.ts';
+import { tables } from '../../../core/resources/resources.ts';
+import { days, elapsed, type Instant, seconds } from '../../../core/time.ts';
+import { checkReason } from '../../../jobs/client/operator-actions.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
 import {
   type Failing,
   failureRowKey,
   listFailurePartitions,
   parseFailureRow,
-} from '../../queue/failure-rows.ts';
-import { tryCommit } from '../../store/commit.ts';
+} from '../../../queues/failure-rows.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
 import { formatAge } from '../format.ts';
 import { queryRows } from '../jobs/indexes.ts';

@@ -1,6 +1,6 @@
-import { isFailure, permanent } from '../../core/failure.ts';
-import type { CatalogQueue } from '../../plan/catalog.ts';
-import { formatQueueId } from '../../plan/topology.ts';
+import { isFailure, permanent } from '../../../core/failures/failure.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
+import { formatQueueId } from '../../../plan/topology.ts';
 import type { Source } from '../source.ts';
 
 export type QueueSource = Pick<Source, 'queues' | 'catalog'>;

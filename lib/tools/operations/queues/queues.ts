@@ -1,5 +1,5 @@
-import type { CatalogQueue } from '../../plan/catalog.ts';
-import type { QueueDescription } from '../../ports/queue-admin.ts';
+import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { findQueue } from './find-queue.ts';

@@ -1,9 +1,9 @@
 import type { SQSRecord } from 'aws-lambda';
-import { transient } from '../../core/failure.ts';
-import type { GroupId } from '../../core/ids.ts';
-import type { Duration } from '../../core/time.ts';
-import type { OutgoingMessage } from '../../ports/sender.ts';
-import { buildRedrivenAttributes, copyAttributes } from '../../queue/dead-letter.ts';
+import { buildRedrivenAttributes, copyAttributes } from '../../../batch/retries/dead-letter.ts';
+import { transient } from '../../../core/failures/failure.ts';
+import type { GroupId } from '../../../core/ids.ts';
+import type { OutgoingMessage } from '../../../core/ports/sender.ts';
+import type { Duration } from '../../../core/time.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
 import { formatCount } from '../format.ts';
 import type { Source } from '../source.ts';

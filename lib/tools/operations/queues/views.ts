@@ -1,7 +1,7 @@
 // What the pages for queues show, and what an operator can ask for there.
 
-import type { Instant } from '../../core/time.ts';
-import type { CatalogQueue } from '../../plan/catalog.ts';
+import type { Instant } from '../../../core/time.ts';
+import type { CatalogQueue } from '../../../plan/catalog.ts';
 import type { Section } from '../section.ts';
 import type { FailingMessage, MessageAction } from './failing-messages.ts';
 

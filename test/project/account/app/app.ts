@@ -18,8 +18,8 @@ import {
   aws_sqs as sqs,
   aws_sns_subscriptions as subscriptions,
 } from 'aws-cdk-lib';
-import { Lanekeeper } from '../../../lib/infra/index.ts';
-import { grantAlarmTopic } from '../../../lib/infra/monitoring/alarm-topic.ts';
+import { Lanekeeper } from '../../../../lib/infra/index.ts';
+import { grantAlarmTopic } from '../../../../lib/infra/monitoring/alarm-topic.ts';
 import type { Outputs } from '../stack.ts';
 
 const app = new App();

@@ -1,7 +1,7 @@
 // Stands for the user's own function, which has only `grantSubmit`.
 
-import { onAws } from '../../../lib/aws/index.ts';
-import { createJobs } from '../../../lib/index.ts';
+import { onAws } from '../../../../lib/aws/index.ts';
+import { createJobs } from '../../../../lib/index.ts';
 import { task } from './definitions.ts';
 
 const jobs = createJobs(onAws());

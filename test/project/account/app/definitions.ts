@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { onAws } from '../../../lib/aws/index.ts';
+import { onAws } from '../../../../lib/aws/index.ts';
 import {
   type Duration,
   defineConsumer,
@@ -15,8 +15,8 @@ import {
   permanent,
   seconds,
   transient,
-} from '../../../lib/index.ts';
-import { mebibytes, multipartSize } from '../../aws/support/fixtures.ts';
+} from '../../../../lib/index.ts';
+import { mebibytes, multipartSize } from '../../../aws/support/fixtures.ts';
 
 export const log = defineTable({
   name: 'log',

@@ -1,4 +1,4 @@
-import { defineConfig } from '../../../lib/index.ts';
+import { defineConfig } from '../../../../lib/index.ts';
 import { child, fragile, listener, orders, parent, scheduled, task } from './definitions.ts';
 
 export default defineConfig({

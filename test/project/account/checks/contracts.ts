@@ -8,28 +8,28 @@ import { isDenial, isOnEmulator } from '../clients.ts';
 import type { Context } from '../context.ts';
 import { runNode, takeLastLines } from '../process.ts';
 
-/** The tests of test/contract, as the files of test/aws connect them to the adapters. */
+/** The tests of test/support/contract, as the files of test/aws connect them to the adapters. */
 export const contracts: readonly Assumption[] = [
   {
     id: 'store',
     claim:
       'DynamoDB applies conditions, transactions, queries and its limits as our store in memory does',
     source: 'DynamoDB developer guide',
-    code: 'lib/aws/dynamo-store.ts',
+    code: 'lib/aws/dynamodb/dynamo-store.ts',
     ...useSuites(['contracts', 'table-keys'], '(contract for|keys in|tables in) DynamoDB'),
   },
   {
     id: 'stream',
     claim: 'A stream has each change of a row once and in order, and nothing for a refused write',
     source: 'DynamoDB developer guide, "Change data capture for DynamoDB Streams"',
-    code: 'lib/outbox/relay.ts',
+    code: 'lib/jobs/outbox/relay.ts',
     ...useSuites(['stream-source'], 'contract for DynamoDB Streams'),
   },
   {
     id: 'bucket',
     claim: 'Of several conditional uploads to one key, exactly one succeeds, also in parts',
     source: 'S3 user guide, "Conditional writes"',
-    code: 'lib/aws/s3-upload.ts',
+    code: 'lib/aws/s3/s3-upload.ts',
     // Its uploads may fill the person's connection, and make other requests time out.
     phase: 'last',
     ...useSuites(['contracts'], 'contract for S3'),
@@ -99,7 +99,7 @@ async function runVitest({ name, signal }: Context, files: readonly string[], pa
   const vitest = [
     'node_modules/vitest/vitest.mjs',
     'run',
-    '--config=test/account/vitest.config.ts',
+    '--config=test/project/account/vitest.config.ts',
   ];
   const args = [...vitest, `--outputFile=${file}`, `--testNamePattern=${pattern}`, ...files];
   // With this variable, the suites would expect an emulator's deviations.

@@ -34,7 +34,7 @@ export const functions: readonly Assumption[] = [
     id: 'doctor',
     claim: 'AWS describes the deployed resources as the doctor expects',
     source: 'The API references of the services',
-    code: 'lib/aws/doctor/doctor.ts',
+    code: 'lib/tools/doctor/doctor.ts',
     method:
       'Runs `lanekeeper doctor` on the new stack, which must find no error. It warns of the loop detection that **early-sends** needs',
     phase: 'first',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { minutes } from '../../../lib/index.ts';
+import { minutes } from '../../../../lib/index.ts';
 import { type Act, childLimit, fragile, parent, task } from '../app/definitions.ts';
 import { type Assumption, formatSeconds, outlast } from '../assumption.ts';
 import { isOnEmulator } from '../clients.ts';
@@ -70,7 +70,7 @@ export const jobs: readonly Assumption[] = [
     claim:
       'EventBridge invokes the timer every minute, and the index `due` shows it the jobs to wake',
     source: 'EventBridge user guide, "Creating a rule that runs on a schedule"',
-    code: 'lib/timer/due-jobs.ts',
+    code: 'lib/jobs/outbox/due-jobs.ts',
     method: 'A job sleeps for 70 seconds',
     async check(context) {
       const start = Date.now();

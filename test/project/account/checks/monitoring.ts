@@ -4,9 +4,9 @@ import {
   GetMetricDataCommand,
   SetAlarmStateCommand,
 } from '@aws-sdk/client-cloudwatch';
-import { metricsNamespace } from '../../../lib/core/metrics.ts';
-import { minutes, seconds } from '../../../lib/index.ts';
-import { receiveMessages } from '../../aws/support/queues.ts';
+import { metricsNamespace } from '../../../../lib/core/telemetry/metric-names.ts';
+import { minutes, seconds } from '../../../../lib/index.ts';
+import { receiveMessages } from '../../../aws/support/queues.ts';
 import { task } from '../app/definitions.ts';
 import { type Assumption, formatSeconds, NotChecked, waitFor } from '../assumption.ts';
 import { isOnEmulator } from '../clients.ts';

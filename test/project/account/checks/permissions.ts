@@ -7,8 +7,8 @@ import {
 import { DeleteObjectCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { AssumeRoleCommand } from '@aws-sdk/client-sts';
-import { listIndex, tables, targets } from '../../../lib/core/resources.ts';
-import { mebibyte, multipartSize } from '../../aws/support/fixtures.ts';
+import { listIndex, tables, targets } from '../../../../lib/core/resources/resources.ts';
+import { mebibyte, multipartSize } from '../../../aws/support/fixtures.ts';
 import { task } from '../app/definitions.ts';
 import type { Assumption } from '../assumption.ts';
 import { type Clients, createClients, formatError, isDenial } from '../clients.ts';
@@ -24,7 +24,7 @@ export const permissions: readonly Assumption[] = [
     claim:
       "`LeadingKeys` allows a transaction on a worker's own rows, and denies one that has any other row",
     source: `${fineGrained}, which doesn't say how the keys of a transaction are checked`,
-    code: 'lib/plan/job-access.ts',
+    code: 'lib/plan/access/job-access.ts',
     method: "Sends transactions with a worker's role",
     async check(context) {
       const { dynamo } = await assumeWorkerRole(context);
@@ -61,7 +61,7 @@ export const permissions: readonly Assumption[] = [
     id: 'index-keys',
     claim: 'In a query of an index, `LeadingKeys` is the partition key of that index',
     source: `Concluded from the ${fineGrained}`,
-    code: 'lib/plan/statements.ts',
+    code: 'lib/plan/access/statements.ts',
     method: "Lists two different jobs with a worker's role",
     async check(context) {
       const { dynamo } = await assumeWorkerRole(context);

@@ -6,9 +6,9 @@ import {
   SendMessageBatchCommand,
   SendMessageCommand,
 } from '@aws-sdk/client-sqs';
-import { targets } from '../../../lib/core/resources.ts';
-import { minutes } from '../../../lib/index.ts';
-import { createFifoQueue, readQueueArn, waitForMessages } from '../../aws/support/queues.ts';
+import { targets } from '../../../../lib/core/resources/resources.ts';
+import { minutes } from '../../../../lib/index.ts';
+import { createFifoQueue, readQueueArn, waitForMessages } from '../../../aws/support/queues.ts';
 import { type Behaviour, log } from '../app/definitions.ts';
 import { type Assumption, formatSeconds, NotChecked, waitFor } from '../assumption.ts';
 import { isOnEmulator } from '../clients.ts';
@@ -37,7 +37,7 @@ export const queues: readonly Assumption[] = [
     claim:
       'A dead letter that goes back with a new deduplication id is delivered, also within 5 minutes',
     source: 'SQS developer guide, "Using the message deduplication ID"',
-    code: 'lib/operations/queues/redrive.ts',
+    code: 'lib/tools/operations/queues/redrive.ts',
     method: 'Makes a dead letter, and runs `lanekeeper dead-letters redrive`',
     async check(context) {
       const [dead = '', next = ''] = await sendOrders(context, 'dead', [
@@ -56,7 +56,7 @@ export const queues: readonly Assumption[] = [
     id: 'saved-handle',
     claim: "Another role can use a message's receipt handle after its invocation has ended",
     source: 'API reference of ChangeMessageVisibility, which does not say who may use a handle',
-    code: 'lib/operations/queues/failing-messages.ts',
+    code: 'lib/tools/operations/queues/failing-messages.ts',
     method: 'A message asks to wait for 10 minutes, and `lanekeeper groups retry` ends that wait',
     async check(context) {
       const entries = await sendOrders(context, 'slow', ['waits once', 'fine']);
@@ -74,7 +74,7 @@ export const queues: readonly Assumption[] = [
     claim:
       'SQS moves a message that was received too often to the dead-letter queue, and its group goes on',
     source: 'SQS developer guide, "Using dead-letter queues"',
-    code: 'lib/queue/dead-letter.ts',
+    code: 'lib/batch/retries/dead-letter.ts',
     method: 'Receives a message once more than its queue allows',
     async check(context) {
       const deadLetters = await createFifoQueue();
@@ -130,7 +130,7 @@ export const queues: readonly Assumption[] = [
     claim:
       'SQS forgets a deduplication id after 5 minutes, although copies arrive meanwhile. So the timer can resend a lost command',
     source: 'API reference of SendMessage, which does not say whether a copy extends the time',
-    code: 'lib/jobs/follow-up/messages.ts',
+    code: 'lib/jobs/outbox/messages.ts',
     method: 'Sends the same message every 30 seconds, until it is delivered again',
     async check(context) {
       if (isOnEmulator()) throw new NotChecked('It takes over 5 minutes, so it runs only on AWS.');

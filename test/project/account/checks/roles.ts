@@ -4,11 +4,11 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand } from '@aws-sdk/client-lambda';
-import { tables } from '../../../lib/core/resources.ts';
-import { days, minutes, seconds } from '../../../lib/index.ts';
-import { listDueKeys } from '../../../lib/jobs/due.ts';
-import { jobRowKey, readJobRow } from '../../../lib/jobs/job-row.ts';
-import type { SweepReport } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { tables } from '../../../../lib/core/resources/resources.ts';
+import { days, minutes, seconds } from '../../../../lib/index.ts';
+import type { SweepReport } from '../../../../lib/jobs/maintenance/sweeper.ts';
+import { listDueKeys } from '../../../../lib/jobs/row/due.ts';
+import { jobRowKey, readJobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { scheduled, task } from '../app/definitions.ts';
 import { type Assumption, waitFor } from '../assumption.ts';
 import { isDenial, isOnEmulator } from '../clients.ts';

@@ -7,7 +7,7 @@ import {
   type TransactWriteItem,
   TransactWriteItemsCommand,
 } from '@aws-sdk/client-dynamodb';
-import { getErrorName } from '../../../lib/aws/errors.ts';
+import { getErrorName } from '../../../../lib/aws/errors.ts';
 import { type Assumption, NotChecked } from '../assumption.ts';
 import type { Context } from '../context.ts';
 
@@ -54,7 +54,7 @@ export const transactions: readonly Assumption[] = [
     id: 'half-transaction',
     claim: 'No transaction commits on the sight of one row of another transaction without the rest',
     source: paper,
-    code: 'lib/jobs/job-writes.ts',
+    code: 'lib/jobs/row/job-writes.ts',
     method:
       'While a transaction creates 25 rows, others demand that one exists and another does not',
     async check(context) {
@@ -88,7 +88,7 @@ export const transactions: readonly Assumption[] = [
     id: 'request-token',
     claim: 'A transaction that is sent again with its token succeeds, and is applied once',
     source: 'API reference of TransactWriteItems, "ClientRequestToken"',
-    code: 'lib/aws/dynamo-store.ts',
+    code: 'lib/aws/dynamodb/dynamo-store.ts',
     method: 'Sends an addition twice, and reads the sum',
     async check({ clients: { dynamo }, outputs }) {
       const row = { TableName: outputs.LogTable, Key: { id: { S: 'token' } } };

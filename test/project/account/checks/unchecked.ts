@@ -13,14 +13,14 @@ export const unchecked: readonly Assumption[] = [
     claim:
       'A partition takes 1,000 write units a second, and a FIFO queue looks at its first 120,000 messages',
     source: 'The quotas of DynamoDB and SQS',
-    code: 'lib/core/resources.ts',
+    code: 'lib/core/resources/resources.ts',
     method: 'A test of load would cost more than this one may',
   },
   {
     id: 'long-timeout',
     claim: 'A function that is invoked by events may run for 30 minutes',
     source: 'Changelog of the AWS SDK for Go, service/lambda 1.118.0',
-    code: 'lib/core/resources.ts',
+    code: 'lib/core/resources/resources.ts',
     method: 'It would take longer than the whole test',
   },
   {
@@ -74,7 +74,7 @@ export const unchecked: readonly Assumption[] = [
     claim:
       "A standard queue's message keeps its age in the dead-letter queue, which therefore needs the longer retention",
     source: 'SQS developer guide, "Using dead-letter queues"',
-    code: 'lib/core/queue-rules.ts',
+    code: 'lib/core/resources/queue-rules.ts',
     method: 'It would take days',
   },
   {
@@ -89,7 +89,7 @@ export const unchecked: readonly Assumption[] = [
     claim:
       "Lambda describes a function without its variables, and with an error, to a caller who can't use their key",
     source: 'API reference of Lambda, "EnvironmentResponse"',
-    code: 'lib/aws/doctor/check-functions.ts',
+    code: 'lib/tools/doctor/check-functions.ts',
     method: 'No function of the stack has a key of its own',
   },
   {

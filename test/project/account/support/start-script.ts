@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
-import { buildClientEnv } from '../../../scripts/emulators/client-env.ts';
+import { buildClientEnv } from '../../../../scripts/emulators/client-env.ts';
 
 interface ScriptSettings {
   readonly endpoint: string;
@@ -24,7 +24,7 @@ export function startScript({ endpoint, args = [], answer = 'yes', env, preload 
   const modules = ['loopback-only.ts', ...(preload ? [preload] : [])];
   const child = spawn(
     process.execPath,
-    ['--conditions=lanekeeper-source', 'test/account/main.ts', ...args],
+    ['--conditions=lanekeeper-source', 'test/project/account/main.ts', ...args],
     {
       env: {
         ...buildClientEnv(endpoint),

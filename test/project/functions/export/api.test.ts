@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { permanent, seconds } from 'lanekeeper';
 import { type LocalEnvironment, startLocal } from 'lanekeeper/local';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { getCallerPrefix } from '../../../functions/export/api.ts';
-import { exportJob } from '../../../functions/export/job.ts';
-import { log } from '../../../functions/lambda.ts';
+import { getCallerPrefix } from '../../../../functions/export/api.ts';
+import { exportJob } from '../../../../functions/export/job.ts';
+import { log } from '../../../../functions/lambda.ts';
 import { type ApiRequest, createApiEvent, sendRequest as send } from './requests.ts';
 
 const body = { key: 'a', input: { dataset: 'cars.json' } };

@@ -2,10 +2,10 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { type Duration, minutes } from 'lanekeeper';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
-import { checkCatalogue } from '../../../scripts/demo/catalogue-check.ts';
-import { LostMessage } from '../../../scripts/demo/lost-message.ts';
-import { catalogue } from '../../../functions/export/catalogue.ts';
-import { createExportJob } from '../../../functions/export/job.ts';
+import { catalogue } from '../../../../functions/export/catalogue.ts';
+import { createExportJob } from '../../../../functions/export/job.ts';
+import { checkCatalogue } from '../../../../scripts/demo/catalogue-check.ts';
+import { LostMessage } from '../../../../scripts/demo/lost-message.ts';
 import { createFolder, vegaFolder } from './datasets.ts';
 
 /** Starts the job and its catalogue. The first event of the type `loses` is lost, and `retry` creates `missing.json`. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { isMatch } from '../../../functions/export/format-rows.ts';
-import type { Condition } from '../../../functions/export/input.ts';
+import { isMatch } from '../../../../functions/export/format-rows.ts';
+import type { Condition } from '../../../../functions/export/input.ts';
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import * as v from 'valibot';
 import { onTestFinished } from 'vitest';
-import { formatRows } from '../../../functions/export/format-rows.ts';
-import { type ExportInput, exportInput } from '../../../functions/export/input.ts';
-import { defaultLimits, readDataset } from '../../../functions/export/read-dataset.ts';
+import { formatRows } from '../../../../functions/export/format-rows.ts';
+import { type ExportInput, exportInput } from '../../../../functions/export/input.ts';
+import { defaultLimits, readDataset } from '../../../../functions/export/read-dataset.ts';
 
 export const vegaFolder = 'node_modules/vega-datasets/data';
 

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { parse } from 'csv-parse/sync';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { formatRows } from '../../../functions/export/format-rows.ts';
-import { type ExportInput, exportInput } from '../../../functions/export/input.ts';
+import { formatRows } from '../../../../functions/export/format-rows.ts';
+import { type ExportInput, exportInput } from '../../../../functions/export/input.ts';
 import { runExport, vegaFolder } from './datasets.ts';
 
 const carsJson = readFileSync(`${vegaFolder}/cars.json`, 'utf8');

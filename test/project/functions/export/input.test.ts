@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { exportInput } from '../../../functions/export/input.ts';
+import { exportInput } from '../../../../functions/export/input.ts';
 
 describe('the input of an export', () => {
   it('needs only the name of a dataset, and is still valid with its defaults', () => {

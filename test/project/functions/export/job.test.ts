@@ -3,9 +3,9 @@ import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { startLocal } from 'lanekeeper/local';
 import { describe, expect, it } from 'vitest';
-import type { ExportInput } from '../../../functions/export/input.ts';
-import { exportJob } from '../../../functions/export/job.ts';
-import { getFile } from '../../support/job-file.ts';
+import type { ExportInput } from '../../../../functions/export/input.ts';
+import { exportJob } from '../../../../functions/export/job.ts';
+import { getFile } from '../../../support/job-file.ts';
 import { vegaFolder } from './datasets.ts';
 
 async function runJob(

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { permanent } from 'lanekeeper';
 import { describe, expect, it } from 'vitest';
-import { defaultLimits, readDataset } from '../../../functions/export/read-dataset.ts';
+import { defaultLimits, readDataset } from '../../../../functions/export/read-dataset.ts';
 import { createFolder, jobStub, runExport, vegaFolder } from './datasets.ts';
 
 function expectMalformed(result: Promise<unknown>, reason = '') {

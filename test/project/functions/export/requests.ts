@@ -1,5 +1,5 @@
 import type { APIGatewayProxyEventV2WithIAMAuthorizer as ApiEvent, Context } from 'aws-lambda';
-import { handler } from '../../../functions/export/api.ts';
+import { handler } from '../../../../functions/export/api.ts';
 
 export interface ApiRequest {
   readonly method?: string;

@@ -6,7 +6,7 @@ import {
   createJsonParser,
   type Parser,
   type Row,
-} from '../../../functions/export/parsers.ts';
+} from '../../../../functions/export/parsers.ts';
 import { runExport } from './datasets.ts';
 
 const cell = fc.oneof(

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
-import { onAws } from '../../../lib/aws/index.ts';
-import { createJobs, minutes } from '../../../lib/index.ts';
+import { onAws } from '../../../../lib/aws/index.ts';
+import { createJobs, minutes } from '../../../../lib/index.ts';
 import { postgres } from './database.ts';
 import { chore, label, operate, requestLabels } from './definitions.ts';
 

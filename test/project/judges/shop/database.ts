@@ -1,7 +1,7 @@
 import pg from 'pg';
 import * as v from 'valibot';
-import { onAws } from '../../../lib/aws/index.ts';
-import { createPostgres, fromPg } from '../../../lib/postgres/index.ts';
+import { onAws } from '../../../../lib/aws/index.ts';
+import { createPostgres, fromPg } from '../../../../lib/postgres/index.ts';
 
 const Notice = v.object({ type: v.string() });
 

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { partSize } from '../../../lib/aws/s3-upload.ts';
+import { partSize } from '../../../../lib/aws/s3/s3-upload.ts';
 import {
   days,
   defineConsumer,
@@ -14,7 +14,7 @@ import {
   type JobClient,
   minutes,
   permanent,
-} from '../../../lib/index.ts';
+} from '../../../../lib/index.ts';
 import { postgres } from './database.ts';
 
 const item = v.object({ id: v.string(), count: v.number() });

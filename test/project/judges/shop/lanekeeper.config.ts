@@ -1,4 +1,4 @@
-import { defineConfig } from '../../../lib/index.ts';
+import { defineConfig } from '../../../../lib/index.ts';
 import * as chores from './chores.ts';
 import { postgres } from './database.ts';
 import { audit, chore, label, order, report, returns, webhooks } from './definitions.ts';

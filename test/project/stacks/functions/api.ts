@@ -1,5 +1,5 @@
-import { onAws } from '../../../lib/aws/index.ts';
-import { createJobs, type JobRequest } from '../../../lib/index.ts';
+import { onAws } from '../../../../lib/aws/index.ts';
+import { createJobs, type JobRequest } from '../../../../lib/index.ts';
 import { archive, copy } from './jobs.ts';
 
 const jobs = createJobs(onAws());

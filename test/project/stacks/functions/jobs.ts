@@ -1,7 +1,7 @@
 // The jobs of all test stacks. They use the features that need a permission of their own.
 
 import * as v from 'valibot';
-import { type Attempt, days, defineConsumer, defineJob, seconds } from '../../../lib/index.ts';
+import { type Attempt, days, defineConsumer, defineJob, seconds } from '../../../../lib/index.ts';
 
 /** Too long for a job's row, as an input and as the value of a step. */
 export const longText = 'x'.repeat(20_000);

@@ -1,5 +1,5 @@
-import { exponentialBackoff } from '../../../lib/aws/index.ts';
-import { fifoHandler, seconds } from '../../../lib/index.ts';
+import { exponentialBackoff } from '../../../../lib/aws/index.ts';
+import { fifoHandler, seconds } from '../../../../lib/index.ts';
 
 /** Each message fails once, so that the function has to delay it. */
 export const handler = fifoHandler({

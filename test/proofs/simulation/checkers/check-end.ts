@@ -1,10 +1,10 @@
-import { type Envelope, parseEnvelope } from '../../../lib/core/cloud-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
-import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import { isSweepPending } from '../../../lib/local/simulation/run.ts';
-import { readJobs } from '../../../lib/local/start-local.ts';
-import type { Bucket } from '../../../lib/ports/bucket.ts';
+import { type Envelope, parseEnvelope } from '../../../../lib/core/cloud-event.ts';
+import type { Bucket } from '../../../../lib/core/ports/bucket.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/attempt/result-objects.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import { isSweepPending } from '../../../../lib/local/simulation/run.ts';
+import { readJobs } from '../../../../lib/local/start-local.ts';
 import { findBlockedGroups, findLineLeftovers } from './check-lines.ts';
 
 /** Checks the jobs, events and objects once no work is left. Returns a description of each violation. */

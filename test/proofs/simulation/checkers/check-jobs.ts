@@ -1,11 +1,14 @@
-import { tables } from '../../../lib/core/resources.ts';
-import type { TelemetryEvent } from '../../../lib/core/telemetry-event.ts';
-import { listNeededKeys, parseCandidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
-import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import type { EffectOf } from '../../../lib/local/recorder.ts';
-import { isProgressWrite, isRenewalWrite } from '../../../lib/local/simulation/recorded-writes.ts';
-import type { Write } from '../../../lib/ports/store.ts';
+import type { Write } from '../../../../lib/core/ports/store.ts';
+import { tables } from '../../../../lib/core/resources/resources.ts';
+import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
+import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/attempt/result-objects.ts';
+import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import type { EffectOf } from '../../../../lib/local/recorder.ts';
+import {
+  isProgressWrite,
+  isRenewalWrite,
+} from '../../../../lib/local/simulation/recorded-writes.ts';
 import { isSave, isSavedField } from './check-rows.ts';
 import {
   type Checker,

@@ -1,6 +1,6 @@
-import { elapsed, type Instant } from '../../../lib/core/time.ts';
-import type { JobRow } from '../../../lib/jobs/job-row.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
+import { elapsed, type Instant } from '../../../../lib/core/time.ts';
+import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { type Checker, hadFault, isClaim, isCrash, type JobChange } from './checker.ts';
 
 const toAttemptKey = (job: JobRow) => `${job.id}:${job.incarnation} ${job.generation}`;

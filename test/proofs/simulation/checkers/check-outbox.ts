@@ -1,12 +1,12 @@
-import { type Envelope, parseEnvelope } from '../../../lib/core/cloud-event.ts';
-import { targets } from '../../../lib/core/resources.ts';
-import { elapsed, formatDuration, minutes } from '../../../lib/core/time.ts';
-import { createCommand } from '../../../lib/jobs/follow-up/messages.ts';
-import { createEventId } from '../../../lib/jobs/row-format.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import type { TriggeredFault } from '../../../lib/local/faults/faults.ts';
-import type { Effect } from '../../../lib/local/recorder.ts';
-import type { OutgoingMessage } from '../../../lib/ports/sender.ts';
+import { type Envelope, parseEnvelope } from '../../../../lib/core/cloud-event.ts';
+import type { OutgoingMessage } from '../../../../lib/core/ports/sender.ts';
+import { targets } from '../../../../lib/core/resources/resources.ts';
+import { elapsed, formatDuration, minutes } from '../../../../lib/core/time.ts';
+import { createCommand } from '../../../../lib/jobs/outbox/messages.ts';
+import { createEventId } from '../../../../lib/jobs/row/row-format.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import type { TriggeredFault } from '../../../../lib/local/faults/faults.ts';
+import type { Effect } from '../../../../lib/local/recorder.ts';
 import { type Checker, findWrittenJobs, hadFault, isClaim } from './checker.ts';
 
 /** Returns the events that the topic has accepted in this effect. */

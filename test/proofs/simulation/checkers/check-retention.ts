@@ -1,10 +1,10 @@
-import { durations } from '../../../lib/core/resources.ts';
-import { listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
-import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
-import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
-import { getIncarnationPrefix } from '../../../lib/jobs/row-format.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
+import { durations } from '../../../../lib/core/resources/resources.ts';
+import { listNeededKeys } from '../../../../lib/jobs/attempt/result-objects.ts';
+import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import type { Checker } from './checker.ts';
 
 /** Checks that a job expires only after its end and its retention, and by its time to live only if it has no objects. */

@@ -1,6 +1,6 @@
-import { jobLimits } from '../../../lib/core/resources.ts';
-import { seconds } from '../../../lib/core/time.ts';
-import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import { jobLimits } from '../../../../lib/core/resources/resources.ts';
+import { seconds } from '../../../../lib/core/time.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   type Checker,
   formatJobState,

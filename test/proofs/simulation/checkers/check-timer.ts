@@ -1,4 +1,4 @@
-import { durations } from '../../../lib/core/resources.ts';
+import { durations } from '../../../../lib/core/resources/resources.ts';
 import {
   elapsed,
   formatDuration,
@@ -6,16 +6,16 @@ import {
   type Instant,
   minutes,
   parseIsoTime,
-} from '../../../lib/core/time.ts';
-import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
-import { findNextTick, type Schedule } from '../../../lib/timer/schedule.ts';
+} from '../../../../lib/core/time.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { findNextTick, type Schedule } from '../../../../lib/jobs/schedules/schedule.ts';
 import {
   parseScheduleRow,
   type ScheduleRow,
   scheduleRowKey,
-} from '../../../lib/timer/schedule-rows.ts';
+} from '../../../../lib/jobs/schedules/schedule-rows.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { type Checker, hadFault } from './checker.ts';
 
 /** A short wait ends in the timer's next run. The rest is for slow requests. */

@@ -1,11 +1,11 @@
-import type { JobId } from '../../../lib/core/ids.ts';
-import { tables } from '../../../lib/core/resources.ts';
-import type { TelemetryEvent } from '../../../lib/core/telemetry-event.ts';
-import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import type { Faults } from '../../../lib/local/faults/faults.ts';
-import type { Effect } from '../../../lib/local/recorder.ts';
-import { toJob } from '../../../lib/local/simulation/recorded-writes.ts';
+import type { JobId } from '../../../../lib/core/ids.ts';
+import { tables } from '../../../../lib/core/resources/resources.ts';
+import type { TelemetryEvent } from '../../../../lib/core/telemetry/telemetry-event.ts';
+import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import type { Faults } from '../../../../lib/local/faults/faults.ts';
+import type { Effect } from '../../../../lib/local/recorder.ts';
+import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 
 /** Watches a run for violations of one guarantee. Each method returns a description if it finds one. */
 export interface Checker {

@@ -1,8 +1,8 @@
-import type { LocalParts } from '../../../lib/local/assemble.ts';
-import type { Effect } from '../../../lib/local/recorder.ts';
-import type { Inspector } from '../../../lib/local/simulation/plan.ts';
-import { findFailedConditions, toJob } from '../../../lib/local/simulation/recorded-writes.ts';
-import type { Condition, Row } from '../../../lib/ports/store.ts';
+import type { Condition, Row } from '../../../../lib/core/ports/store.ts';
+import type { LocalParts } from '../../../../lib/local/assemble.ts';
+import type { Effect } from '../../../../lib/local/recorder.ts';
+import type { Inspector } from '../../../../lib/local/simulation/plan.ts';
+import { findFailedConditions, toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { createChildrenChecker } from './check-children.ts';
 import { checkEndState } from './check-end.ts';
 import * as jobs from './check-jobs.ts';

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { sizeLimits } from '../../../lib/core/resources.ts';
-import { maxTime } from '../../../lib/core/time.ts';
-import { hasEnded, type JobRow } from '../../../lib/jobs/job-row.ts';
+import { sizeLimits } from '../../../../lib/core/resources/resources.ts';
+import { maxTime } from '../../../../lib/core/time.ts';
+import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   findRecord,
   isUserRecordField,
   listRecords,
   type WaitRecord,
-} from '../../../lib/jobs/steps/records.ts';
+} from '../../../../lib/jobs/steps/records.ts';
 import type { RowRules, RowTransition } from './checker.ts';
 
 /** The invariants of the steps, waits and notifications in a job's row. */

@@ -1,3 +1,4 @@
+import type { Random } from '../../../../lib/core/ports/clock.ts';
 import {
   type Duration,
   hours,
@@ -5,9 +6,8 @@ import {
   minutes,
   seconds,
   zero,
-} from '../../../lib/core/time.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
-import type { Random } from '../../../lib/ports/clock.ts';
+} from '../../../../lib/core/time.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Behaviour, behaviours, type JobName } from './jobs.ts';
 import type { Body, QueueName } from './queues.ts';
 

@@ -1,5 +1,5 @@
-import type { Condition, Write } from '../../../lib/ports/store.ts';
-import { definePlainTable } from '../../support/tables.ts';
+import type { Condition, Write } from '../../../../lib/core/ports/store.ts';
+import { definePlainTable } from '../../../support/tables.ts';
 
 /** The table to which the scenario's jobs and message handlers write. */
 export const appTable = definePlainTable('app');

@@ -1,4 +1,4 @@
-import { hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
+import { hours, minutes, seconds, zero } from '../../../../lib/core/time.ts';
 import type { Action, Picker } from './actions.ts';
 import type { Workload } from './workloads.ts';
 

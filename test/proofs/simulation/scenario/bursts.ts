@@ -1,4 +1,4 @@
-import { zero } from '../../../lib/core/time.ts';
+import { zero } from '../../../../lib/core/time.ts';
 import type { Picker } from './actions.ts';
 import type { Workload } from './workloads.ts';
 

@@ -1,8 +1,8 @@
-import { type Attempt, isFailure, type Job, seconds } from '../../../lib/index.ts';
-import type { JobRow } from '../../../lib/jobs/job-row.ts';
-import { findRecord } from '../../../lib/jobs/steps/records.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import type { Usable } from '../../../lib/tables/uses.ts';
+import { type Attempt, isFailure, type Job, seconds } from '../../../../lib/index.ts';
+import type { JobRow } from '../../../../lib/jobs/row/job-row.ts';
+import { findRecord } from '../../../../lib/jobs/steps/records.ts';
+import type { Usable } from '../../../../lib/jobs/tables/uses.ts';
+import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 
 const accountKey = (idempotencyKey: string) => ({ pk: `account#${idempotencyKey}`, sk: 'row' });

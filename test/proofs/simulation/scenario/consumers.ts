@@ -3,9 +3,9 @@ import {
   deltaProjection,
   type EventOf,
   snapshotProjection,
-} from '../../../lib/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import { definePlainTable } from '../../support/tables.ts';
+} from '../../../../lib/index.ts';
+import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
+import { definePlainTable } from '../../../support/tables.ts';
 import { type JobName, jobs } from './jobs.ts';
 
 type TaskEvent = EventOf<(typeof jobs)[JobName]>;

@@ -1,5 +1,5 @@
-import { hours, milliseconds, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
+import { hours, milliseconds, minutes, seconds, zero } from '../../../../lib/core/time.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
 import type { Workload } from './workloads.ts';
 

@@ -1,5 +1,5 @@
-import { milliseconds, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
+import { milliseconds, minutes, seconds, zero } from '../../../../lib/core/time.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import type { Action, Picker } from './actions.ts';
 import type { Workload } from './workloads.ts';
 

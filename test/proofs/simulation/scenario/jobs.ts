@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import type { JobAnswer } from '../../../lib/batch/answers.ts';
-import { assertNever } from '../../../lib/core/assert-never.ts';
+import type { JobAnswer } from '../../../../lib/batch/answers.ts';
+import { assertNever } from '../../../../lib/core/assert-never.ts';
 import {
   type Attempt,
   days,
@@ -11,11 +11,11 @@ import {
   minutes,
   permanent,
   seconds,
-} from '../../../lib/index.ts';
-import { type JobRow, jobRowKey } from '../../../lib/jobs/job-row.ts';
-import { crashWorker } from '../../../lib/local/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import type { Usable } from '../../../lib/tables/uses.ts';
+} from '../../../../lib/index.ts';
+import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
+import type { Usable } from '../../../../lib/jobs/tables/uses.ts';
+import { crashWorker } from '../../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
 import { appTable, bugIsFixedCheck } from './app-table.ts';
 import { checkCommits, runCommits } from './commit-jobs.ts';
 import { notifications, runApproval, runSteps, runTwoWaits } from './step-jobs.ts';

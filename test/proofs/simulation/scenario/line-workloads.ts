@@ -5,8 +5,8 @@ import {
   minutes,
   seconds,
   zero,
-} from '../../../lib/core/time.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
+} from '../../../../lib/core/time.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
 import type { JobName } from './jobs.ts';
 import type { Workload } from './workloads.ts';

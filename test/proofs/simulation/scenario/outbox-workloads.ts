@@ -1,5 +1,5 @@
-import { add, hours, milliseconds, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
+import { add, hours, milliseconds, minutes, seconds, zero } from '../../../../lib/core/time.ts';
+import type { FaultTarget } from '../../../../lib/local/faults/faults.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
 import type { Workload } from './workloads.ts';
 

@@ -1,5 +1,5 @@
-import { hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
+import { hours, minutes, seconds, zero } from '../../../../lib/core/time.ts';
+import type { FaultTarget } from '../../../../lib/local/faults/faults.ts';
 import {
   type Action,
   delayFirstPoll,

@@ -1,5 +1,6 @@
-import type { MessageAnswer, OrNothing } from '../../../lib/batch/answers.ts';
-import type { MessageCode } from '../../../lib/batch/message-handler.ts';
+import type { MessageAnswer, OrNothing } from '../../../../lib/batch/answers.ts';
+import type { MessageCode } from '../../../../lib/batch/message-handler.ts';
+import type { Row } from '../../../../lib/core/ports/store.ts';
 import {
   addDuration,
   type Duration,
@@ -9,19 +10,18 @@ import {
   milliseconds,
   minutes,
   seconds,
-} from '../../../lib/core/time.ts';
+} from '../../../../lib/core/time.ts';
 import {
   type Backend,
   type Message,
   permanent,
   type QueueContext,
   unavailable,
-} from '../../../lib/index.ts';
-import { crashWorker } from '../../../lib/local/index.ts';
-import type { SimulatedEnvironment } from '../../../lib/local/simulation/plan.ts';
-import type { Row } from '../../../lib/ports/store.ts';
-import type { PoisonPolicy } from '../../../lib/queue/options.ts';
-import { createQueueHandler, type HandlerFactory } from '../../support/queues.ts';
+} from '../../../../lib/index.ts';
+import { crashWorker } from '../../../../lib/local/index.ts';
+import type { SimulatedEnvironment } from '../../../../lib/local/simulation/plan.ts';
+import type { PoisonPolicy } from '../../../../lib/queues/options.ts';
+import { createQueueHandler, type HandlerFactory } from '../../../support/queues.ts';
 import { appTable, bugIsFixedCheck, bugKey } from './app-table.ts';
 
 export type QueueName = 'blocking.fifo' | 'dead-lettering.fifo';

@@ -1,4 +1,4 @@
-import { add, hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
+import { add, hours, minutes, seconds, zero } from '../../../../lib/core/time.ts';
 import { type Action, idle, type Picker, repeatCommits } from './actions.ts';
 import { behaviours } from './jobs.ts';
 import type { Workload } from './workloads.ts';

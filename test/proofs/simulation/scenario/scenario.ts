@@ -1,16 +1,16 @@
-import { formatDuration } from '../../../lib/core/time.ts';
-import { hours, isFailure, minutes } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/job-row.ts';
+import { commitWithRetry } from '../../../../lib/core/ports/commit.ts';
+import { isContentionFailure } from '../../../../lib/core/ports/store.ts';
+import { formatDuration } from '../../../../lib/core/time.ts';
+import { hours, isFailure, minutes } from '../../../../lib/index.ts';
+import { jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type {
   Scenario,
   ScenarioInstance,
   SimulatedEnvironment,
-} from '../../../lib/local/simulation/plan.ts';
-import { allFaults } from '../../../lib/local/simulation/simulate.ts';
-import { isContentionFailure } from '../../../lib/ports/store.ts';
-import { commitWithRetry } from '../../../lib/store/commit.ts';
-import { enforceRoles, planRoles } from '../../judges/planned-roles.ts';
-import { defineQueues } from '../../support/queues.ts';
+} from '../../../../lib/local/simulation/plan.ts';
+import { allFaults } from '../../../../lib/local/simulation/simulate.ts';
+import { enforceRoles, planRoles } from '../../../project/judges/planned-roles.ts';
+import { defineQueues } from '../../../support/queues.ts';
 import { createRunChecker } from '../checkers/run-checker.ts';
 import type { Action, SendAction } from './actions.ts';
 import { appTable, type BugStatus, buildBugStatusWrite } from './app-table.ts';

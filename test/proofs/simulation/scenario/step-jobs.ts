@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { type Attempt, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { type Attempt, hours, minutes, permanent, seconds } from '../../../../lib/index.ts';
 
 /** No job waits for a comment. */
 export const notifications = { approval: v.string(), comment: v.string() };

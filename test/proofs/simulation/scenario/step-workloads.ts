@@ -1,6 +1,6 @@
-import { add, type Duration, hours, minutes, seconds, zero } from '../../../lib/core/time.ts';
-import type { FaultTarget } from '../../../lib/local/faults/faults.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
+import { add, type Duration, hours, minutes, seconds, zero } from '../../../../lib/core/time.ts';
+import type { FaultTarget } from '../../../../lib/local/faults/faults.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Action, type JobReference, type Picker, repeatCommits } from './actions.ts';
 import { approvalTimeout } from './step-jobs.ts';
 import type { Workload } from './workloads.ts';

@@ -1,6 +1,6 @@
-import type { RandomDelay } from '../../../lib/local/simulation/plan.ts';
-import type { PlannedFault } from '../../../lib/local/simulation/planned-fault.ts';
-import type { Random } from '../../../lib/ports/clock.ts';
+import type { Random } from '../../../../lib/core/ports/clock.ts';
+import type { RandomDelay } from '../../../../lib/local/simulation/plan.ts';
+import type { PlannedFault } from '../../../../lib/local/simulation/planned-fault.ts';
 import { type Action, Picker } from './actions.ts';
 import { generateBrokenTarget, generateLossAtBrokenTarget } from './broken-target.ts';
 import { generateBurst, generateOrderedBurst, generateWideBurst } from './bursts.ts';

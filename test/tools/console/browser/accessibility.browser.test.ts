@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ConsoleSource } from '../../lib/console/source.ts';
+import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 import { serve, useBrowser } from './open-console.ts';
 import { type Scene, sceneAddresses, startScene } from './scene.ts';
 

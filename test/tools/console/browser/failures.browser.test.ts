@@ -1,7 +1,7 @@
 import { defineJob, defineQueue, minutes, permanent, seconds } from 'lanekeeper';
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startLocalSource } from '../support/local-source.ts';
+import { startLocalSource } from '../../../support/local-source.ts';
 import { serve, useBrowser } from './open-console.ts';
 
 const openTab = useBrowser();

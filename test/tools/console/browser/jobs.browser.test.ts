@@ -1,7 +1,7 @@
 // What the pages show and do in the same way for every source. These tests run on a manual clock.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { JobSummary } from '../../lib/operations/jobs/views.ts';
+import type { JobSummary } from '../../../../lib/tools/operations/jobs/views.ts';
 import { useBrowser } from './open-console.ts';
 import type { Input } from './payouts.config.ts';
 import { startOnManualClock } from './sources.ts';

@@ -3,8 +3,8 @@
 import { defineQueue } from 'lanekeeper';
 import * as v from 'valibot';
 import { describe, it, onTestFinished } from 'vitest';
-import { startLocalSource } from '../support/local-source.ts';
-import { own } from '../support/tables.ts';
+import { startLocalSource } from '../../../support/local-source.ts';
+import { own } from '../../../support/tables.ts';
 import { serve, useBrowser } from './open-console.ts';
 
 const openTab = useBrowser();

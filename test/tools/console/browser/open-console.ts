@@ -2,8 +2,8 @@ import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { startConsoleServer } from '../../lib/console/server.ts';
-import type { ConsoleSource } from '../../lib/console/source.ts';
+import { startConsoleServer } from '../../../../lib/tools/console/server.ts';
+import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
 
 /** These flags cut the browser off from the internet, because the page must work without it. */
 const offlineFlags = [

@@ -2,9 +2,9 @@
 
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import type { Answer } from '../../lib/console/answer.ts';
-import { plantLine, plantParent } from '../operations/plant.ts';
-import { startProject, wrapStore } from '../operations/project.ts';
+import type { Answer } from '../../../../lib/tools/console/answer.ts';
+import { plantLine, plantParent } from '../../operations/plant.ts';
+import { startProject, wrapStore } from '../../operations/project.ts';
 import { serve, useBrowser } from './open-console.ts';
 
 const openTab = useBrowser();

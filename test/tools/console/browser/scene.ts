@@ -1,9 +1,9 @@
 import { type Duration, hours, minutes, seconds } from 'lanekeeper';
-import type { ConsoleSource } from '../../lib/console/source.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import type { LocalEnvironment } from '../../lib/local/index.ts';
-import type { Source } from '../../lib/operations/source.ts';
-import { startLocalSource } from '../support/local-source.ts';
+import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import type { LocalEnvironment } from '../../../../lib/local/index.ts';
+import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
+import type { Source } from '../../../../lib/tools/operations/source.ts';
+import { startLocalSource } from '../../../support/local-source.ts';
 import { defineMarketplace } from './scene-jobs.ts';
 
 /** An address for each page. */

@@ -3,7 +3,7 @@
 import { DeleteQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { SourceDescription } from '../../lib/console/source.ts';
+import type { SourceDescription } from '../../../../lib/tools/console/source.ts';
 import { post, useBrowser } from './open-console.ts';
 import { type Payouts, startDeployment, startDev } from './sources.ts';
 

@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { seconds } from 'lanekeeper';
 import { expect, vi } from 'vitest';
-import type { Answer } from '../../lib/console/answer.ts';
-import { startConsoleServer } from '../../lib/console/server.ts';
-import { toMessageGroupId } from '../../lib/core/ids.ts';
-import { createJobId } from '../../lib/jobs/job-row.ts';
-import type { JobDetails, JobSummary } from '../../lib/operations/jobs/views.ts';
-import type { QueueView } from '../../lib/operations/queues/views.ts';
-import { startRunningStack } from '../aws/support/running-stack.ts';
-import { runCli, spawnCli } from '../support/cli.ts';
-import { startLocalSource } from '../support/local-source.ts';
+import { toMessageGroupId } from '../../../../lib/core/ids.ts';
+import { createJobId } from '../../../../lib/jobs/row/job-row.ts';
+import type { Answer } from '../../../../lib/tools/console/answer.ts';
+import { startConsoleServer } from '../../../../lib/tools/console/server.ts';
+import type { JobDetails, JobSummary } from '../../../../lib/tools/operations/jobs/views.ts';
+import type { QueueView } from '../../../../lib/tools/operations/queues/views.ts';
+import { startRunningStack } from '../../../aws/support/running-stack.ts';
+import { runCli, spawnCli } from '../../../support/cli.ts';
+import { startLocalSource } from '../../../support/local-source.ts';
 import { post, serveOnManualClock } from './open-console.ts';
 import config, { definePayouts, type Input } from './payouts.config.ts';
 
@@ -44,7 +44,7 @@ export async function startOnManualClock() {
 
 export async function startDev(): Promise<Payouts> {
   const cwd = mkdtempSync(join(tmpdir(), 'console-'));
-  const file = resolve('test/browser/payouts.config.ts');
+  const file = resolve('test/tools/console/browser/payouts.config.ts');
   const cli = spawnCli(['dev', '--config', file, '--workers', '1', '--no-watch'], { cwd });
   const [, url = ''] = await cli.waitForOutput(/^console +(\S+)\n/m);
   const send: Send = async (queue, group, body) => {

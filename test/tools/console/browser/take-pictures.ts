@@ -1,9 +1,9 @@
 // A part of `npm run docs -- pictures`: takes the screenshots of the console in docs/images.
 
 import { chromium } from 'playwright-core';
-import { startConsoleServer } from '../../lib/console/server.ts';
-import type { ConsoleSource } from '../../lib/console/source.ts';
-import { findOrInstallChromium } from '../../scripts/console/chromium.ts';
+import { startConsoleServer } from '../../../../lib/tools/console/server.ts';
+import type { ConsoleSource } from '../../../../lib/tools/console/source.ts';
+import { findOrInstallChromium } from '../../../../scripts/console/chromium.ts';
 import { sceneAddresses, startScene } from './scene.ts';
 
 await using browser = await chromium.launch({ executablePath: findOrInstallChromium() });

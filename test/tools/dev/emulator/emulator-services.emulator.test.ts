@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { createEmulatorServices } from '../../../lib/dev/emulator/emulator-services.ts';
-import { createJobs, defineJob } from '../../../lib/index.ts';
-import { emulatorEndpoint } from '../../support/cli.ts';
+import { createJobs, defineJob } from '../../../../lib/index.ts';
+import { createEmulatorServices } from '../../../../lib/tools/dev/emulator/emulator-services.ts';
+import { emulatorEndpoint } from '../../../support/cli.ts';
 import { startProject, waitUntil } from '../project.ts';
 
 const defineConfigWith = (jobs: string) => `

@@ -5,9 +5,9 @@ import {
   defineJob,
   defineQueue,
   defineTable,
-} from '../../../lib/index.ts';
-import { createPostgres } from '../../../lib/postgres/index.ts';
-import { createTestBackend } from '../../support/backend.ts';
+} from '../../../../lib/index.ts';
+import { createPostgres } from '../../../../lib/postgres/index.ts';
+import { createTestBackend } from '../../../support/backend.ts';
 
 const job = { input: v.string(), async run() {} };
 const handler = { schema: v.string(), async handle() {} };

@@ -1,10 +1,10 @@
 import type { DynamoDBRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { StreamPage, StreamShard } from '../../../lib/aws/emulator/stream-source.ts';
-import { pollStream, type StreamPoller } from '../../../lib/dev/emulator/stream-poller.ts';
-import type { DevEvent } from '../../../lib/dev/events.ts';
-import { systemClock } from '../../../lib/invocation/system-clock.ts';
-import type { Clock } from '../../../lib/ports/clock.ts';
+import { systemClock } from '../../../../lib/core/invocation/system-clock.ts';
+import type { Clock } from '../../../../lib/core/ports/clock.ts';
+import { pollStream, type StreamPoller } from '../../../../lib/tools/dev/emulator/stream-poller.ts';
+import type { StreamPage, StreamShard } from '../../../../lib/tools/dev/emulator/stream-source.ts';
+import type { DevEvent } from '../../../../lib/tools/dev/events.ts';
 import { waitUntil } from '../project.ts';
 
 /** Each sleep lasts one turn of the event loop, so that no test waits for the poller's intervals. */

@@ -1,4 +1,4 @@
-import { parseForeignJson } from '../../../core/json.ts';
+import { parseForeignJson } from '../../../../core/values/json.ts';
 import type { Outcome, Preview } from '../../../operations/action.ts';
 
 /** A change that the user can ask for, with the state that the page showed when they clicked. */

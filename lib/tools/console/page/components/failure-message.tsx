@@ -1,4 +1,4 @@
-import type { FailureText } from '../../../core/failure-text.ts';
+import type { FailureText } from '../../../../core/failures/failure-text.ts';
 import { Json } from './json.tsx';
 
 export function FailureMessage({ failure: { code, message, facts } }: { failure: FailureText }) {

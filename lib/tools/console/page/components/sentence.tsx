@@ -1,4 +1,4 @@
-import { assertNever } from '../../../core/assert-never.ts';
+import { assertNever } from '../../../../core/assert-never.ts';
 import type { Text, TextPart } from '../../../operations/text.ts';
 import { toAddress } from '../address.ts';
 import { Time } from './time.tsx';

@@ -1,6 +1,6 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Duration } from '../../../core/time.ts';
+import type { Duration } from '../../../../core/time.ts';
 import { formatAge, formatDistance } from '../../../operations/format.ts';
 import { formatFullTime, formatTime } from '../format.ts';
 

@@ -1,8 +1,8 @@
 import type { InferRequestType } from 'hono/client';
 import { Plus, RotateCw } from 'lucide-preact';
-import { assertNever } from '../../../core/assert-never.ts';
-import type { JobId } from '../../../core/ids.ts';
-import type { Offer, StepChoice } from '../../../operations/jobs/requests.ts';
+import { assertNever } from '../../../../core/assert-never.ts';
+import type { JobId } from '../../../../core/ids.ts';
+import type { Offer, StepChoice } from '../../../operations/jobs/actions/requests.ts';
 import { type Action, type Field, parseJsonField, type Values } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { api, readBody } from '../api.ts';

@@ -1,6 +1,6 @@
 import type { InferRequestType } from 'hono/client';
 import { RotateCw } from 'lucide-preact';
-import type { BulkPreview } from '../../../operations/jobs/requests.ts';
+import type { BulkPreview } from '../../../operations/jobs/actions/requests.ts';
 import type { JobSummary, JobsQuery } from '../../../operations/jobs/views.ts';
 import { code, say } from '../../../operations/text.ts';
 import type { Action } from '../actions/action.ts';

@@ -1,6 +1,6 @@
 import { ArrowUpRight, Lock } from 'lucide-preact';
 import { useEffect, useReducer } from 'preact/hooks';
-import type { Duration } from '../../../core/time.ts';
+import type { Duration } from '../../../../core/time.ts';
 import { formatAge, formatCount } from '../../../operations/format.ts';
 import { Time } from '../components/time.tsx';
 import { SubmitButton } from '../job/job-buttons.tsx';

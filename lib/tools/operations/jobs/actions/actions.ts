@@ -1,20 +1,21 @@
-import { assertNever } from '../../core/assert-never.ts';
-import { permanent } from '../../core/failure.ts';
-import { applyCorrection, createCorrection } from '../../jobs/client/correct-input.ts';
-import { createEngine } from '../../jobs/client/early-send.ts';
-import { changeJob } from '../../jobs/client/operator-actions.ts';
-import { createDraft, submitJob } from '../../jobs/client/submit.ts';
+import { assertNever } from '../../../../core/assert-never.ts';
+import { permanent } from '../../../../core/failures/failure.ts';
+import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
+import { createEngine } from '../../../../jobs/client/early-send.ts';
+import { changeJob } from '../../../../jobs/client/operator-actions.ts';
+import { createDraft, submitJob } from '../../../../jobs/client/submit.ts';
 import {
   type Engine,
   type JobCheck,
   sendIfQueued,
   updateJob,
-} from '../../jobs/follow-up/engine.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
-import { notifyJob } from '../../jobs/steps/notifications.ts';
-import type { Outcome } from '../action.ts';
-import type { JobChecks, JobSource } from '../source.ts';
+} from '../../../../jobs/outbox/engine.ts';
+import type { JobRow } from '../../../../jobs/row/job-row.ts';
+import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
+import { notifyJob } from '../../../../jobs/steps/waits/notifications.ts';
+import type { Outcome } from '../../action.ts';
+import type { JobChecks, JobSource } from '../../source.ts';
+import { getJobName } from '../rows.ts';
 import {
   describeChange,
   describeNotification,
@@ -22,7 +23,6 @@ import {
   describeSubmission,
 } from './outcomes.ts';
 import type { ActionOf, JobAction, JobOutcome, JobReference } from './requests.ts';
-import { getJobName } from './rows.ts';
 import { buildSkip } from './skip-wait.ts';
 
 /**

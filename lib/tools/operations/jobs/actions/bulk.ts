@@ -1,24 +1,24 @@
 // Retries or cancels any number of jobs. The preview selects them all, and the action changes exactly those.
 
-import { forEachConcurrently } from '../../core/concurrency.ts';
-import { parseErrorName } from '../../core/error-names.ts';
-import { formatIsoTime, type Instant } from '../../core/time.ts';
-import { createEngine } from '../../jobs/client/early-send.ts';
-import { canCancel, checkReason } from '../../jobs/client/operator-actions.ts';
-import { canRunAgain, hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
-import { listAwaitedChildren } from '../../jobs/steps/records.ts';
-import { formatCommand, type Outcome } from '../action.ts';
-import { formatCount, formatError, formatNumber } from '../format.ts';
-import type { JobSource } from '../source.ts';
-import { code, joinSentences, say, type Text } from '../text.ts';
+import { forEachConcurrently } from '../../../../core/concurrency.ts';
+import { parseErrorName } from '../../../../core/failures/error-names.ts';
+import { formatIsoTime, type Instant } from '../../../../core/time.ts';
+import { createEngine } from '../../../../jobs/client/early-send.ts';
+import { canCancel, checkReason } from '../../../../jobs/client/operator-actions.ts';
+import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
+import { listAwaitedChildren } from '../../../../jobs/steps/records.ts';
+import { formatCommand, type Outcome } from '../../action.ts';
+import { formatCount, formatError, formatNumber } from '../../format.ts';
+import type { JobSource } from '../../source.ts';
+import { code, joinSentences, say, type Text } from '../../text.ts';
+import { nameJob } from '../phrases.ts';
+import { summarizeJob } from '../state.ts';
 import { applyJobAction, describeStale } from './actions.ts';
 import { planCancel, planRetry, splitByGroup } from './bulk-order.ts';
 import { toSeenJob } from './offers.ts';
-import { nameJob } from './phrases.ts';
 import type { BulkAction, BulkOutcome, BulkPreview, BulkSelection, SeenJob } from './requests.ts';
 import { type JobFilters, selectJobs } from './select.ts';
-import { summarizeJob } from './state.ts';
 
 const concurrency = 10;
 

@@ -1,7 +1,7 @@
 // Says what an action on a job would do, in sentences.
 
-import type { CheckedRequest } from '../../jobs/client/job-request.ts';
-import { hasEnded, type JobRow } from '../../jobs/job-row.ts';
+import type { CheckedRequest } from '../../../../jobs/client/job-request.ts';
+import { hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import {
   forgetCalls,
   hasStartedJobs,
@@ -10,13 +10,13 @@ import {
   nameCalls,
   nameStartStep,
   type SavedCall,
-} from '../../jobs/steps/forget-steps.ts';
-import { listRecords } from '../../jobs/steps/records.ts';
-import { formatCount, formatError } from '../format.ts';
-import { readWaiting } from '../lines/line-front.ts';
-import type { JobSource } from '../source.ts';
-import { code, say, type Text } from '../text.ts';
-import { describeSavedSteps, linkGroup, linkLimit, nameJob } from './phrases.ts';
+} from '../../../../jobs/steps/forget-steps.ts';
+import { listRecords } from '../../../../jobs/steps/records.ts';
+import { formatCount, formatError } from '../../format.ts';
+import { readWaiting } from '../../lines/line-front.ts';
+import type { JobSource } from '../../source.ts';
+import { code, say, type Text } from '../../text.ts';
+import { describeSavedSteps, linkGroup, linkLimit, nameJob } from '../phrases.ts';
 import { listNextWaits } from './skip-wait.ts';
 
 const takenFromWorker = say`It is taken from its worker, whose code may continue for a moment but can no longer change the job. This can't be undone.`;

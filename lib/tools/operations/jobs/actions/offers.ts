@@ -1,8 +1,8 @@
-import { canCancel } from '../../jobs/client/operator-actions.ts';
-import { canRunAgain, hasEnded, type JobRow } from '../../jobs/job-row.ts';
-import { hasStartedJobs, listSavedCalls, nameCalls } from '../../jobs/steps/forget-steps.ts';
-import { isRemoved } from '../catalog.ts';
-import type { JobSource } from '../source.ts';
+import { canCancel } from '../../../../jobs/client/operator-actions.ts';
+import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { hasStartedJobs, listSavedCalls, nameCalls } from '../../../../jobs/steps/forget-steps.ts';
+import { isRemoved } from '../../catalog.ts';
+import type { JobSource } from '../../source.ts';
 import type { Offer, SeenJob } from './requests.ts';
 import { canSkip } from './skip-wait.ts';
 

@@ -1,14 +1,14 @@
-import { assertNever } from '../../core/assert-never.ts';
-import type { JobId } from '../../core/ids.ts';
-import { checkReason, decideOperatorAction } from '../../jobs/client/operator-actions.ts';
-import { createJobId, type JobRow } from '../../jobs/job-row.ts';
-import { readJobOrThrow } from '../../jobs/malformed-rows.ts';
-import { decideNotification } from '../../jobs/steps/notifications.ts';
-import { requireSameJob } from '../../store/submissions.ts';
-import { formatCommand, type Outcome, type Preview } from '../action.ts';
-import { formatKey } from '../format.ts';
-import type { JobSource } from '../source.ts';
-import { say, type Text } from '../text.ts';
+import { assertNever } from '../../../../core/assert-never.ts';
+import type { JobId } from '../../../../core/ids.ts';
+import { requireSameJob } from '../../../../jobs/client/commit-submissions.ts';
+import { checkReason, decideOperatorAction } from '../../../../jobs/client/operator-actions.ts';
+import { createJobId, type JobRow } from '../../../../jobs/row/job-row.ts';
+import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
+import { decideNotification } from '../../../../jobs/steps/waits/notifications.ts';
+import { formatCommand, type Outcome, type Preview } from '../../action.ts';
+import { formatKey } from '../../format.ts';
+import type { JobSource } from '../../source.ts';
+import { say, type Text } from '../../text.ts';
 import {
   checkCorrection,
   checkNotification,

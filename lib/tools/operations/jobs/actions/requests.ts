@@ -1,11 +1,11 @@
 // What an operator can ask for. `previewJobAction` and `applyJobAction` take the same request.
 
-import type { JobId } from '../../core/ids.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import type { Outcome, Preview } from '../action.ts';
-import type { Text } from '../text.ts';
+import type { JobId } from '../../../../core/ids.ts';
+import type { JobRow } from '../../../../jobs/row/job-row.ts';
+import type { Outcome, Preview } from '../../action.ts';
+import type { Text } from '../../text.ts';
+import type { JobSummary } from '../views.ts';
 import type { JobFilters } from './select.ts';
-import type { JobSummary } from './views.ts';
 
 /** A job as the page showed it. An action is refused if its generation or its status has changed since. */
 export interface SeenJob {

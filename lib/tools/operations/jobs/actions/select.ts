@@ -1,12 +1,12 @@
 // The filters that `jobs list`, `jobs retry`, `jobs cancel` and the console's bulk actions share.
 
-import { parseErrorName } from '../../core/error-names.ts';
-import type { TelemetryEvent } from '../../core/telemetry-event.ts';
-import { type JobFilter, listJobs } from '../../jobs/client/list.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { selectJobNames } from '../catalog.ts';
-import type { JobSource } from '../source.ts';
-import { getLineName } from './phrases.ts';
+import { parseErrorName } from '../../../../core/failures/error-names.ts';
+import type { TelemetryEvent } from '../../../../core/telemetry/telemetry-event.ts';
+import { type JobFilter, listJobs } from '../../../../jobs/client/list.ts';
+import type { JobRow } from '../../../../jobs/row/job-row.ts';
+import { selectJobNames } from '../../catalog.ts';
+import type { JobSource } from '../../source.ts';
+import { getLineName } from '../phrases.ts';
 
 /** `active` means queued or running. `retrying` means that the last attempt failed, and that the job has not finished. */
 export const statusFilters = [

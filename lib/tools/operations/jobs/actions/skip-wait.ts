@@ -1,8 +1,8 @@
-import type { Instant } from '../../core/time.ts';
-import type { JobRow } from '../../jobs/job-row.ts';
-import { buildTransition, extendChange, type Transition } from '../../jobs/job-writes.ts';
-import { listRecords, recordField } from '../../jobs/steps/records.ts';
-import { wake } from '../../jobs/transitions.ts';
+import type { Instant } from '../../../../core/time.ts';
+import type { JobRow } from '../../../../jobs/row/job-row.ts';
+import { buildTransition, extendChange, type Transition } from '../../../../jobs/row/job-writes.ts';
+import { listRecords, recordField } from '../../../../jobs/steps/records.ts';
+import { wake } from '../../../../jobs/transitions.ts';
 
 /** Whether the job is in a sleep, or waits for a notification. */
 export const canSkip = (job: JobRow): boolean => listNextWaits(job).length > 0;
