@@ -23,9 +23,9 @@ export type { KafkaBatchResponse, StreamMessage } from './batch/streams/records.
 export { type StreamSettings, streamHandler } from './batch/streams/stream-handler.ts';
 export type { Cursor } from './core/cursor.ts';
 export {
-  expectedFailure as permanent,
   Failure,
   isFailure,
+  permanent,
   transient,
   unavailable,
 } from './core/failures/failure.ts';

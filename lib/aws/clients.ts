@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { HttpHandler } from './http-handler.ts';
 import { RequestPool } from './request-pool.ts';
@@ -116,6 +116,6 @@ export async function importOptional<Module>(
     const code = cause instanceof Error && 'code' in cause ? String(cause.code) : '';
     if (!code.endsWith('MODULE_NOT_FOUND')) throw cause;
     const message = `the package ${name} is required but not installed. Run: npm install ${name}`;
-    throw permanent('package-missing', message, { facts: { package: name }, cause });
+    throw fatal('package-missing', message, { facts: { package: name }, cause });
   }
 }

@@ -1,6 +1,6 @@
 import type { SQSEvent } from 'aws-lambda';
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
@@ -48,7 +48,7 @@ function findWrongEntry(definition: Definition): Failure | undefined {
   const definitions: readonly { name: string; sharedQueue?: string }[] = [definition].flat();
   const wrong = definitions.find(({ name, sharedQueue = name }) => sharedQueue !== deployed);
   if (!deployed || wrong === undefined) return undefined;
-  return permanent(
+  return fatal(
     'entry-wrong',
     `this function was deployed for "${deployed}", but its entry passes "${wrong.name}" to createHandler. Correct the file that the config names in entries.${deployed}`,
   );

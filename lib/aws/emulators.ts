@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 
 /** The values of `LANEKEEPER_EMULATOR`. */
 export const emulators = ['localstack', 'ministack'] as const;
@@ -16,12 +16,12 @@ export function readEmulator(): Emulator | undefined {
   if (!name) return undefined;
   const emulator = emulators.find((known) => known === name);
   if (emulator === undefined)
-    throw permanent(
+    throw fatal(
       'setting-invalid',
       `LANEKEEPER_EMULATOR must be ${emulators.join(' or ')}, got ${JSON.stringify(name)}`,
     );
   if (!hasCustomEndpoint())
-    throw permanent(
+    throw fatal(
       'settings-conflict',
       `LANEKEEPER_EMULATOR is ${name}, but AWS_ENDPOINT_URL is not set, so AWS would get a stack without alarms. Set both for an emulator, or neither`,
     );

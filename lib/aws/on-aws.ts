@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { monotonicFactory } from 'ulid';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { systemClock } from '../core/invocation/system-clock.ts';
 import type { Backend, DeployedJobs, Observer } from '../core/ports/backend.ts';
 import type { Clock, Random } from '../core/ports/clock.ts';
@@ -140,7 +140,7 @@ class AwsBackend implements Backend {
   /** An app may load its `.env` after its imports have called `onAws()`. It must not reach AWS by that mistake. */
   get #settings(): AwsSettings {
     if (!process.env[environmentVariables.dev]) return this.#givenSettings;
-    throw permanent(
+    throw fatal(
       'setting-malformed',
       `${environmentVariables.dev} was set after onAws() was called. Load it first, as with node --env-file`,
     );

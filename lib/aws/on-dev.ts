@@ -1,5 +1,5 @@
 // Every function's bundle contains this file, so it only forwards calls to a client that it loads at the first one.
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables, targets } from '../core/resources/resources.ts';
 import type { DevPorts } from './dev-client/ports.ts';
@@ -56,7 +56,7 @@ export function onDev(
 /** The errors leave out the URL's path, which has the token. */
 function checkDevUrl(url: string): void {
   const fail = (problem: string) =>
-    permanent('setting-malformed', `${environmentVariables.dev} ${problem}`);
+    fatal('setting-malformed', `${environmentVariables.dev} ${problem}`);
   if (process.env['AWS_LAMBDA_FUNCTION_NAME'])
     throw fail('is set on Lambda, but is only for your own machine. Remove it from the function');
   const origin = URL.canParse(url) ? new URL(url).origin : 'no URL';

@@ -1,4 +1,4 @@
-import { type Failure, permanent, settingFailure } from '../core/failures/failure.ts';
+import { type Failure, fatal, settingFailure } from '../core/failures/failure.ts';
 import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
@@ -97,7 +97,7 @@ export function retryLater(settings: RetryLaterSettings): RetryLaterAnswer {
   checkRequestFields('retryLater', settings, { after: true, reason: true });
   if (settings.after <= durations.maxVisibilityTimeout)
     return createAnswer({ ...settings, kind: 'retry-later' });
-  throw permanent(
+  throw fatal(
     'retry-too-late',
     `SQS can delay a message for at most 12 hours, got ${formatDuration(settings.after)}. Finish the message, and start the remaining work from a schedule`,
   );
@@ -154,14 +154,11 @@ export function requireBatchResults(returned: unknown, count: number): readonly 
   if (returned.some((result) => result instanceof Promise)) {
     // An unhandled rejection would end the process, and with it the work of other groups.
     void Promise.allSettled(returned);
-    throw permanent('no-answer', 'handleBatch returned an array of promises. Await them first');
+    throw fatal('no-answer', 'handleBatch returned an array of promises. Await them first');
   }
   // `Array(count)` has gaps until it is filled, and a message that was forgotten must not pass for done.
   if (Object.keys(returned).length < returned.length)
-    throw permanent(
-      'no-answer',
-      'handleBatch returned an array with gaps. Set each of its results',
-    );
+    throw fatal('no-answer', 'handleBatch returned an array with gaps. Set each of its results');
   const results = returned.map((result) => requireBatchResult(result));
   const lastKind = results.at(-1)?.kind;
   // A list of nothing but errors may have been filtered, and then its positions would blame the wrong messages.
@@ -169,7 +166,7 @@ export function requireBatchResults(returned: unknown, count: number): readonly 
     lastKind === 'retry-later' ||
     (lastKind === 'threw' && results.some(({ kind }) => kind !== 'threw'));
   if (results.length === count || (results.length < count && mayEndEarly)) return results;
-  throw permanent(
+  throw fatal(
     'no-answer',
     `handleBatch must return one result per message (${count}), got ${results.length}. The list may end early only with an error or retryLater(…), and needs undefined for each success before that`,
   );
@@ -185,7 +182,7 @@ function expandSingleResult(count: number, result: unknown = plainDone): readonl
     );
   if (result.kind !== 'done-with-writes' || count === 1) return Array(count).fill(result);
   // Each message has its own transaction, so a crash between two of them would lose or repeat shared writes.
-  throw permanent(
+  throw fatal(
     'no-answer',
     `handleBatch returned one done({ writes }) for ${count} messages. Return an array with the writes of each message`,
   );
@@ -221,7 +218,7 @@ function hasAnswerMark(value: unknown): value is Answer<string> {
 
 /** Shows only the type of a wrong return value, because its content may be personal data. */
 function invalidAnswerFailure(expectation: string, value: unknown): Failure {
-  return permanent('no-answer', `${expectation}, got ${describeType(value)}`);
+  return fatal('no-answer', `${expectation}, got ${describeType(value)}`);
 }
 
 function describeType(value: unknown): string {

@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { type HandlerContext, hasTimeLeft } from '../core/invocation/handler-context.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import { checkSettingNames, isClassInstance } from '../core/setting-names.ts';
@@ -88,7 +88,7 @@ const settingNames = {
 
 function checkSettings<Body>(settings: FifoHandlerSettings<Body>, secondArgument: unknown): void {
   if (secondArgument !== undefined)
-    throw permanent(
+    throw fatal(
       'setting-unknown',
       'fifoHandler takes only one argument. Leave out the second, or use defineQueue and createHandler for a handler with a backend',
     );
@@ -108,7 +108,7 @@ function refuseSettingsOfQueue(settings: Readonly<Record<string, unknown>>): voi
   const name = [...ofDelivery, ...ofDeployment].find((each) => settings[each] !== undefined);
   if (name === undefined) return;
   const wayOut = name === 'retry' ? 'Set backoff instead' : 'Remove it';
-  throw permanent(
+  throw fatal(
     'setting-unknown',
     `fifoHandler has the unknown setting "${name}". ${wayOut}, or use defineQueue, which has it`,
   );

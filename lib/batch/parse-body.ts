@@ -1,6 +1,6 @@
 import { type ClassifyError, classifyError } from '../core/failures/classify-error.ts';
 import { listErrors } from '../core/failures/error-chain.ts';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { redactMessage } from '../core/failures/failure-text.ts';
 import type { SettingNames } from '../core/setting-names.ts';
 import { type ParseJson, parseForeignJson, tryParseJson } from '../core/values/json.ts';
@@ -67,7 +67,7 @@ export async function parseBody<Body>(
     const isKnown = classifyError(cause, classify).failure.code !== 'handler-threw';
     // The AWS SDK adds `$metadata`. A request that AWS has refused doesn't show that the body is bad.
     if (isKnown || listErrors(cause).some(({ $metadata }) => $metadata !== undefined)) throw cause;
-    throw permanent('body-unreadable', `the body could not be parsed: ${redactMessage(cause)}`, {
+    throw fatal('body-unreadable', `the body could not be parsed: ${redactMessage(cause)}`, {
       cause,
     });
   }
@@ -78,7 +78,7 @@ export function parseJsonBody(text: string, parse: ParseJson = parseForeignJson)
   try {
     return parse(text);
   } catch {
-    throw permanent('body-not-json', `the body (${text.length} characters) is not valid JSON`);
+    throw fatal('body-not-json', `the body (${text.length} characters) is not valid JSON`);
   }
 }
 
@@ -93,7 +93,7 @@ function unwrapBody(value: unknown, wrapper: 'sns' | 'event-bridge' | undefined)
   const payload: unknown = Object(value)[field];
   if (wrapper === 'event-bridge' && payload !== undefined) return payload;
   if (wrapper === 'sns' && typeof payload === 'string') return parseJsonBody(payload);
-  throw permanent(
+  throw fatal(
     'body-not-wrapped',
     `unwrap is '${wrapper}', so the body must have a field "${field}"`,
   );
@@ -114,10 +114,7 @@ export async function validateBody<Body>(
 ): Promise<Body> {
   const result = await schema['~standard'].validate(value);
   if (result.issues === undefined) return result.value;
-  throw permanent(
-    'body-invalid',
-    `the body does not match the schema: ${formatIssues(result.issues)}`,
-  );
+  throw fatal('body-invalid', `the body does not match the schema: ${formatIssues(result.issues)}`);
 }
 
 /** Checks that the settings have one way to parse bodies. @throws Failure `setting-invalid` */

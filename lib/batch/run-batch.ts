@@ -1,7 +1,7 @@
 import type { Context } from 'aws-lambda';
 import type { TraceContext } from '../core/cloud-event.ts';
 import { classifyError } from '../core/failures/classify-error.ts';
-import { type Failure, permanent, transient } from '../core/failures/failure.ts';
+import { type Failure, fatal, transient } from '../core/failures/failure.ts';
 import {
   type ClosableContext,
   createMessageContext,
@@ -176,7 +176,7 @@ function findDeadline(
   const remaining = getRemainingTime(lambdaContext);
   if (remaining === undefined) return undefined;
   const rule = marginLeavesTimeRule(margin, remaining);
-  if (!rule.holds) throw permanent('margin-too-long', rule.message);
+  if (!rule.holds) throw fatal('margin-too-long', rule.message);
   return planDeadline(addDuration(now, remaining), margin);
 }
 

@@ -1,5 +1,5 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
-import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import { type Handler, traceInvocation } from '../core/invocation/handler.ts';
 import type { MessageContext } from '../core/invocation/handler-context.ts';
 import { findClock } from '../core/invocation/system-clock.ts';
@@ -82,7 +82,7 @@ function orderKey({ record, groupId }: Message<string>): string | undefined {
 
 /** The message stays in its queue, because a dead letter could not keep its body. The redrive policy can. */
 function parsedBodyFailure({ id, body }: Message<unknown>): Failure {
-  return permanent(
+  return fatal(
     'body-not-text',
     `the body of message ${id} must be text, but its type is ${typeof body}. Remove the middleware that parses it, such as @middy/event-normalizer, because schema or parse does that`,
   );

@@ -1,5 +1,5 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import type { GroupId } from '../core/ids.ts';
 import type { Carrier } from '../core/ports/backend.ts';
 import type { MessageAttributes } from '../core/ports/sender.ts';
@@ -32,7 +32,7 @@ export interface Message<Body> {
 export function parseSqsEvent(event: SQSEvent): readonly Message<string>[] {
   refusePipeEvent(event);
   if (!Array.isArray(event?.Records))
-    throw permanent(
+    throw fatal(
       'event-invalid',
       `an SQS event must have a list of Records, got ${typeof event?.Records}. Is another source mapped to this function?`,
     );
@@ -48,7 +48,7 @@ export function parseSqsEvent(event: SQSEvent): readonly Message<string>[] {
  */
 export function refusePipeEvent(event: unknown): void {
   if (Array.isArray(event))
-    throw permanent(
+    throw fatal(
       'event-invalid',
       'the event is a bare list, as EventBridge Pipes sends it. Use an event source mapping',
     );
@@ -58,7 +58,7 @@ function checkRecord(record: SQSRecord, index: number): void {
   if (record?.body === undefined) {
     // SNS writes the name of the field with a capital letter.
     const { eventSource, EventSource } = Object(record);
-    throw permanent(
+    throw fatal(
       'event-invalid',
       `Records[${index}] has no body, and its eventSource is ${JSON.stringify(eventSource ?? EventSource)}. This handler takes only the events of SQS, so send the messages through a queue`,
     );
@@ -77,7 +77,7 @@ const isId = (id: unknown): boolean => typeof id === 'string' && id !== '';
 const isQueueArn = (arn: unknown): boolean => /^arn:[^:]+:sqs:/.test(String(arn));
 
 function missingFieldFailure(index: number, field: string, value: unknown): Failure {
-  return permanent(
+  return fatal(
     'event-invalid',
     `Records[${index}].${field} must be what Lambda sends for an SQS queue, got ${JSON.stringify(value)}. In a test, pass a whole record, or send the message with startLocal`,
   );

@@ -1,4 +1,4 @@
-import { permanent } from './failures/failure.ts';
+import { fatal } from './failures/failure.ts';
 import { formatIsoTime, type Instant, parseIsoTime } from './time.ts';
 import type { Json } from './values/json.ts';
 
@@ -111,7 +111,7 @@ export function parseEnvelope(body: string): Envelope {
   try {
     value = JSON.parse(body);
   } catch (cause) {
-    throw permanent('envelope-unreadable', 'a CloudEvents envelope must be valid JSON', { cause });
+    throw fatal('envelope-unreadable', 'a CloudEvents envelope must be valid JSON', { cause });
   }
   return validateEnvelope(value);
 }
@@ -119,13 +119,13 @@ export function parseEnvelope(body: string): Envelope {
 /** @throws Failure `envelope-unreadable`, which names the first invalid attribute */
 export function validateEnvelope(value: unknown): Envelope {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw permanent('envelope-unreadable', 'a CloudEvents envelope must be a JSON object');
+    throw fatal('envelope-unreadable', 'a CloudEvents envelope must be a JSON object');
 
   const check = (names: string[], expected: string, isValid: (attribute: unknown) => boolean) => {
     const attribute = names.find((name) => !isValid(Reflect.get(value, name)));
     if (attribute === undefined) return;
     const message = `the envelope's "${attribute}" must be ${expected}`;
-    throw permanent('envelope-unreadable', message, { facts: { attribute } });
+    throw fatal('envelope-unreadable', message, { facts: { attribute } });
   };
   check(['specversion'], '"1.0"', (version) => version === '1.0');
   check(

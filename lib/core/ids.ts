@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { permanent } from './failures/failure.ts';
+import { fatal } from './failures/failure.ts';
 import { countBytes, isWellFormed } from './values/json.ts';
 
 /** The key of a field that exists only for the compiler. */
@@ -27,7 +27,7 @@ export function parseGroupId(value: unknown): GroupId {
     typeof value === 'string'
       ? `${JSON.stringify(value.slice(0, 140))} (${value.length} characters)`
       : `a ${typeof value}`;
-  throw permanent(
+  throw fatal(
     'group-id-invalid',
     `a group id must have 1 to 128 letters, digits or punctuation marks, got ${got}`,
   );
@@ -49,7 +49,7 @@ const maxKeyBytes = 1_024;
  */
 export function checkKeyText(text: unknown, code: string, subject: string): string {
   const invalid = (got: string) =>
-    permanent(code, `${subject} must be a string of 1 to ${maxKeyBytes} bytes, got ${got}`);
+    fatal(code, `${subject} must be a string of 1 to ${maxKeyBytes} bytes, got ${got}`);
   if (typeof text !== 'string') throw invalid(text === null ? 'null' : typeof text);
   if (text === '') throw invalid('an empty one');
   if (countBytes(text) > maxKeyBytes) throw invalid(`${countBytes(text)} bytes. Use its hash`);

@@ -1,6 +1,6 @@
 // Node and tsx don't check types, so without these checks a misspelled setting would be silently ignored.
 
-import { permanent, settingFailure } from './failures/failure.ts';
+import { fatal, settingFailure } from './failures/failure.ts';
 
 /** Maps each setting to `true`, or to the names of its nested settings. The compiler ensures that none is missing. */
 export type SettingNames<Settings> = {
@@ -28,7 +28,7 @@ export function checkSettingNames<Settings>(
     );
   for (const [name, value] of Object.entries(settings)) {
     if (!Object.hasOwn(names, name) && !isClassInstance(settings))
-      throw permanent(
+      throw fatal(
         'setting-unknown',
         `${owner} has the unknown setting "${path}${name}". ${suggestNames(name, names)}`,
       );
@@ -53,10 +53,7 @@ export function checkRequestFields<Request>(
 ): void {
   const name = Object.keys(advice).find((known) => Object(request)[known] !== undefined);
   if (name !== undefined)
-    throw permanent(
-      'setting-unknown',
-      `${call} has the unknown setting "${name}". ${advice[name]}`,
-    );
+    throw fatal('setting-unknown', `${call} has the unknown setting "${name}". ${advice[name]}`);
   const isObject = typeof request === 'object' && request !== null;
   if (isObject && 'then' in request)
     throw settingFailure(`${call} got a promise instead of an object. Await it first`);
@@ -69,7 +66,7 @@ export function checkNoMoreArguments(call: string, rest: readonly unknown[]): vo
   const extra = rest.find((argument) => argument !== undefined);
   if (extra === undefined) return;
   const fields = typeof extra === 'object' ? ` with { ${formatNames(Object(extra))} }` : '';
-  throw permanent('setting-unknown', `${call} got one argument too many${fields}. Leave it out`);
+  throw fatal('setting-unknown', `${call} got one argument too many${fields}. Leave it out`);
 }
 
 /** Compares the constructor's name, because another realm, such as Jest's, has its own `Object`. */

@@ -1,4 +1,4 @@
-import { permanent } from './failures/failure.ts';
+import { fatal } from './failures/failure.ts';
 import type { Branded } from './ids.ts';
 
 /** A length of time in milliseconds. Create it with {@link seconds} or similar: a bare number doesn't compile. */
@@ -28,7 +28,7 @@ export const days = (count: number): Duration => toDuration(count, 'days', 86_40
 function toDuration(count: number, unit: string, millisecondsPerUnit: number): Duration {
   if (Number.isFinite(count) && count >= 0)
     return Math.round(count * millisecondsPerUnit) as Duration;
-  throw permanent('duration-invalid', `${unit}(…) takes a number of at least 0, got ${count}`, {
+  throw fatal('duration-invalid', `${unit}(…) takes a number of at least 0, got ${count}`, {
     facts: { unit, count },
   });
 }

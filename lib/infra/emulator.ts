@@ -19,7 +19,7 @@ import {
   hasCustomEndpoint,
   readEmulator,
 } from '../aws/emulators.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { isInstalled } from '../plan/own-files.ts';
 import type { MonitoringProps } from './props.ts';
 
@@ -85,7 +85,7 @@ export function adaptBundling(bundling: nodejs.BundlingOptions): nodejs.Bundling
  */
 export function requireSnsClient(): void {
   if (readEmulator() === undefined || isInstalled('@aws-sdk/client-sns')) return;
-  throw permanent(
+  throw fatal(
     'package-missing',
     'on an emulator, the functions include the AWS SDK. Run: npm install -D @aws-sdk/client-sns',
   );

@@ -9,7 +9,7 @@ import {
   Token,
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { assertRules } from '../core/resources/queue-limits.ts';
 import { tryParseJson } from '../core/values/json.ts';
 import {
@@ -64,7 +64,7 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     const known = Object.keys(this.#attributes.queues);
     const unknown = jobs.find((name) => !known.includes(name));
     if (unknown === undefined || known.length === 0) return;
-    throw permanent(
+    throw fatal(
       'setting-unknown',
       `grantSubmit has "${unknown}", but ${this.node.path} knows only ${known.join(', ')}. Correct the name, add its queue to the attributes, or reset the lookup in cdk.context.json`,
     );

@@ -11,7 +11,7 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { environmentVariables, targets } from '../core/resources/resources.ts';
 import type { MetricName } from '../core/telemetry/metric-names.ts';
 import type { Project } from '../plan/config/project.ts';
@@ -234,7 +234,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
    */
   grantWake(grantee: iam.IGrantable): iam.Grant {
     if (this.#wakeUpQueue) return grantWake(this.#wakeUpQueue, grantee);
-    throw permanent(
+    throw fatal(
       'postgres-missing',
       `there is no relay to wake, because ${this.#config} has no postgres`,
     );
@@ -266,7 +266,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
 
   #requireJobs<Value>(value: Value | undefined, what: string): Value {
     if (value !== undefined) return value;
-    throw permanent('jobs-missing', `there is no ${what}, because ${this.#config} has no jobs`);
+    throw fatal('jobs-missing', `there is no ${what}, because ${this.#config} has no jobs`);
   }
 
   #findWorker(name: string): Worker | undefined {
@@ -286,7 +286,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   #getLambdaQueue(method: string, name: string): LambdaQueue {
     const { planned, construct } = this.#getWorker(method, name);
     if ('function' in construct) return construct;
-    throw permanent(
+    throw fatal(
       'settings-conflict',
       `${formatWorker(planned)} has runOn: 'container', so it has no function. Use the role of your containers instead`,
     );

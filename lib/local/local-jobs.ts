@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
 import { createJobs, type JobClient } from '../jobs/client/client.ts';
@@ -29,7 +29,7 @@ export function createLocalJobs(parts: LocalParts, driver: TimeDriver | undefine
 /** @throws Failure `job-unknown` */
 export function requireStarted({ topology }: LocalParts, name: string): void {
   if (Object.hasOwn(topology.deployedJobs, name)) return;
-  throw permanent('job-unknown', `job "${name}" was not started. Add it to the jobs of startLocal`);
+  throw fatal('job-unknown', `job "${name}" was not started. Add it to the jobs of startLocal`);
 }
 
 /** Nothing would happen while `jobs.wait` sleeps on a manual clock, so it advances that clock instead. */

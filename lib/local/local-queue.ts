@@ -1,6 +1,6 @@
 import { parseDeadLetterReason } from '../batch/retries/dead-letter.ts';
 import { readDeadLetterReason } from '../batch/sqs-messages.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { targets } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import type { Json } from '../core/values/json.ts';
@@ -33,13 +33,13 @@ export interface LocalQueue<In = unknown> {
 export function listSentMessages({ sqs, queueWorkers, settings }: LocalParts, target: string) {
   const queue = sqs.sendTargets.get(targets.outbox(target));
   if (!(queue instanceof MemoryQueue))
-    throw permanent(
+    throw fatal(
       'target-unknown',
       `the postgres of startLocal has no target "${target}". Its targets are: ${settings.postgres?.targets.join(', ') || 'none'}`,
     );
   // An empty list would let a test pass that expects that nothing was sent.
   if ([...queueWorkers.values()].some((worker) => worker.queue === queue))
-    throw permanent(
+    throw fatal(
       'target-handled',
       `sentTo can't list the messages of "${target}", because its handler takes them. Check what the handler did, or leave its queue out of startLocal`,
     );
@@ -52,7 +52,7 @@ export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | str
   const worker = queueWorkers.get(name);
   if (worker === undefined) {
     const names = [...queueWorkers.keys()].join(', ');
-    throw permanent(
+    throw fatal(
       'queue-unknown',
       typeof wanted === 'object'
         ? `${wanted.kind} "${wanted.name}" was not started. Add it to the ${wanted.kind}s of startLocal`
@@ -66,7 +66,7 @@ export function openLocalQueue(parts: LocalParts, wanted: Queue | Consumer | str
       const { group, dedupId = random.ulid() } = settings;
       checkValue(body, { code: 'not-json', subject: 'the message', name: 'body' });
       if (group === undefined && queue.isFifo)
-        throw permanent('group-missing', `"${name}" is a FIFO queue: use send(body, { group })`);
+        throw fatal('group-missing', `"${name}" is a FIFO queue: use send(body, { group })`);
       // On a standard queue, every message is its own group.
       queue.send({ body: JSON.stringify(body), group: group ?? dedupId, dedupId });
     },

@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { outageError } from '../core/ports/commit.ts';
 import { commitWithSubmissions } from '../jobs/client/commit-submissions.ts';
@@ -25,7 +25,7 @@ export function createLocalTables(backend: Backend): LocalTables {
       if (commit.kind === 'committed') return;
       if (commit.kind === 'unconfirmed') throw outageError(`the response to ${call} was lost`);
       const { message, facts } = describeRefusal(call, prepared[commit.index]);
-      throw permanent('condition-failed', message, { facts });
+      throw fatal('condition-failed', message, { facts });
     },
   };
 }

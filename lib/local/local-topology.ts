@@ -1,5 +1,5 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { resolveFunctionSettings } from '../core/resources/function-settings.ts';
 import { fifoHandlerReceiveCount, sqsMaximum } from '../core/resources/queue-limits.ts';
 import { describeDefinitions } from '../plan/config/describe-config.ts';
@@ -15,10 +15,7 @@ type Settings = SharedParts['settings'];
 export function createLocalTopology(settings: Settings): Topology {
   const { timeout, runOn, handlers = {} } = settings;
   if (timeout !== undefined && !(timeout >= 0))
-    throw permanent(
-      'mapping-invalid',
-      `timeout must be a duration such as minutes(1), got ${timeout}`,
-    );
+    throw fatal('mapping-invalid', `timeout must be a duration such as minutes(1), got ${timeout}`);
   checkMaxReceiveCount(settings.maxReceiveCount);
 
   const queues = [...(settings.queues ?? []), ...Object.entries(handlers).map(toQueue)];
@@ -38,7 +35,7 @@ export function createLocalTopology(settings: Settings): Topology {
 
 function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
   if (Number.isInteger(count) && count >= 1 && count <= sqsMaximum.receiveCount) return;
-  throw permanent(
+  throw fatal(
     'mapping-invalid',
     `maxReceiveCount must be an integer from 1 to ${sqsMaximum.receiveCount}, got ${count}`,
   );
@@ -47,7 +44,7 @@ function checkMaxReceiveCount(count: number = sqsMaximum.receiveCount): void {
 /** Turns one of the `handlers` into a queue of the config, so that a target of `postgres` can lead to it too. */
 function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
   if (typeof handler !== 'function')
-    throw permanent(
+    throw fatal(
       'setting-invalid',
       `handlers["${name}"] must be a Lambda handler, such as the result of fifoHandler, got ${typeof handler}. List a definition in queues`,
     );
@@ -65,7 +62,7 @@ function toQueue([name, handler]: readonly [string, SqsHandler]): Queue {
 function checkUniqueNames(names: readonly string[]): void {
   const duplicate = names.find((name, index) => names.indexOf(name) < index);
   if (duplicate !== undefined)
-    throw permanent('queue-name-twice', `two queues are named "${duplicate}": rename one of them`);
+    throw fatal('queue-name-twice', `two queues are named "${duplicate}": rename one of them`);
 }
 
 /** By default, the queue of one of the `handlers` allows as many receives as that of a `QueueFunction`. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type {
   Bucket,
@@ -65,7 +65,7 @@ export class MemoryBucket implements Bucket {
 
   async *open(key: string): AsyncIterable<Uint8Array> {
     const object = this.#objects.get(key);
-    if (object === undefined) throw permanent('object-missing', `object ${key} does not exist`);
+    if (object === undefined) throw fatal('object-missing', `object ${key} does not exist`);
     for (const chunk of object.chunks) yield new Uint8Array(chunk);
   }
 

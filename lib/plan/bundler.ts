@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { relative, sep } from 'node:path';
 import type { BuildFailure, BuildOptions, Metafile } from 'esbuild';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 
 /** The options of esbuild that decide how a project's imports are resolved and loaded. */
 export type ImportOptions = Pick<
@@ -42,7 +42,7 @@ export function createBundler(file: string, imports: ImportOptions): Bundle {
       const { errors }: Partial<BuildFailure> = Object(cause);
       if (errors === undefined) throw cause;
       const lines = esbuild.formatMessagesSync(errors, { kind: 'error' }).join('').trimEnd();
-      throw permanent('config-invalid', `the code of ${file} can't be bundled:\n${lines}`);
+      throw fatal('config-invalid', `the code of ${file} can't be bundled:\n${lines}`);
     }
   };
 }
@@ -53,7 +53,7 @@ function loadEsbuild(file: string): typeof import('esbuild') {
   const require = [file, import.meta.url].map((from) => createRequire(from)).find(hasEsbuild);
   if (require !== undefined) return require('esbuild');
   const message = `reading ${file} needs esbuild. Run: npm install --save-dev esbuild`;
-  throw permanent('package-missing', message);
+  throw fatal('package-missing', message);
 }
 
 function hasEsbuild(require: NodeJS.Require): boolean {

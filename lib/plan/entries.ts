@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import { environmentVariables, targets } from '../core/resources/resources.ts';
 import { formatSpecifier } from './bundler.ts';
 import type { Inspection, Location } from './config/describe-config.ts';
@@ -170,5 +170,5 @@ function requireHandler(source: ConfigSource, { kind, name }: WorkerDescription,
 }
 
 function sourceFailure({ file }: ConfigSource, message: string): Failure {
-  return permanent('config-invalid', `${file}: ${message}`);
+  return fatal('config-invalid', `${file}: ${message}`);
 }

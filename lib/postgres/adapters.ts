@@ -1,6 +1,6 @@
 // No adapter imports its driver. Each names the methods that it calls, and TypeScript infers `Tx` from the user's client.
 import { listErrors } from '../core/failures/error-chain.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 
 /**
  * Connects lanekeeper to a PostgreSQL client whose transactions have the type `Tx`. Write one yourself if your client has
@@ -195,7 +195,7 @@ function guardTx<Tx, T>(work: (tx: Tx) => Promise<T>): (tx: Tx) => Promise<T> {
     let hasEnded = false;
     function apply(method: () => unknown, _: unknown, args: unknown[]): unknown {
       if (!hasEnded) return Reflect.apply(method, tx, args);
-      throw permanent(
+      throw fatal(
         'transaction-ended',
         'the transaction of this tx has ended. Await every statement before you return',
       );

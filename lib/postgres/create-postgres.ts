@@ -1,5 +1,5 @@
 import type { HandlerPromise, RetryLaterAnswer } from '../batch/answers.ts';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { checkKeyText, isName } from '../core/ids.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
 import type { Backend, TracedWork } from '../core/ports/backend.ts';
@@ -334,7 +334,7 @@ function checkTarget(name: string, schema: unknown): void {
 async function createVersionRequest(prefix: string, key: string, version: number): Promise<object> {
   checkKeyText(key, 'key-invalid', 'the key of postgres.advanceVersion');
   if (Number.isSafeInteger(version)) return { key: prefix + toSqlKey(key), version };
-  throw permanent(
+  throw fatal(
     'version-invalid',
     `the version of postgres.advanceVersion must be an integer, got the ${typeof version} ${String(version)}`,
   );

@@ -1,8 +1,8 @@
 import { listErrors } from '../core/failures/error-chain.ts';
 import {
   type Failure,
+  fatal,
   isFailure,
-  permanent,
   transient,
   unavailable,
 } from '../core/failures/failure.ts';
@@ -205,7 +205,7 @@ function ignoredErrorFailure(cause: unknown): Failure {
 }
 
 export function noTransactionFailure(method: string, got: string): Failure {
-  return permanent(
+  return fatal(
     'transaction-missing',
     `${method} needs an open transaction, got ${got}. Pass the tx of postgres.transaction or of your client's own transaction, and await the call before that ends`,
   );

@@ -1,6 +1,6 @@
 import { requireAnswer } from '../batch/answers.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { checkKeyText } from '../core/ids.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
 import { tryParseJson } from '../core/values/json.ts';
@@ -36,7 +36,7 @@ export function createOnceHandler<Tx>(
 
   function identify(item: Item, permissions: Permissions | undefined): string {
     if (Array.isArray(item))
-      throw permanent('setting-invalid', 'postgres.handleOnce is for handle, not for handleBatch');
+      throw fatal('setting-invalid', 'postgres.handleOnce is for handle, not for handleBatch');
     if (settings.id)
       return checkKeyText(settings.id(item), 'inbox-id-invalid', 'the id of postgres.handleOnce');
     if (permissions?.name !== undefined) inbox.claimName(consumer, permissions.name);
@@ -75,7 +75,7 @@ function findId(item: Item): string {
       id
     );
   // The field `id` of any other value may be that of an order, and all its later messages would pass for duplicates.
-  throw permanent(
+  throw fatal(
     'inbox-id-invalid',
     'postgres.handleOnce got neither a message nor an event. Pass it the whole message, or set its option id',
   );

@@ -1,4 +1,4 @@
-import { Failure, permanent, settingFailure } from '../core/failures/failure.ts';
+import { Failure, fatal, settingFailure } from '../core/failures/failure.ts';
 import { toMessageGroupId } from '../core/ids.ts';
 import type { HandlerContext } from '../core/invocation/handler-context.ts';
 import { durations } from '../core/resources/resources.ts';
@@ -103,7 +103,7 @@ function supersededFailure(step: string): Failure {
 }
 
 function endedFailure(): Failure {
-  return permanent(
+  return fatal(
     'transaction-ended',
     'the code has committed or rolled back tx itself. Return to commit, and throw to roll back',
   );

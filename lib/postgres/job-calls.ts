@@ -1,6 +1,6 @@
 // The rows of `postgres.submit`, `notify` and `cancel`: how a producer writes them, and how the relay applies them.
 import { assertNever } from '../core/assert-never.ts';
-import { type Failure, isFailure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal, isFailure } from '../core/failures/failure.ts';
 import { checkKeyText, toMessageGroupId } from '../core/ids.ts';
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type { Backend } from '../core/ports/backend.ts';
@@ -81,7 +81,7 @@ export async function applyJobRow(
 ): Promise<void> {
   const call = parseJobCall(row.body);
   if (!Object.hasOwn(engine.deployed, call.name))
-    throw permanent(
+    throw fatal(
       'job-unknown',
       `job "${call.name}" is not deployed. Add it to the jobs of the config`,
     );
@@ -117,7 +117,7 @@ function requireChange(call: JobCall, { kind }: { readonly kind: string }): void
 }
 
 function refusal({ kind, name, key }: JobCall, code: string, state: string): Failure {
-  return permanent(
+  return fatal(
     code,
     `postgres.${kind} had no effect, because job "${name}" with the key ${JSON.stringify(key)} ${state}`,
   );

@@ -1,6 +1,6 @@
 // What producers write into the outbox, and what the relay makes of it.
 import type { TraceContext } from '../core/cloud-event.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, toMessageGroupId } from '../core/ids.ts';
 import type { OutgoingMessage } from '../core/ports/sender.ts';
 import { sizeLimits } from '../core/resources/resources.ts';
@@ -44,7 +44,7 @@ export async function createMessageRow(
 ): Promise<NewRow> {
   const schema = schemas.get(target);
   if (schema === undefined)
-    throw permanent(
+    throw fatal(
       'target-unknown',
       `postgres.send has no target ${typeof target === 'string' ? JSON.stringify(target) : `of the type ${typeof target}`}. The targets of createPostgres are: ${[...schemas.keys()].join(', ') || 'none'}`,
     );
@@ -54,7 +54,7 @@ export async function createMessageRow(
   const body = formatBody(message.body, subject);
   // The queue's handler parses the body in this way, so a number that it would refuse is refused here.
   const { issues } = await schema['~standard'].validate(parseForeignJson(body));
-  if (issues) throw permanent('body-invalid', `${subject} is invalid: ${formatIssues(issues)}`);
+  if (issues) throw fatal('body-invalid', `${subject} is invalid: ${formatIssues(issues)}`);
   return { target, group: toMessageGroupId(group), body };
 }
 
@@ -64,7 +64,7 @@ function formatBody(body: unknown, subject: string): string {
     .replaceAll('\ufffe', '\\ufffe')
     .replaceAll('\uffff', '\\uffff');
   if (countBytes(json) <= maxBodyBytes) return json;
-  throw permanent(
+  throw fatal(
     'body-too-large',
     `${subject} may have at most ${maxBodyBytes} bytes of JSON, got ${countBytes(json)}: save the data in a table or in S3, and send its key`,
   );

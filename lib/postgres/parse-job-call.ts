@@ -1,6 +1,6 @@
 // Any role that may send can call `lanekeeper.send` itself, with any body. So the relay checks each field that it needs,
 // and ignores all others. Otherwise a submission could bring fields of its own into the job's row, such as saved steps.
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { checkKeyText, type GroupId, type JobId } from '../core/ids.ts';
 import type { Instant } from '../core/time.ts';
 import { tryParseJson } from '../core/values/json.ts';
@@ -76,7 +76,7 @@ function readJson(field: string, text: unknown): string {
 
 function check(field: string, isValid: boolean): void {
   if (isValid) return;
-  throw permanent(
+  throw fatal(
     'row-malformed',
     `the row's body has no valid field ${field}, so postgres.submit, notify or cancel did not write it. Give it up with "lanekeeper outbox drop --postgres"`,
   );

@@ -1,4 +1,4 @@
-import { isFailure, permanent } from '../core/failures/failure.ts';
+import { fatal, isFailure } from '../core/failures/failure.ts';
 import type { GroupId } from '../core/ids.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { OutgoingMessage } from '../core/ports/sender.ts';
@@ -51,7 +51,7 @@ export class Waker {
     const { backend, isLocal } = this.#getHost();
     if (knowsRelay(backend)) return;
     if (isLocal)
-      throw permanent(
+      throw fatal(
         'relay-missing',
         'the open local environment has no relay for PostgreSQL, so this row would never be sent. Pass postgres to startLocal',
       );

@@ -5,7 +5,7 @@ import { isLastReceive } from '../batch/receives.ts';
 import type { Outcome } from '../batch/run-batch.ts';
 import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { emitMessageOutcome } from '../batch/telemetry.ts';
-import { type Failure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal } from '../core/failures/failure.ts';
 import { type FailureRow, readFailureRow, updateFailureRow } from './failure-rows.ts';
 import type { DeliveryPolicy } from './options.ts';
 import type { Delivery } from './process-message.ts';
@@ -62,7 +62,7 @@ function isLastAttempt({ context, message, retry }: Delivery, attempt: number): 
 }
 
 const crashFailure = (crashes: number): Failure =>
-  permanent(
+  fatal(
     'crashed',
     `the process ended while it handled this message (times in a row: ${crashes}). Look in the function's log for a lack of memory, a timeout or an exit`,
     { facts: { crashes } },

@@ -1,5 +1,5 @@
 import type { SqsHandler } from '../batch/sqs-handler.ts';
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import type { Definition } from './definition.ts';
 
@@ -9,12 +9,12 @@ export function createHandler(definition: Definition, backend: Backend): SqsHand
   const [first] = definitions;
   const create: unknown = Object(first)['~createHandler'];
   if (typeof create !== 'function')
-    throw permanent(
+    throw fatal(
       'definition-invalid',
       `createHandler needs the result of defineJob, defineQueue or defineConsumer, got ${describe(definition)}`,
     );
   if (definitions.length > 1 && definitions.some((each) => Object(each).kind !== 'job'))
-    throw permanent(
+    throw fatal(
       'definition-invalid',
       'only jobs can share a handler. Call createHandler for each queue and each consumer',
     );

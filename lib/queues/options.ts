@@ -5,7 +5,7 @@ import {
   resolveRetryPolicy,
 } from '../batch/retries/retry-policy.ts';
 import type { Message } from '../batch/sqs-messages.ts';
-import { permanent, settingFailure } from '../core/failures/failure.ts';
+import { fatal, settingFailure } from '../core/failures/failure.ts';
 import {
   type Backend,
   chooseObserver,
@@ -126,7 +126,7 @@ function resolveInbox(inbox: true | Inbox<never> | undefined): InboxPolicy | und
 export function requireTable(reference: TableReference, user: string, { store }: Backend): void {
   const table = resolveTable(reference).name;
   if (store.knows(table)) return;
-  throw permanent(
+  throw fatal(
     'table-unknown',
     `${user} needs the table "${table}", which the backend does not have. Add it to the tables of the backend`,
     { facts: { table } },

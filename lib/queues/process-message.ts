@@ -16,7 +16,7 @@ import { type Message, readReceiveCount } from '../batch/sqs-messages.ts';
 import { assertNever } from '../core/assert-never.ts';
 import { classifyError } from '../core/failures/classify-error.ts';
 import { findOwnFailure, isOwnOutage } from '../core/failures/classify-own-error.ts';
-import { type Failure, isFailure, permanent } from '../core/failures/failure.ts';
+import { type Failure, fatal, isFailure } from '../core/failures/failure.ts';
 import {
   findHandBackReason,
   hasTimeLeft,
@@ -94,7 +94,7 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
   const isStored = row.ttl !== undefined;
   const next = applyRow(delivery, row, row.failures + row.crashes + 1);
   if (row.skipReason !== undefined) {
-    const failure = permanent('skipped', `an operator has skipped this message: ${row.skipReason}`);
+    const failure = fatal('skipped', `an operator has skipped this message: ${row.skipReason}`);
     return endRun(next, row, isStored, () => sendToDeadLetterQueue(next, failure));
   }
 
@@ -181,7 +181,7 @@ function slowDownIfWaiting({ context, message }: Delivery, outcome: Outcome): Ou
 }
 
 function lastReceiveFailure(maxReceiveCount: number): Failure {
-  return permanent(
+  return fatal(
     'received-too-often',
     `the message was received ${maxReceiveCount} times and still has to wait. Raise the queue's maxReceiveCount, or lengthen the delay of retryLater`,
     { facts: { maxReceiveCount } },

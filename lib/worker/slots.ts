@@ -1,4 +1,4 @@
-import { permanent } from '../core/failures/failure.ts';
+import { fatal } from '../core/failures/failure.ts';
 import { onAbort } from '../core/invocation/on-abort.ts';
 import { addDuration, type Instant } from '../core/time.ts';
 import type { WorkerState } from './worker.ts';
@@ -66,7 +66,7 @@ export class Slots {
     await this.#waitForChange();
     cancel();
     if (this.abandoned < concurrency || draining.aborted) return;
-    throw permanent(
+    throw fatal(
       'handlers-stuck',
       `all slots of queue ${this.#queueName} (${concurrency}) are held by code that ignored its abort signal. Restart the process, and pass the signal on to everything that the handler waits for`,
     );

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { permanent, unavailable } from '../../core/failures/failure.ts';
+import { fatal, unavailable } from '../../core/failures/failure.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { decodeAnswer, encode, readVersion, versionHeader } from './encoding.ts';
 
@@ -40,11 +40,11 @@ export class DevConnection {
       throw unavailable('dev-unreachable', message, { cause });
     });
     if (!response.isFromDev)
-      throw permanent(
+      throw fatal(
         'dev-refused',
         `the server at ${host} is not lanekeeper dev. Start "npx lanekeeper dev", and load .lanekeeper/dev.env again`,
       );
-    if (response.status !== 200) throw permanent('dev-refused', response.text);
+    if (response.status !== 200) throw fatal('dev-refused', response.text);
     return decodeAnswer(response.text);
   }
 

@@ -10,7 +10,7 @@ import {
   TransactWriteItemsCommand,
   UpdateItemCommand,
 } from '@aws-sdk/client-dynamodb';
-import { isFailure, permanent, unavailable } from '../../core/failures/failure.ts';
+import { fatal, isFailure, unavailable } from '../../core/failures/failure.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
@@ -233,7 +233,7 @@ function explainInvalidWrite(cause: unknown, writes: readonly Write[]): unknown 
   const reason = findRejectionReason(cause);
   if (reason === undefined) return cause;
   const message = `DynamoDB rejected the write as invalid: ${reason}`;
-  if (/item size/i.test(reason)) return permanent('row-too-large', message, { cause });
-  if (/transaction.* size/i.test(reason)) return permanent('commit-too-large', message, { cause });
-  return explainKeyMismatch(cause, writes) ?? permanent('write-invalid', message, { cause });
+  if (/item size/i.test(reason)) return fatal('row-too-large', message, { cause });
+  if (/transaction.* size/i.test(reason)) return fatal('commit-too-large', message, { cause });
+  return explainKeyMismatch(cause, writes) ?? fatal('write-invalid', message, { cause });
 }

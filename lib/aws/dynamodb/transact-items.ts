@@ -1,5 +1,5 @@
 import type { TransactWriteItem } from '@aws-sdk/client-dynamodb';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { arrangeSubmissions } from '../../jobs/client/commit-submissions.ts';
 import { prepareWrites } from '../../jobs/tables/prepare-writes.ts';
@@ -23,7 +23,7 @@ export async function transactItems<const T extends readonly unknown[]>(
   const { store } = backend;
   // `lanekeeper dev` may create the backend with another copy of this library, so `instanceof` would fail.
   if (!('resolveTableName' in store))
-    throw permanent(
+    throw fatal(
       'backend-not-on-aws',
       'transactItems needs a backend that was created by onAws(), on DynamoDB. To use it under lanekeeper dev, start that with --endpoint',
     );

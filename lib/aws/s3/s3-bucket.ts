@@ -1,5 +1,5 @@
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { markAsOwn } from '../../core/failures/own-errors.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type {
@@ -75,7 +75,7 @@ export class S3Bucket implements Bucket {
     const command = new sdk.GetObjectCommand({ Bucket: this.name, Key: key });
     const { Body } = await client.send(command).catch((error: unknown) => {
       if (getErrorName(error) !== 'NoSuchKey') throw error;
-      throw permanent('object-missing', `there is no object ${key}`);
+      throw fatal('object-missing', `there is no object ${key}`);
     });
     try {
       if (Body !== undefined) yield* Body as unknown as AsyncIterable<Uint8Array>;

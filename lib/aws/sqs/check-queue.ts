@@ -1,5 +1,5 @@
 import type { SQSClient } from '@aws-sdk/client-sqs';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { sqsMaximum } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
@@ -36,5 +36,5 @@ export async function checkQueueSettings(
       describe(`the queue ${arn}`),
     ),
   ];
-  if (problems.length > 0) throw permanent('settings-conflict', problems.join('\n'));
+  if (problems.length > 0) throw fatal('settings-conflict', problems.join('\n'));
 }

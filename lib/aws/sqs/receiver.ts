@@ -8,7 +8,7 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import type { SQSMessageAttribute, SQSRecord } from 'aws-lambda';
-import { isFailure, permanent, transient } from '../../core/failures/failure.ts';
+import { fatal, isFailure, transient } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import type { EntryResult, ReceiveRequest, Receiver } from '../../core/ports/receiver.ts';
@@ -135,19 +135,19 @@ function explainError(action: string, url: string): (cause: unknown) => never {
   return (cause) => {
     const name = getErrorName(cause);
     if (/NonExistentQueue|QueueDoesNotExist/.test(name))
-      throw permanent(
+      throw fatal(
         'queue-unknown',
         `there is no queue at ${url}. Check the URL, and that AWS_REGION is the queue's region`,
         { cause },
       );
     if (name.startsWith('AccessDenied'))
-      throw permanent(
+      throw fatal(
         'access-denied',
         `the worker may not call sqs:${action} on ${url}. Give its role that right, for example with grantWork`,
         { cause },
       );
     if (/^kms\.?AccessDenied/i.test(name))
-      throw permanent(
+      throw fatal(
         'access-denied',
         `the worker may not call kms:Decrypt on the key of ${url}. Give its role that right, for example with grantWork, and check the key's policy`,
         { cause },

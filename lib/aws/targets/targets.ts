@@ -9,7 +9,7 @@
 // 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/infra/access/grants.ts` and its users.
 
 import { assertNever } from '../../core/assert-never.ts';
-import { isFailure, permanent } from '../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../core/failures/failure.ts';
 import type { Bucket } from '../../core/ports/bucket.ts';
 import {
   checkSendRequest,
@@ -48,7 +48,7 @@ export function parseTarget(name: string, address: string): Target {
   if (queueUrl.test(address) || queueArn.test(address)) return { kind: 'queue', address };
   if (topicArn.test(address)) return { kind: 'topic', address };
   if (busArn.test(address)) return { kind: 'bus', address };
-  throw permanent(
+  throw fatal(
     'setting-malformed',
     `the target "${name}" must be a queue's URL, or the ARN of a queue, a topic or an event bus, got ${JSON.stringify(address)}`,
     { facts: { target: name, value: address } },

@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import { type Failure, permanent, transient } from '../../core/failures/failure.ts';
+import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
 import type { MessageContext } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import {
@@ -51,7 +51,7 @@ export async function sendToDeadLetterQueue(
 /** Checks that there is a dead-letter queue. @throws Failure `target-missing` */
 export function requireDeadLetterTarget({ sender }: Backend): void {
   if (sender.knows(targets.deadLetters)) return;
-  throw permanent(
+  throw fatal(
     'target-missing',
     `the backend has no target "${targets.deadLetters}" for messages that can't be processed. Pass the URL of the dead-letter queue to onAws, or let lanekeeper/infra set it`,
     { facts: { target: targets.deadLetters } },

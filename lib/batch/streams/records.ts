@@ -9,7 +9,7 @@ import type {
   MSKRecord,
   SelfManagedKafkaEvent,
 } from 'aws-lambda';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { unmarshall } from '../../core/values/dynamodb-json.ts';
@@ -211,7 +211,7 @@ function requireField(value: unknown, field: string, index: number): string {
 }
 
 function invalidEventFailure(problem: string): Failure {
-  return permanent('event-invalid', `${problem}. Is another source mapped to this function?`);
+  return fatal('event-invalid', `${problem}. Is another source mapped to this function?`);
 }
 
 function decodeBody(data: unknown): string {
@@ -220,7 +220,7 @@ function decodeBody(data: unknown): string {
 }
 
 function decodedRecordFailure(): Failure {
-  return permanent(
+  return fatal(
     'record-decoded',
     'the record is not encoded as Lambda delivers it. Remove middleware that decodes records, such as @middy/event-normalizer, because streamHandler does that itself',
   );

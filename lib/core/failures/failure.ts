@@ -73,7 +73,7 @@ export interface FailureInit extends FailureDetails<object> {
  * @param code - a stable name in kebab-case, such as `negative-total`
  * @param message - says what went wrong, shows the value, and says what to do
  */
-export function expectedFailure<Facts extends object>(
+export function permanent<Facts extends object>(
   code: string,
   message: string,
   details: FailureDetails<Facts> = {},
@@ -82,7 +82,7 @@ export function expectedFailure<Facts extends object>(
 }
 
 /** Creates one of lanekeeper's own errors that no retry can help. Nobody expects it, so a job that fails with it fires an alarm. */
-export function permanent<Facts extends object>(
+export function fatal<Facts extends object>(
   code: string,
   message: string,
   details: FailureDetails<Facts> = {},
@@ -119,7 +119,7 @@ export function unavailable<Facts extends object>(
 }
 
 export function settingFailure(message: string): Failure {
-  return permanent('setting-invalid', message);
+  return fatal('setting-invalid', message);
 }
 
 /**

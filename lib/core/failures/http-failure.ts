@@ -1,6 +1,6 @@
 import { durations } from '../resources/resources.ts';
 import { type Duration, elapsed, min, parseIsoTime, seconds } from '../time.ts';
-import { expectedFailure, type Failure, permanent, transient, unavailable } from './failure.ts';
+import { type Failure, fatal, permanent, transient, unavailable } from './failure.ts';
 
 /** The parts of a `fetch` response that {@link httpFailure} reads. */
 export interface HttpResponse {
@@ -53,8 +53,8 @@ export function httpFailure({ status, url, headers }: HttpResponse): Failure {
     const retryAfter = delay && min(delay, durations.maxVisibilityTimeout);
     return unavailable(code, message, { facts, ...(retryAfter && { retryAfter }) });
   }
-  if (status === 402) return expectedFailure(code, message, { facts });
-  return (refusalStatuses.includes(status) ? permanent : transient)(code, message, { facts });
+  if (status === 402) return permanent(code, message, { facts });
+  return (refusalStatuses.includes(status) ? fatal : transient)(code, message, { facts });
 }
 
 /**

@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 
 /**
  * Remembers the answers that one run of the user's code has created, such as `done({ writes })`.
@@ -23,7 +23,7 @@ export class AnswerTracker {
     const values = new Set([returned].flat());
     for (const [answer, call] of this.#calls)
       if (!values.has(answer))
-        throw permanent(
+        throw fatal(
           'answer-not-returned',
           `${call} was called, but its result was not returned, so it had no effect. Write "return ${call}"`,
         );

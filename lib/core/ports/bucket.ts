@@ -1,4 +1,4 @@
-import { isFailure, permanent, unavailable } from '../failures/failure.ts';
+import { fatal, isFailure, unavailable } from '../failures/failure.ts';
 import type { InvocationScope } from '../invocation/invocation-scope.ts';
 import { type Duration, days, seconds } from '../time.ts';
 
@@ -70,7 +70,7 @@ export interface StoredObjectInfo extends ObjectInfo {
 export function checkExpiresIn(expiresIn: Duration): void {
   const isNumber = typeof expiresIn === 'number';
   if (isNumber && expiresIn >= seconds(1) && expiresIn <= days(7)) return;
-  throw permanent(
+  throw fatal(
     'expires-in-invalid',
     `expiresIn must be from seconds(1) to days(7), got ${isNumber ? `${expiresIn} ms` : typeof expiresIn}. Ask for a new link when it is needed`,
   );
@@ -80,7 +80,7 @@ export function checkExpiresIn(expiresIn: Duration): void {
 export function checkContentType(contentType: unknown): string {
   const isString = typeof contentType === 'string';
   if (isString && /^[!-~](?:[ -~]{0,254}[!-~])?$/.test(contentType)) return contentType;
-  throw permanent(
+  throw fatal(
     'content-type-invalid',
     `a file needs a contentType such as 'text/csv' or 'application/octet-stream', got ${isString ? JSON.stringify(contentType.slice(0, 100)) : typeof contentType}`,
   );

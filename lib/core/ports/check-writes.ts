@@ -1,4 +1,4 @@
-import { type Failure, permanent } from '../failures/failure.ts';
+import { type Failure, fatal } from '../failures/failure.ts';
 import { checkRequestFields } from '../setting-names.ts';
 import { rowFormat } from '../values/dynamodb-json.ts';
 import { isNumeric } from '../values/dynamodb-number.ts';
@@ -19,7 +19,7 @@ const maxConditions = 100;
  */
 export function checkWrites(writes: readonly Write[]): void {
   if (writes.length === 0 || writes.length > 100)
-    throw permanent('writes-too-many', `a commit must have 1 to 100 writes, got ${writes.length}`);
+    throw fatal('writes-too-many', `a commit must have 1 to 100 writes, got ${writes.length}`);
   for (const write of writes) {
     if (!isBuiltInTable(write.table)) checkUserWrite(write);
     checkKey(write.table, write.key);
@@ -27,7 +27,7 @@ export function checkWrites(writes: readonly Write[]): void {
   }
   const rows = new Set(writes.map(({ table, key }) => JSON.stringify([table, listKeyValues(key)])));
   if (rows.size < writes.length)
-    throw permanent('writes-collide', 'a commit must not have two writes to the same row');
+    throw fatal('writes-collide', 'a commit must not have two writes to the same row');
 }
 
 const changeFields: Readonly<Record<Write['kind'], object>> = {
@@ -39,7 +39,7 @@ const changeFields: Readonly<Record<Write['kind'], object>> = {
 
 function checkUserWrite(write: Write): void {
   const subject = `a write to table "${write.table}"`;
-  const invalid = (problem: string) => permanent('write-invalid', `${subject} ${problem}`);
+  const invalid = (problem: string) => fatal('write-invalid', `${subject} ${problem}`);
   if (!Object.hasOwn(changeFields, write.kind))
     throw invalid(`needs the kind 'put', 'update', 'delete' or 'check', got "${write.kind}"`);
   const names = { kind: true, table: true, key: true, when: true, ...changeFields[write.kind] };
@@ -113,14 +113,14 @@ function checkUpdate(update: Update): void {
   );
   const fields = [...setFields, ...Object.keys(add), ...remove, ...Object.keys(append)];
   if (fields.length > maxUpdatedFields)
-    throw permanent(
+    throw fatal(
       'write-invalid',
       `an update can change at most ${maxUpdatedFields} fields, got ${fields.length}: use a put instead`,
     );
   const duplicate = fields.find((field, index) => fields.indexOf(field) < index);
   if (duplicate !== undefined)
-    throw permanent('write-invalid', `an update can't change the field "${duplicate}" twice`);
+    throw fatal('write-invalid', `an update can't change the field "${duplicate}" twice`);
   const keyField = fields.find((field) => Object.hasOwn(update.key, field));
   if (keyField !== undefined)
-    throw permanent('write-invalid', `an update can't change the key field "${keyField}"`);
+    throw fatal('write-invalid', `an update can't change the key field "${keyField}"`);
 }

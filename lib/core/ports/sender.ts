@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 import type { GroupId } from '../ids.ts';
 import type { InvocationScope } from '../invocation/invocation-scope.ts';
 import { type Duration, minutes } from '../time.ts';
@@ -105,7 +105,7 @@ export type SendResult =
 export function checkSendRequest(messages: readonly OutgoingMessage[]): void {
   const groups = new Set(messages.map((message) => message.groupId));
   if (messages.length >= 1 && messages.length <= 10 && groups.size === messages.length) return;
-  throw permanent(
+  throw fatal(
     'request-invalid',
     `a request must have 1 to 10 messages, each of another group, got ${messages.length} messages of ${groups.size} groups`,
   );

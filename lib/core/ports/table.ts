@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 import { tables } from '../resources/resources.ts';
 import { compareUtf8 } from '../values/compare-utf8.ts';
 import { compareDecimals, formatNumber, isNumeric } from '../values/dynamodb-number.ts';
@@ -126,16 +126,16 @@ function getKeyType(value: unknown): string {
 export function checkKey(table: string, key: PrimaryKey, sortKeyName = 'sk'): void {
   const types = Object.values(key).map(getKeyType);
   if (types.length === 0 || types.length > 2 || !types.every(isKeyType))
-    throw permanent(
+    throw fatal(
       'key-invalid',
       `a key of table "${table}" must have one or two strings, numbers or Uint8Arrays, got ${formatKeyTypes(key)}`,
     );
   for (const [name, value] of Object.entries(key)) {
     const bytes = countKeyBytes(value);
     const maxBytes = name === sortKeyName ? 1024 : 2048;
-    if (bytes === 0) throw permanent('key-empty', `a key of table "${table}" has an empty ${name}`);
+    if (bytes === 0) throw fatal('key-empty', `a key of table "${table}" has an empty ${name}`);
     if (bytes > maxBytes)
-      throw permanent(
+      throw fatal(
         'key-too-long',
         `the ${name} of a key can have at most ${maxBytes} bytes, got ${bytes} for table "${table}"`,
       );

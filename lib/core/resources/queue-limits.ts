@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 import { type Duration, days, formatDuration, hours, min, multiply, seconds } from '../time.ts';
 import { durations } from './resources.ts';
 
@@ -41,7 +41,7 @@ export interface Rule {
 export function assertRules(rules: readonly Rule[], owner?: string): void {
   const message = rules.find((rule) => !rule.holds)?.message;
   if (message === undefined) return;
-  throw permanent('settings-conflict', owner === undefined ? message : `${owner}: ${message}`);
+  throw fatal('settings-conflict', owner === undefined ? message : `${owner}: ${message}`);
 }
 
 export function marginRules(

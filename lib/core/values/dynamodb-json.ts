@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 import {
   formatNumber,
   isNumeric,
@@ -93,10 +93,7 @@ const halfCharacter = 'half of a character, as slice() can leave of an emoji. Ca
 /** @throws Failure `value-too-deep` */
 export function checkNestingDepth(depth: number): void {
   if (depth > maxDepth)
-    throw permanent(
-      'value-too-deep',
-      `a row's values can be nested at most ${maxDepth} levels deep`,
-    );
+    throw fatal('value-too-deep', `a row's values can be nested at most ${maxDepth} levels deep`);
 }
 
 type ParseNumber = (text: string) => Numeric;

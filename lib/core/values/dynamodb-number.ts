@@ -1,4 +1,4 @@
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 
 /**
  * A decimal from DynamoDB with more digits than a JavaScript number can hold.
@@ -50,7 +50,7 @@ export function formatNumber(value: Numeric): string {
   const text = String(value);
   if (Number.isSafeInteger(value)) return text;
   if (isStorableNumber(text)) return String(parseBigInt(text) ?? text);
-  throw permanent(
+  throw fatal(
     'number-invalid',
     `DynamoDB stores only numbers between 1e-130 and 1e126 with at most 38 digits, got ${text.slice(0, 60)}`,
   );

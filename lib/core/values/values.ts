@@ -2,7 +2,7 @@
  * The one rule for every value that a user hands to lanekeeper: it is kept without loss, or refused with the path of
  * its field and the reason. `checkValue` applies the rule at run time, and `Jsonable` at compile time.
  */
-import { permanent } from '../failures/failure.ts';
+import { fatal } from '../failures/failure.ts';
 import type { Json } from './json.ts';
 
 /**
@@ -118,7 +118,7 @@ export function checkValue(value: unknown, origin: ValueOrigin): Json {
   }
   if (reason === undefined) return value as Json;
   const path = formatPath(origin.name, walk.path);
-  throw permanent(origin.code, `${origin.subject} can't be stored: ${path} ${reason}`, { cause });
+  throw fatal(origin.code, `${origin.subject} can't be stored: ${path} ${reason}`, { cause });
 }
 
 /** When the search stops, `path` leads to the field at fault. */

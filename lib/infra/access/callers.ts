@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { aws_iam as iam, aws_lambda as lambda, Stack, type aws_sqs as sqs } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { NameMap } from '../../aws/settings.ts';
-import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { isName } from '../../core/ids.ts';
 import { environmentVariables, tables, targets } from '../../core/resources/resources.ts';
 import { mapValues } from '../../core/values/json.ts';
@@ -82,7 +82,7 @@ export function grantWake(queue: sqs.IQueue, grantee: iam.IGrantable): iam.Grant
   const handler = findFunction(grantee);
   const owner = handler && findTargetsOwner(handler);
   if (handler && !owner)
-    throw permanent(
+    throw fatal(
       'settings-conflict',
       `${handler.node.path} already has its own ${environmentVariables.targets}, so grantWake can't add the relay's queue. Remove the variable`,
     );
@@ -190,7 +190,7 @@ function checkVariable(handler: lambda.Function, name: string, value: string): v
   const existing = readEnvironment(handler)[name];
   if (existing === undefined || isDeepStrictEqual(existing, Stack.of(handler).resolve(value)))
     return;
-  throw permanent(
+  throw fatal(
     'settings-conflict',
     `${handler.node.path} already has another ${name}, which grantSubmit would replace. Remove the variable`,
   );

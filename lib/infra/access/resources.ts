@@ -6,7 +6,7 @@ import type {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { assertNever } from '../../core/assert-never.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { mapValues } from '../../core/values/json.ts';
 import { ownQueueName, type Resource, type Statement } from '../../plan/access/statements.ts';
 import type { HandlerTable } from '../props.ts';
@@ -106,7 +106,7 @@ function pick<Value>(values: ByName<Value> | undefined, name: string): Value {
 
 function requireResource<Value>(value: Value | undefined, name: string): Value {
   if (value !== undefined) return value;
-  throw permanent('resource-unknown', `the plan names "${name}", which the construct lacks`);
+  throw fatal('resource-unknown', `the plan names "${name}", which the construct lacks`);
 }
 
 const encryptingActions =

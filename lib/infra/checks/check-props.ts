@@ -1,6 +1,6 @@
 // Node and tsx run a CDK app without checking its types, so a misspelled setting would be ignored without these checks.
 
-import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { assertRules } from '../../core/resources/queue-limits.ts';
 import {
   busConsumerName,
@@ -150,7 +150,7 @@ export function unknownName(
 ) {
   const choices = known.length > 0 ? `Choose one of ${known.join(', ')}` : 'Remove it';
   const message = `${setting} has ${JSON.stringify(name)}, which ${config} doesn't have. ${choices}, or add it to the config`;
-  return permanent('setting-unknown', message);
+  return fatal('setting-unknown', message);
 }
 
 function checkNamedFunction(
@@ -233,6 +233,6 @@ function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: 
   const variable = Object.values(environmentVariables).find((name) => name in environment);
   if (variable !== undefined) {
     const message = `${path}environment.${variable} is reserved for the construct. Remove it. To give a handler more tables, list them in its uses`;
-    throw permanent('setting-reserved', message);
+    throw fatal('setting-reserved', message);
   }
 }

@@ -1,6 +1,6 @@
 import { type IResource, Resource, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 
 /** What goes wrong if two constructs use the same resource for a setting, and the way out. */
 const conflicts = {
@@ -33,7 +33,7 @@ export function registerUse({ node }: Construct, use: ResourceUse): void {
   const key = `${setting} ${identifyResource(use)}`;
   const other = byResource.get(key);
   if (other !== undefined)
-    throw permanent(
+    throw fatal(
       'settings-conflict',
       `the ${setting} ${resource.node.path} is used twice, by ${other} and ${node.path}. ${conflicts[setting]}`,
     );

@@ -1,6 +1,6 @@
 import { Annotations, aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { FunctionLimits, Rule } from '../../core/resources/queue-limits.ts';
 import {
   findDeadLetterProblems,
@@ -35,7 +35,7 @@ export function useExistingQueue(
 ): Pick<QueueOwner, 'queue' | 'deadLetters'> {
   const deadLetters = findDeadLetterQueue(props);
   if (deadLetters !== undefined) return { queue, deadLetters };
-  throw permanent(
+  throw fatal(
     'settings-conflict',
     `${owner.node.path}: the queue ${queue.node.path} has no known dead-letter queue. Give it one, and pass that as deadLetterQueue`,
   );

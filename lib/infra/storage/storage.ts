@@ -11,7 +11,7 @@ import {
 } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { readEmulator } from '../../aws/emulators.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { jobIndexes } from '../../core/resources/resources.ts';
 import { acknowledgeRule } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
@@ -120,7 +120,7 @@ export function restrictDeletes(
   sweeper: lambda.Function,
   props: SharedProps,
 ): void {
-  if (sweeper.role === undefined) throw permanent('role-missing', 'the sweeper has no IAM role');
+  if (sweeper.role === undefined) throw fatal('role-missing', 'the sweeper has no IAM role');
   // CDK deletes object versions to empty a bucket that is destroyed with its stack.
   const isTemporary = props.removalPolicy === RemovalPolicy.DESTROY;
   denyToAll(bucket, {

@@ -6,7 +6,7 @@
  *
  * We fail one of the children. Its parent then fails too, and the other transfer goes on.
  */
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
@@ -34,7 +34,7 @@ export async function breakDeadlock(engine: Engine, start: JobRow): Promise<void
   if (youngest === undefined) return;
 
   const names = circle.map(({ name, key }) => `${name} "${key}"`).join(', ');
-  const failure = permanent(
+  const failure = fatal(
     'deadlock',
     `each of these jobs waits for the next, and the last for the first: ${names}. This job was failed so that the others can continue. Retry it, and then its parent. To prevent this, don't let jobs wait for children in each other's groups`,
   );

@@ -1,5 +1,5 @@
 import { splitIntoChunks } from '../../core/cursor.ts';
-import { permanent, transient } from '../../core/failures/failure.ts';
+import { fatal, transient } from '../../core/failures/failure.ts';
 import { sha256 } from '../../core/ids.ts';
 import { hasTimeLeft } from '../../core/invocation/handler-context.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
@@ -62,7 +62,7 @@ async function checkChildren(
   step: string,
 ): Promise<readonly CheckedRequest[]> {
   if (requests.length > maxChildren)
-    throw permanent(
+    throw fatal(
       'too-many-children',
       `step "${name}" may start at most ${maxChildren} jobs, got ${requests.length}: give each job a part of the list`,
     );
@@ -78,14 +78,14 @@ async function checkChildren(
   if (!isAwaited) return others;
 
   if (others.length < requests.length)
-    throw permanent(
+    throw fatal(
       'job-key-conflict',
       `${requests.length - others.length} children of step "${name}" have the key of an earlier one or of their parent. Give each its own key, or leave the keys out`,
     );
   const groups = listFamilyGroups(parent);
   const deadlocked = checked.find(({ group }) => group !== undefined && groups.includes(group));
   if (deadlocked === undefined) return checked;
-  throw permanent(
+  throw fatal(
     'child-in-parent-group',
     `a child of step "${name}" is in the group ${JSON.stringify(deadlocked.groupId)} of "${definition.group?.name}", in which its parent or an ancestor has the turn, so each would wait for the other. Give the child another group, or start it with job.submit`,
   );
@@ -183,7 +183,7 @@ function commitBatch(
   return commitWithSubmissions(writes, send, ({ key }) => {
     // A job reports to one parent, which it gets when it is created.
     if (isAwaited)
-      throw permanent(
+      throw fatal(
         'job-key-conflict',
         `a child has the key ${JSON.stringify(key)}, which belongs to another job. Use a new key, or leave it out`,
       );

@@ -2,7 +2,7 @@
  * A transaction can submit jobs beside its other writes. jobs/client/submit.ts builds such writes: a put of the job's row, and a
  * put of its entry if it has to wait in a line. This file commits them, so that they behave like `jobs.submit`.
  */
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { sha256 } from '../../core/ids.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Condition, Row, Write } from '../../core/ports/store.ts';
@@ -159,7 +159,7 @@ export function requireSameJob(existing: JobInput, submitted: JobInput): void {
   if (existing.input === undefined && existing.inputKey === undefined) return;
   // After a correction, both the original input and the new one are accepted.
   if ([hashInput(existing), existing.originalInputHash].includes(hashInput(submitted))) return;
-  throw permanent(
+  throw fatal(
     'job-key-conflict',
     `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key for a different job`,
     { facts: { job: String(submitted.id) } },

@@ -1,4 +1,4 @@
-import { isFailure, permanent } from '../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
@@ -64,7 +64,7 @@ export async function checkRequests(
   requests: readonly JobRequest<unknown>[],
 ): Promise<readonly CheckedRequest[]> {
   if (!Array.isArray(requests))
-    throw permanent('request-invalid', `the requests must be an array, got ${typeof requests}`);
+    throw fatal('request-invalid', `the requests must be an array, got ${typeof requests}`);
   const checked = new Map<string, CheckedRequest>();
   for (const [index, request] of [...requests].entries()) {
     const next = await checkRequest(definition, request).catch((error) => {
@@ -90,7 +90,7 @@ export function isOwnJob(job: JobRow, request: CheckedRequest): boolean {
 function addIndex(error: unknown, index: number): unknown {
   if (!isFailure(error) || error.action !== 'give-up') return error;
   const { code, message, facts, cause } = error;
-  return permanent(code, `requests[${index}]: ${message}`, { facts: { ...facts, index }, cause });
+  return fatal(code, `requests[${index}]: ${message}`, { facts: { ...facts, index }, cause });
 }
 
 /**
@@ -106,14 +106,14 @@ export async function checkInput(
   const json = canonicalJson(checkValue(input, { code: 'input-invalid', subject, name: 'input' }));
   const size = countBytes(json);
   if (size > sizeLimits.input)
-    throw permanent(
+    throw fatal(
       'input-too-large',
       `a job's input may have at most ${sizeLimits.input} bytes of JSON, got ${size}: store the data in S3 and put its key into the input`,
       { facts: { job: job.name, size } },
     );
   const checked = await job.input['~standard'].validate(JSON.parse(json));
   if (checked.issues === undefined) return { json, value: checked.value };
-  throw permanent('input-invalid', `${subject} is invalid: ${formatIssues(checked.issues)}`, {
+  throw fatal('input-invalid', `${subject} is invalid: ${formatIssues(checked.issues)}`, {
     facts: { job: job.name },
   });
 }
@@ -121,5 +121,5 @@ export async function checkInput(
 function checkStartAt(startAt: unknown): Instant | undefined {
   const time = fromDate(startAt);
   if (time !== undefined || startAt === undefined) return time;
-  throw permanent('start-at-invalid', `startAt must be a valid Date, got ${String(startAt)}`);
+  throw fatal('start-at-invalid', `startAt must be a valid Date, got ${String(startAt)}`);
 }

@@ -1,7 +1,7 @@
 // The checks of `defineJob` and `declareJob`.
 
 import { retryNames } from '../../batch/retries/retry-policy.ts';
-import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { checkKeyText, isName } from '../../core/ids.ts';
 import { functionSettingNames } from '../../core/resources/function-settings.ts';
 import { durations } from '../../core/resources/resources.ts';
@@ -64,7 +64,7 @@ export function checkContract(settings: object): Contract {
   checkName(name);
   checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, output: true });
   if (!isSchema(input))
-    throw permanent(
+    throw fatal(
       'job-input-invalid',
       `input of job "${name}" must be a Standard Schema, got ${typeof input}`,
     );
@@ -89,15 +89,12 @@ export function checkCode(
   for (const [key, schedule] of Object.entries(schedules))
     checkSettingNames<object>(`job "${name}"`, schedule, scheduleSettingNames, `schedules.${key}.`);
   if (typeof run !== 'function')
-    throw permanent(
-      'job-code-invalid',
-      `run of job "${name}" must be a function, got ${typeof run}`,
-    );
+    throw fatal('job-code-invalid', `run of job "${name}" must be a function, got ${typeof run}`);
 }
 
 function checkName(name: string): void {
   if (isName(name)) return;
-  throw permanent(
+  throw fatal(
     'job-name-invalid',
     `a job's name must have 1 to 64 letters, digits and dashes, got ${JSON.stringify(name) ?? typeof name}`,
   );
@@ -105,7 +102,7 @@ function checkName(name: string): void {
 
 export function checkCodeVersion(name: string, codeVersion = 1): number {
   if (Number.isSafeInteger(codeVersion) && codeVersion >= 1) return codeVersion;
-  throw permanent(
+  throw fatal(
     'job-code-invalid',
     `codeVersion of job "${name}" must be an integer of at least 1, got ${codeVersion}`,
   );
@@ -118,7 +115,7 @@ export function checkRetention(
   if (retention === undefined) return undefined;
   if (Number.isFinite(retention) && retention >= durations.minRetention) return retention;
   const value = typeof retention === 'number' ? `${retention} ms` : JSON.stringify(retention);
-  throw permanent(
+  throw fatal(
     'setting-invalid',
     `retention of job "${name}" must be at least days(1), got ${value}. Leave it out to keep jobs forever`,
   );
@@ -136,7 +133,7 @@ export function checkNotifications(
       `the name of a notification of job "${jobName}"`,
     );
     if (!isSchema(schema))
-      throw permanent(
+      throw fatal(
         'job-notifications-invalid',
         `notification ${JSON.stringify(name)} of job "${jobName}" needs a Standard Schema`,
       );

@@ -1,6 +1,6 @@
 import { type CompleteAnswer, isAnswer } from '../../batch/answers.ts';
 import { resolveRetryPolicy } from '../../batch/retries/retry-policy.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { resolveFunctionSettings } from '../../core/resources/function-settings.ts';
 import type { Json } from '../../core/values/json.ts';
 import { formatIssues, type Schema } from '../../core/values/schema.ts';
@@ -129,7 +129,7 @@ export function addOutputCheck(
     const value = isAnswer<CompleteAnswer<unknown>>(answer, ['complete']) ? answer.output : answer;
     const { issues } = await output['~standard'].validate(value);
     if (issues === undefined) return answer;
-    throw permanent(
+    throw fatal(
       'output-invalid',
       `the output of job "${name}" does not match its declaration: ${formatIssues(issues)}. Correct run, or the schema`,
     );

@@ -1,6 +1,6 @@
 // The settings that the jobs of one deployment must agree on, and that functions without their definitions need.
 
-import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { Backend, DeployedJob, DeployedJobs } from '../../core/ports/backend.ts';
 import type { Duration } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
@@ -71,7 +71,7 @@ export function findRetention(deployed: DeployedJobs, name: string): Duration | 
  */
 export function readDeployedJobs({ readDeployedJobs: read }: Backend): () => Promise<DeployedJobs> {
   if (read === undefined)
-    throw permanent(
+    throw fatal(
       'setting-missing',
       'the relay, the timer and the sweeper need a backend with readDeployedJobs. Use onAws() or startLocal()',
     );

@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Permissions } from '../tables/uses.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 
@@ -7,7 +7,7 @@ export function getDefinition(job: Job): JobDefinition {
   const definition = job as JobDefinition;
   if (definition?.kind === 'job' && definition.input?.['~standard'] !== undefined)
     return definition;
-  throw permanent(
+  throw fatal(
     'job-not-defined',
     `a job must be created by defineJob(…) or declareJob(…), got ${typeof job}`,
   );

@@ -1,5 +1,5 @@
 import type { Context } from 'aws-lambda';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { targets } from '../../core/resources/resources.ts';
@@ -18,7 +18,7 @@ export function prepareEngine(backend: Backend): (lambdaContext: Context) => Pro
   const { store, sender, clock, random } = backend;
   for (const target of [targets.events, targets.wakeUps])
     if (!sender.knows(target))
-      throw permanent(
+      throw fatal(
         'target-missing',
         `the relay and the timer need a target "${target}". Deploy with lanekeeper/infra, or pass the target to onAws`,
         { facts: { target } },

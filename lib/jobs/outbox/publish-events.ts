@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../core/cloud-event.ts';
-import { permanent, transient } from '../../core/failures/failure.ts';
+import { fatal, transient } from '../../core/failures/failure.ts';
 import type { SendResult } from '../../core/ports/sender.ts';
 import { targets } from '../../core/resources/resources.ts';
 import { elapsed, minutes } from '../../core/time.ts';
@@ -36,8 +36,7 @@ export function reportUnpublished({ observe, clock }: Engine, { failure }: Publi
   const fields = { at: clock.now(), target: targets.events, event: event.id };
   if (kind === 'outage')
     observe({ ...fields, kind: 'publish-delayed', failure: transient('publish-delayed', reason) });
-  else
-    observe({ ...fields, kind: 'event-rejected', failure: permanent('publish-refused', reason) });
+  else observe({ ...fields, kind: 'event-rejected', failure: fatal('publish-refused', reason) });
   const age = elapsed(event.time, fields.at);
   if (age >= lateAfter) observe({ ...fields, kind: 'event-late', age });
 }

@@ -1,5 +1,5 @@
 import type { DynamoDBRecord, DynamoDBStreamEvent } from 'aws-lambda';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Handler } from '../../core/invocation/handler.ts';
 import { traceInvocation } from '../../core/invocation/handler.ts';
@@ -66,7 +66,7 @@ function checkSource(batch: DynamoDBStreamEvent): readonly DynamoDBRecord[] {
 }
 
 function wrongSourceFailure(received: string): Failure {
-  return permanent(
+  return fatal(
     'event-invalid',
     `the relay expects records from a DynamoDB stream, but got ${received}. Check the function's event source mappings`,
   );

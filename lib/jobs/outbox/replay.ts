@@ -1,5 +1,5 @@
 import { createEnvelope } from '../../core/cloud-event.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { isName, type JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Row, Store } from '../../core/ports/store.ts';
@@ -112,12 +112,12 @@ export async function replayEvents(
     dryRun: true,
   });
   const problem = findInvalidArgument(filter, settings);
-  if (problem !== undefined) throw permanent('replay-invalid', problem);
+  if (problem !== undefined) throw fatal('replay-invalid', problem);
 
   const since = parseTime('since', filter.since) ?? 0;
   const until = parseTime('until', filter.until) ?? Infinity;
   if (since >= until)
-    throw permanent(
+    throw fatal(
       'replay-invalid',
       `since must be before until, got ${filter.since} and ${filter.until}`,
     );
@@ -160,7 +160,7 @@ function parseTime(name: string, text: string | undefined): number | undefined {
   const time =
     typeof text === 'string' && isoTimeWithZone.test(text) ? parseIsoTime(text) : undefined;
   if (time !== undefined) return time;
-  throw permanent(
+  throw fatal(
     'replay-invalid',
     `${name} must be a time with a zone, such as "2026-12-01T13:00:00Z", got ${JSON.stringify(text)}`,
   );
@@ -200,7 +200,7 @@ async function findEvents(
 
 function checkEventCount(count: number): void {
   if (count <= maxEvents) return;
-  throw permanent(
+  throw fatal(
     'replay-invalid',
     `more than ${maxEvents} events match, and none was sent. Replay them in parts, with since and until`,
   );
@@ -214,7 +214,7 @@ async function* selectRows(store: Store, jobId: JobId | undefined): AsyncGenerat
   }
   const row = await store.read(tables.jobs, jobRowKey(jobId));
   if (row === undefined)
-    throw permanent('job-unknown', `there is no job ${jobId}. Run "lanekeeper jobs list"`);
+    throw fatal('job-unknown', `there is no job ${jobId}. Run "lanekeeper jobs list"`);
   yield row;
 }
 

@@ -1,4 +1,4 @@
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { type Duration, formatDuration, hours, type Instant, toDate } from '../../core/time.ts';
 import type { Job, JobDefinition } from '../define/define-job.ts';
@@ -97,7 +97,7 @@ function checkCron(schedule: Schedule): void {
 }
 
 function scheduleFailure({ name, job }: Schedule, problem: string, cause?: unknown): Failure {
-  return permanent('schedule-invalid', `schedule "${name}" of job "${job.name}" ${problem}`, {
+  return fatal('schedule-invalid', `schedule "${name}" of job "${job.name}" ${problem}`, {
     cause,
   });
 }

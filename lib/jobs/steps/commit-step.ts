@@ -5,7 +5,7 @@
  * Unlike the save of another step, this transaction must not be applied twice. So it requires the job's version as it
  * was read, and raises it. Whatever raises the version makes all sends that are still under way fail.
  */
-import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { commitWithRetry, outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Write } from '../../core/ports/store.ts';
 import type { AttemptState } from '../attempt/attempt.ts';
@@ -64,7 +64,7 @@ async function sendWrites(
     const commit = await raiseVersion(attempt, job, fields, writes);
     if (commit.kind !== 'refused' || commit.index === 0) return undefined;
     const { message, facts } = describeRefusal('job.commit', prepared[commit.index - 1]);
-    return permanent('condition-failed', message, { facts });
+    return fatal('condition-failed', message, { facts });
   } catch (error) {
     if (isFailure(error) && error.action === 'give-up') return error;
     throw error;

@@ -7,7 +7,7 @@
  *
  * So the operator names the first step that must run again, and the job forgets all that has happened since.
  */
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { toStepKey } from '../children/batches.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { findRecord, listRecords, recordField } from './records.ts';
@@ -49,7 +49,7 @@ export const nameStartStep = (name: string): string => `${name} (start)`;
 export function requireNewOutcome(job: JobRow): void {
   if (!job.replaysFailure) return;
   const failed = listSavedCalls(job).findLast(({ hasFailed }) => hasFailed);
-  throw permanent(
+  throw fatal(
     'retry-needs-step',
     `job ${job.id} has saved the ${failed?.kind === 'wait' ? 'timeout' : 'error'} of ${JSON.stringify(failed?.name)}, so a plain retry would fail in the same way. ${describeLastCalls(job)}. Retry it with "from" and the first one that must run again, and include any whose work was undone. If you have fixed the code that follows these steps, use "force"`,
   );
@@ -65,7 +65,7 @@ export function listCallsFrom(job: JobRow, from: string): readonly SavedCall[] {
   const first = calls.find(({ name }) => name === from);
   if (first !== undefined) return calls.filter(({ rank }) => rank >= first.rank);
   const choices = calls.length > 0 ? `${describeLastCalls(job)}. Name one of them` : 'It has none';
-  throw permanent(
+  throw fatal(
     'step-missing',
     `job ${job.id} has no saved step or wait ${JSON.stringify(from)}. ${choices}. A step that is not saved runs in every retry, so leave "from" out for that`,
   );
@@ -88,7 +88,7 @@ export function forgetCalls(job: JobRow, calls: readonly SavedCall[], force: boo
   const succeeded = calls.filter(({ kind, hasFailed }) => kind === 'step' && !hasFailed);
   const starter = succeeded.find(({ name }) => hasStartedJobs(job, name));
   if (starter && !force)
-    throw permanent(
+    throw fatal(
       'step-started-jobs',
       `step ${JSON.stringify(starter.name)} of job ${job.id} has started jobs, and would not start them again. If their work was undone, submit this job with a new key. To go on with what they have done, use "force"`,
     );

@@ -3,7 +3,7 @@
  * which `Promise.all` returns for each function that returns nothing. Such an item is written as the text "\0". A real
  * text that begins with this character gets a second one.
  */
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { sizeLimits } from '../../core/resources/resources.ts';
 import { countBytes } from '../../core/values/json.ts';
 import { checkValue, jsonFormat, type ValueFormat } from '../../core/values/values.ts';
@@ -24,7 +24,7 @@ export function formatStepValue(name: string, value: unknown): string {
     return isMarked(field) ? mark + field : field;
   });
   if (countBytes(json) <= sizeLimits.stepValue) return json;
-  throw permanent(
+  throw fatal(
     'step-too-large',
     `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
   );

@@ -1,4 +1,4 @@
-import { type Failure, permanent, transient } from '../../core/failures/failure.ts';
+import { type Failure, fatal, transient } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
 import type { JobRow } from '../row/job-row.ts';
 import { listRecords, type WaitRecord } from './records.ts';
@@ -31,12 +31,12 @@ export class StepNames {
     checkKeyText(name, 'step-name-invalid', `the name of a ${kind}`);
     const label = `${kind} "${name}"`;
     if (outerStep !== undefined)
-      throw permanent(
+      throw fatal(
         'nested-step',
         `${label} was called inside step "${outerStep}": call it before or after that step`,
       );
     if (this.#called.has(label))
-      throw permanent(
+      throw fatal(
         'duplicate-step',
         `${label} was called twice in one run: add something to its name, such as an item's id. job.waitFor(…) takes a name in the option "as"`,
       );

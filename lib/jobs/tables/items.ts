@@ -1,6 +1,6 @@
 // Checks rows against the schema of their table. A row that the schema refuses could never be read, so writes are checked too.
 
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { pickKey } from '../../core/ports/table.ts';
 import { formatIssues, type Issue } from '../../core/values/schema.ts';
@@ -49,7 +49,7 @@ export async function checkNewValues(
 }
 
 function invalidItem(table: Table, subject: string, issues: readonly Issue[]): Failure {
-  return permanent(
+  return fatal(
     'item-invalid',
     `${subject} doesn't match the schema of table "${table.name}": ${formatIssues(issues)}. Correct the row or the schema`,
     { facts: { table: table.name } },

@@ -1,7 +1,7 @@
 // Every list of writes that a user hands to lanekeeper passes through this file.
 
 import type { TraceContext } from '../../core/cloud-event.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
@@ -65,7 +65,7 @@ export async function prepareWrites(
 ): Promise<readonly PreparedWrite[]> {
   const { call, maxWrites } = context;
   if (!Array.isArray(list))
-    throw permanent('write-invalid', `${call} needs an array of writes, got ${typeof list}`);
+    throw fatal('write-invalid', `${call} needs an array of writes, got ${typeof list}`);
   const rowWrites: PreparedWrite[] = [];
   const requests = new Map<number, CheckedRequest>();
   for (const [index, write] of [...list].entries()) {
@@ -78,7 +78,7 @@ export async function prepareWrites(
   const withGroupOrLimit = [...requests.values()].filter(({ group, limit }) => group ?? limit);
   const count = list.length + withGroupOrLimit.length;
   if (count > maxWrites)
-    throw permanent(
+    throw fatal(
       'writes-too-many',
       `${call} takes at most ${maxWrites} writes, got ${count}. A job with a group or a limit counts twice. Split them over several transactions`,
     );
@@ -116,7 +116,7 @@ function findAction(subject: string, write: unknown): Action {
   const actions = Object.keys(fieldNames) as Action[];
   const [action, second] = actions.filter((name) => Object(write)[name] !== undefined);
   if (action !== undefined && second === undefined) return action;
-  throw permanent(
+  throw fatal(
     'write-invalid',
     `${subject} needs exactly one of ${actions.join(', ')}, as in { delete: orders, key }`,
   );
@@ -128,7 +128,7 @@ async function convertRowWrite(
   kind: Write['kind'],
   write: UncheckedWrite,
 ): Promise<Write> {
-  const invalid = (problem: string) => permanent('write-invalid', `${subject} ${problem}`);
+  const invalid = (problem: string) => fatal('write-invalid', `${subject} ${problem}`);
   checkRequestFields<object>(subject, write, fieldNames[kind]);
   const { [kind]: table, when: condition, ...parts } = write;
   if (!isTable(table))
@@ -159,7 +159,7 @@ function checkSubmission({ permissions }: WriteContext, subject: string, write: 
 function getSubmitter(job: unknown): Submitter {
   const submitter: Submitter | undefined = Object(job)['~submitter'];
   if (submitter !== undefined) return submitter;
-  throw permanent(
+  throw fatal(
     'job-not-defined',
     `submit needs the result of defineJob or declareJob, got ${typeof job}`,
   );

@@ -1,5 +1,5 @@
 import { type Cursor, createCursor } from '../../core/cursor.ts';
-import { permanent, settingFailure } from '../../core/failures/failure.ts';
+import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Row, RowQuery } from '../../core/ports/store.ts';
 import {
@@ -78,7 +78,7 @@ export function createTables(backend: Pick<Backend, 'store'>, permissions?: Perm
 /** @throws Failure `key-invalid`, `key-empty` or `key-too-long` */
 export function requireKey(table: Table, key: PrimaryKey): void {
   const mismatch = findKeyMismatch(table, Object(key));
-  if (mismatch !== undefined) throw permanent('key-invalid', mismatch);
+  if (mismatch !== undefined) throw fatal('key-invalid', mismatch);
   checkKey(table.name, key, table.sortKey?.name);
 }
 

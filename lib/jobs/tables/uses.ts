@@ -2,7 +2,7 @@
  * `uses` lists the tables and jobs that a function may touch. The compiler, the checks in this file and the IAM policy of
  * the function all follow that one list, so code that passes a test is not refused on AWS.
  */
-import { type Failure, permanent, settingFailure } from '../../core/failures/failure.ts';
+import { type Failure, fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { Job } from '../define/define-job.ts';
 import { isTable, type Table } from './define-table.ts';
 
@@ -102,7 +102,7 @@ function notInUses(
   advice: string,
 ): Failure {
   const used = kind === 'postgres' ? kind : `${kind} "${name}"`;
-  return permanent('not-in-uses', `${owner} may not ${verb} ${used}. ${advice}`, {
+  return fatal('not-in-uses', `${owner} may not ${verb} ${used}. ${advice}`, {
     facts: { [kind]: name },
   });
 }

@@ -1,5 +1,5 @@
 import type { SQSEvent, SQSRecord } from 'aws-lambda';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Instant, seconds } from '../../core/time.ts';
 import { findFailedMessageIds } from '../../worker/lambda-protocol.ts';
@@ -38,7 +38,7 @@ export class QueueMapping {
   constructor(settings: QueueMappingSettings) {
     const { queue, clock, batchSize = maxBatchSize } = settings;
     if (!Number.isInteger(batchSize) || batchSize < 1 || batchSize > maxBatchSize)
-      throw permanent(
+      throw fatal(
         'mapping-invalid',
         `batchSize must be an integer from 1 to ${maxBatchSize}, got ${batchSize}`,
       );

@@ -1,5 +1,5 @@
 import { queueNameFromArn } from '../../batch/sqs-messages.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { markAsOwn } from '../../core/failures/own-errors.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
@@ -72,7 +72,7 @@ export function createSandboxBackend(plain: Backend, sandbox: SandboxContext): B
 export async function crashWorker(): Promise<never> {
   const gate = findCallingSandbox();
   if (gate === undefined)
-    throw permanent(
+    throw fatal(
       'fault-invalid',
       'there is no worker to crash. Call crashWorker inside a job or a handler that startLocal runs',
     );

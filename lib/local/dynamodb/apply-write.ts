@@ -1,5 +1,5 @@
 import { assertNever } from '../../core/assert-never.ts';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import type { Condition, Row, Write } from '../../core/ports/store.ts';
 import { compareKeyValues } from '../../core/ports/table.ts';
 import { checkNestingDepth, type RowValue } from '../../core/values/dynamodb-json.ts';
@@ -99,7 +99,7 @@ function addToField(field: string, value: FieldValue, amount: number): Numeric {
   if (value !== undefined && !isNumeric(value)) throw wrongTypeFailure(field, 'a number', value);
   const sum = addDecimals(value ?? 0, amount);
   if (isStorableNumber(sum)) return parseNumber(sum);
-  throw permanent('write-invalid', `"${field}" would exceed DynamoDB's limit of 38 digits`);
+  throw fatal('write-invalid', `"${field}" would exceed DynamoDB's limit of 38 digits`);
 }
 
 function requireList(field: string, value: FieldValue): readonly RowValue[] {
@@ -110,7 +110,7 @@ function requireList(field: string, value: FieldValue): readonly RowValue[] {
 
 function wrongTypeFailure(field: string, expected: string, value: unknown): Failure {
   const type = value === null ? 'null' : typeof value;
-  return permanent('write-invalid', `"${field}" must be ${expected} for this update, got ${type}`);
+  return fatal('write-invalid', `"${field}" must be ${expected} for this update, got ${type}`);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Row, RowQuery } from '../../core/ports/store.ts';
 import { compareKeyValues, formatKeyValue } from '../../core/ports/table.ts';
 import type { IndexDefinition } from '../../core/resources/resources.ts';
@@ -138,7 +138,7 @@ export function checkIndexKeys({ index, key, sortKeyType }: IndexDefinition, row
     const needsNumber = field === key.sk && sortKeyType === 'N';
     const isValid = needsNumber ? isNumeric(value) : typeof value === 'string' && value !== '';
     if (value === undefined || isValid) continue;
-    throw permanent(
+    throw fatal(
       'write-invalid',
       `"${field}" is a key of the index "${index}", so it must be ${needsNumber ? 'a number' : 'a non-empty string'}`,
     );

@@ -1,4 +1,4 @@
-import { permanent, unavailable } from '../../core/failures/failure.ts';
+import { fatal, unavailable } from '../../core/failures/failure.ts';
 import { ensureScopeOpen, type InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import { checkWrites } from '../../core/ports/check-writes.ts';
 import type { CommitResult, Row, RowQuery, Store, Write } from '../../core/ports/store.ts';
@@ -218,7 +218,7 @@ export class MemoryStore implements Store {
   #getIndex(table: string, name: string): MemoryIndex {
     const index = this.#getTable(table).secondaryIndexes.get(name);
     if (index !== undefined) return index;
-    throw permanent('index-unknown', `table "${table}" has no index "${name}"`);
+    throw fatal('index-unknown', `table "${table}" has no index "${name}"`);
   }
 
   #getTable(name: string): Table {
@@ -249,10 +249,10 @@ function checkSizes(rows: readonly (Row | undefined)[]): void {
   const sizes = rows.map((row) => (row === undefined ? 0 : countRowBytes(row)));
   const largest = Math.max(...sizes);
   if (largest > maxRowBytes)
-    throw permanent('row-too-large', `a row can have at most ${maxRowBytes} bytes, got ${largest}`);
+    throw fatal('row-too-large', `a row can have at most ${maxRowBytes} bytes, got ${largest}`);
   const total = sizes.reduce((sum, size) => sum + size, 0);
   if (total > maxTransactionBytes)
-    throw permanent(
+    throw fatal(
       'commit-too-large',
       `a commit can have at most ${maxTransactionBytes} bytes, got ${total}`,
     );

@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { FaultTarget, KnownNames } from './faults.ts';
 
 export function checkTarget(target: FaultTarget, names: KnownNames | undefined): void {
@@ -7,14 +7,14 @@ export function checkTarget(target: FaultTarget, names: KnownNames | undefined):
   for (const field of ['worker', 'nth', 'step']) {
     const value = Object(target)[field] ?? 1;
     if (!Number.isInteger(value) || value < 1)
-      throw permanent('fault-invalid', `a fault's ${field} is counted from 1, got ${value}`);
+      throw fatal('fault-invalid', `a fault's ${field} is counted from 1, got ${value}`);
   }
 }
 
 /** A fault with a misspelled name would never trigger, and its test would pass without it. */
 export function checkName(parameter: string, name: string, names: readonly string[]): void {
   if (names.includes(name)) return;
-  throw permanent(
+  throw fatal(
     'fault-invalid',
     `a fault needs a known ${parameter}, got "${name}". Use one of: ${names.join(', ')}`,
   );

@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Duration, type Instant, zero } from '../../core/time.ts';
 import { checkName, checkTarget } from './check-fault.ts';
@@ -294,7 +294,7 @@ function createWorkerFault(
   checkTarget(target, names);
   const hasPoint = 'at' in target;
   if (hasPoint && !(faultPoints.includes(target.at) && ['before', 'after'].includes(target.when)))
-    throw permanent(
+    throw fatal(
       'fault-invalid',
       `"when" must be before or after, and "at" must be one of ${faultPoints.join(', ')}, got ${JSON.stringify(target)}`,
     );
@@ -305,7 +305,7 @@ function createWorkerFault(
 function checkCanArriveLate(point: FaultPoint): void {
   checkName('point', point, faultPoints);
   if (canArriveLate(point)) return;
-  throw permanent(
+  throw fatal(
     'fault-invalid',
     `only commits and publications can arrive late or twice, got "${point}". Use one of: ${faultPoints.filter(canArriveLate).join(', ')}`,
   );

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Random } from '../../core/ports/clock.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { checkConfig } from '../../plan/config/check-config.ts';
@@ -132,7 +132,7 @@ function validateSettings(settings: SimulateSettings): void {
 }
 
 function ensure(isValid: boolean, rule: string, value: unknown): void {
-  if (!isValid) throw permanent('setting-invalid', `${rule}, got ${inspect(value, { depth: 0 })}`);
+  if (!isValid) throw fatal('setting-invalid', `${rule}, got ${inspect(value, { depth: 0 })}`);
 }
 
 /** The user's function is the only action. The plan stores it as the seed of its `random` argument. */

@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { inspectionTimeout, type QueueAdmin } from '../../core/ports/queue-admin.ts';
 import { zero } from '../../core/time.ts';
 import type { MemoryQueue } from './fifo-queue.ts';
@@ -20,7 +20,7 @@ export function createMemoryQueueAdmin(listPairs: () => Iterable<QueuePair>): Qu
       if (isMeant(pair.queue)) return pair;
       if (isMeant(pair.deadLetters)) return { queue: pair.deadLetters };
     }
-    throw permanent('queue-unknown', `there is no queue "${address}"`);
+    throw fatal('queue-unknown', `there is no queue "${address}"`);
   }
 
   return {

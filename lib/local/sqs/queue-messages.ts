@@ -1,5 +1,5 @@
 import type { SQSRecord } from 'aws-lambda';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { md5, parseGroupId } from '../../core/ids.ts';
 import type { Clock, Random } from '../../core/ports/clock.ts';
 import {
@@ -64,18 +64,18 @@ export function validateMessage(
   parseGroupId(group);
   const size = countMessageBytes(message);
   if (body === '' || size > maxBytes)
-    throw permanent(
+    throw fatal(
       'message-size-invalid',
       `a message must have a body and at most ${maxBytes} bytes, got ${size}`,
     );
   const attributeCount = Object.keys(message.attributes ?? {}).length;
   if (attributeCount > maxAttributes)
-    throw permanent(
+    throw fatal(
       'message-size-invalid',
       `a message can have at most ${maxAttributes} attributes, got ${attributeCount}`,
     );
   if (isFifo && !/^[!-~]{1,128}$/.test(dedupId))
-    throw permanent(
+    throw fatal(
       'dedup-id-invalid',
       `a deduplication id must have 1 to 128 letters, digits or punctuation marks, got ${JSON.stringify(dedupId.slice(0, 140))} (${dedupId.length} characters)`,
     );

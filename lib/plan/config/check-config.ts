@@ -1,4 +1,4 @@
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { listKeyAttributes, type ResolvedTable } from '../../core/ports/table.ts';
 import { busConsumerName, targets } from '../../core/resources/resources.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
@@ -76,7 +76,7 @@ export const getUses = (definition: Listed): readonly Usable[] =>
 
 export const formatName: FormatName = ({ kind, name }) => `${kind} "${name}"`;
 
-export const configFailure = (message: string): Failure => permanent('config-invalid', message);
+export const configFailure = (message: string): Failure => fatal('config-invalid', message);
 
 const lists = [
   ['jobs', 'job', 'defineJob'],

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { type Bundle, defineCommonJsGlobals, formatSpecifier } from '../bundler.ts';
 import { getOwnFile } from '../own-files.ts';
 import type { Inspection } from './describe-config.ts';
@@ -158,7 +158,7 @@ function loadFailure(file: string, modules: readonly string[], error: ThrownErro
     ...place,
     ...(error.isFailure ? [] : [advice]),
   ];
-  return permanent('config-invalid', lines.join('\n'));
+  return fatal('config-invalid', lines.join('\n'));
 }
 
 function cycleFailure(
@@ -172,7 +172,7 @@ function cycleFailure(
     ...formatThrowingLine(stack, modules),
     'It imports a file that imports it in turn. Move what it needs from there to a third file',
   ];
-  return permanent('config-invalid', lines.join('\n'));
+  return fatal('config-invalid', lines.join('\n'));
 }
 
 /** Shows the innermost line of the project's own code in a stack trace. */

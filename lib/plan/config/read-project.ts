@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { createBundler, type ImportOptions } from '../bundler.ts';
 import { writeEntries } from '../entries.ts';
 import { inspectConfig } from './inspect-config.ts';
@@ -21,7 +21,7 @@ export interface ReadSettings {
 export function readProject(path: string, settings: ReadSettings = {}): Project {
   const { environment = {}, imports = {} } = settings;
   if (!existsSync(path))
-    throw permanent(
+    throw fatal(
       'config-missing',
       `there is no file ${resolve(path)}. Create it with "export default defineConfig({ jobs: [...] })", or pass the path of your config`,
     );

@@ -1,6 +1,6 @@
 import type { SqsHandler } from '../../batch/sqs-handler.ts';
 import { isReplayForOthers } from '../../core/cloud-event.ts';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import { busConsumerName, targets } from '../../core/resources/resources.ts';
@@ -23,7 +23,7 @@ export function eventBusHandler(backend: Backend): SqsHandler {
       const [result] = await backend.sender.send(targets.bus, [{ id, groupId, body }]);
       if (result?.kind === 'sent') return undefined;
       if (result?.kind === 'refused')
-        throw permanent('event-refused', `the event bus rejected the event: ${result.reason}`);
+        throw fatal('event-refused', `the event bus rejected the event: ${result.reason}`);
       throw outageError(`the event bus is unavailable: ${result?.reason}`);
     },
   });

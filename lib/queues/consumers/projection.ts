@@ -1,7 +1,7 @@
 // The types and checks that snapshot projections and delta projections share.
 
 import type { Envelope } from '../../core/cloud-event.ts';
-import { type Failure, permanent, settingFailure } from '../../core/failures/failure.ts';
+import { type Failure, fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import {
@@ -102,7 +102,7 @@ export function resolveProjectionSettings<S extends EventSelection, Change>(
 export function getProjectionDefinition(projection: Projection<never>): ProjectionDefinition {
   const definition = projection as ProjectionDefinition | undefined;
   if (typeof definition?.change === 'function' && definition.source) return definition;
-  throw permanent(
+  throw fatal(
     'projection-not-defined',
     `a projection must be created by snapshotProjection(…) or deltaProjection(…), got ${typeof projection}`,
   );
@@ -150,7 +150,7 @@ export async function computeChange<
 }
 
 export function invalidChangeFailure(projection: string, requirement: string): Failure {
-  return permanent('projection-change-invalid', `in projection "${projection}", ${requirement}`, {
+  return fatal('projection-change-invalid', `in projection "${projection}", ${requirement}`, {
     facts: { projection },
   });
 }

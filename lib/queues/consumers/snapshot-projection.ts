@@ -1,5 +1,5 @@
 import type { Envelope } from '../../core/cloud-event.ts';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import type { Condition, Fields, JsonableWrite, Row, Write } from '../../core/ports/store.ts';
 import { type PrimaryKey, resolveTable, type TableReference } from '../../core/ports/table.ts';
@@ -106,7 +106,7 @@ function checkFields(projection: string, fields: Fields): void {
   });
   const field = reservedFields.find((name) => Reflect.get(fields, name) !== undefined);
   if (field === undefined) return;
-  throw permanent(
+  throw fatal(
     'projection-field-reserved',
     `projection "${projection}" writes the field "${field}", which lanekeeper reserves. Give it another name`,
     { facts: { projection, field } },
@@ -171,7 +171,7 @@ export function explainRowConflict(
 
 function sharedKeyFailure(projection: string, job: string, owner: string | undefined): Failure {
   const row = owner === undefined ? 'a row that it did not write' : `the row for job ${owner}`;
-  return permanent(
+  return fatal(
     'projection-key-shared',
     `projection "${projection}" would overwrite ${row} with job ${job}. Give each job its own key`,
     { facts: { projection, job, owner: owner ?? 'none' } },

@@ -2,7 +2,7 @@ import { importOptional } from '../../aws/clients.ts';
 import { onAws } from '../../aws/on-aws.ts';
 import { resolveTargets } from '../../aws/settings.ts';
 import { loadNames } from '../../aws/stored-names.ts';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { overrideBackend } from '../../core/ports/backend.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { readDeployedCatalog } from '../../plan/deployed-catalog.ts';
@@ -156,7 +156,7 @@ export async function configureSdk(env: Shell['env'], options: DeploymentOptions
 
 export function parseEndpoint(text: string): string {
   if (URL.canParse(text) && /^https?:$/.test(new URL(text).protocol)) return text;
-  throw permanent(
+  throw fatal(
     'setting-malformed',
     `the endpoint must be a URL such as http://127.0.0.1:4566, got "${text}"`,
   );
@@ -181,7 +181,7 @@ export function namesDeployment(env: Shell['env'], { stack }: DeploymentOptions)
 
 export function createUnnamedFailure(alternative: string): Failure {
   const { tables, bucket, targets } = environmentVariables;
-  return permanent(
+  return fatal(
     'resources-unnamed',
     `no deployment is specified. Pass --stack, or set ${tables}, ${bucket} and ${targets}. ${alternative}`,
   );

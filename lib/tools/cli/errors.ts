@@ -1,4 +1,4 @@
-import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 import { formatError } from '../operations/format.ts';
 import type { Shell } from './command.ts';
 import { splitAndIndent } from './format.ts';
@@ -25,13 +25,13 @@ const retryErrorCodes: readonly string[] = [
 ];
 
 export function usageError(message: string, cause?: unknown): Failure {
-  return permanent('usage-wrong', message, { cause });
+  return fatal('usage-wrong', message, { cause });
 }
 
 /** @param what - such as `job` */
 export function unknownNameError(what: string, name: string, known: readonly string[]): Failure {
   const choices = known.length > 0 ? `Use one of ${known.join(', ')}` : 'The deployment has none';
-  return permanent('name-unknown', `there is no ${what} named "${name}". ${choices}`);
+  return fatal('name-unknown', `there is no ${what} named "${name}". ${choices}`);
 }
 
 /** Prints each error. Returns the exit code: 2 for wrong usage, otherwise 1. */

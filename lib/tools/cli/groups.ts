@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { listGroupNames } from '../operations/catalog.ts';
 import { readGroup } from '../operations/lines/groups.ts';
 import { listItems } from '../operations/section.ts';
@@ -74,7 +74,7 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
       }
       const job = line?.holders[0];
       if (job === undefined || !(isBlocked || (verb === 'retry' && job.reason === 'retry')))
-        throw permanent(
+        throw fatal(
           'group-not-blocked',
           `group ${group} of ${name} has no failed job or message to ${verb}. "lanekeeper groups show" says what it waits for`,
         );

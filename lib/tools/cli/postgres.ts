@@ -1,7 +1,7 @@
 // `outbox list --postgres` and `outbox drop --postgres` reach the database through the `connect` of the project's config.
 
 import { pathToFileURL } from 'node:url';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { postgresSchema } from '../../postgres/sql/schema.ts';
 import { findConfigFile, loadConfig } from '../dev/load-config.ts';
 import { formatDistance, formatError } from '../operations/format.ts';
@@ -68,7 +68,7 @@ export async function dropRow(
     { id, dryRun },
   ).catch(explainFailure('did not confirm the change'));
   if (row === null)
-    throw permanent(
+    throw fatal(
       'row-unknown',
       `the database "${database}" has no row ${id}. It may have been sent. Run ${list}`,
     );
@@ -84,7 +84,7 @@ export async function loadPostgres({ cwd }: Shell, configPath: string | undefine
   const file = findConfigFile(configPath, cwd);
   const { postgres } = await loadConfig(pathToFileURL(file));
   if (postgres !== undefined) return postgres;
-  throw permanent(
+  throw fatal(
     'config-invalid',
     `${file} has no postgres. Add the result of createPostgres to it, or pass another --config`,
   );
@@ -93,7 +93,7 @@ export async function loadPostgres({ cwd }: Shell, configPath: string | undefine
 const explainFailure =
   (outcome: string) =>
   (cause: unknown): never => {
-    throw permanent('database-failed', `the database ${outcome}: ${formatError(cause)}`, { cause });
+    throw fatal('database-failed', `the database ${outcome}: ${formatError(cause)}`, { cause });
   };
 
 function formatBacklog({ groups, now }: PostgresBacklog): readonly string[] {

@@ -1,7 +1,7 @@
 // What the page can call. Each route only checks its request and calls one function of lib/tools/operations.
 
 import { type Context, Hono, type TypedResponse } from 'hono';
-import { isFailure, permanent } from '../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../core/failures/failure.ts';
 import { type Duration, hours } from '../../core/time.ts';
 import { readEvents } from '../operations/events.ts';
 import { readFailures } from '../operations/failures.ts';
@@ -114,7 +114,7 @@ function createMemoryRoutes(consoleSource: ConsoleSource) {
   const answer = createAnswerer(consoleSource);
   function getMemory(): Memory {
     if (consoleSource.memory !== undefined) return consoleSource.memory;
-    throw permanent('request-invalid', 'this exists only in "lanekeeper dev" without --endpoint');
+    throw fatal('request-invalid', 'this exists only in "lanekeeper dev" without --endpoint');
   }
   return new Hono()
     .get('/messages', (c) =>
@@ -144,7 +144,7 @@ function createActionRoutes(consoleSource: ConsoleSource) {
     .use(async (c, next) => {
       if (consoleSource.canWrite) return next();
       const message = 'this console is read-only. Start it again with --write, or use the terminal';
-      return c.json(toRefusal(permanent('read-only', message)), 403);
+      return c.json(toRefusal(fatal('read-only', message)), 403);
     })
     .post('/job', validate('json', schemas.jobAction), (c) =>
       reply(c, applyJobAction(consoleSource.getSource(), c.req.valid('json'))),

@@ -2,7 +2,7 @@
 
 import { vValidator } from '@hono/valibot-validator';
 import * as v from 'valibot';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { SeenJob } from '../operations/jobs/actions/requests.ts';
 import { statusFilters } from '../operations/jobs/actions/select.ts';
@@ -15,7 +15,7 @@ export function validate<Target extends 'query' | 'json', Schema extends v.Gener
   return vValidator(target, schema, ({ issues }): void => {
     if (issues === undefined) return;
     const field = v.getDotPath(issues[0]) ?? target;
-    throw permanent('request-invalid', `"${field}" is invalid. ${issues[0].message.slice(0, 200)}`);
+    throw fatal('request-invalid', `"${field}" is invalid. ${issues[0].message.slice(0, 200)}`);
   });
 }
 

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener, type HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { checkAccess, createToken, securityHeaders } from './access.ts';
 import { loadPageFiles } from './page-files.ts';
 import { createApi } from './routes.ts';
@@ -59,7 +59,7 @@ export async function startConsoleServer(
 
 async function listen(server: Server, port: number): Promise<number> {
   await once(server.listen(port, '127.0.0.1'), 'listening').catch(({ message }: Error) => {
-    throw permanent(
+    throw fatal(
       'port-taken',
       `could not listen on port ${port} (${message}). Choose another one with --port`,
     );

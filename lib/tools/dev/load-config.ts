@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { type Config, defineConfig } from '../../plan/config/config.ts';
 
 const configFileNames: readonly string[] = ['ts', 'mts', 'js', 'mjs'].map(
@@ -16,7 +16,7 @@ export function findConfigFile(path: string | undefined, cwd: string): string {
   );
   const file = candidates.find((candidate) => existsSync(candidate));
   if (file !== undefined) return file;
-  throw permanent(
+  throw fatal(
     'config-missing',
     path === undefined
       ? `there is no ${configFileNames[0]} in ${cwd}. Create one with "export default defineConfig({ jobs: [...] })", or pass --config`
@@ -34,7 +34,7 @@ export async function loadConfig(file: URL): Promise<Config> {
   // The default export of a file that was compiled to CommonJS is the object with all its exports.
   const config: unknown = Object(exported).__esModule ? Object(exported).default : exported;
   if (typeof config === 'object' && config !== null) return defineConfig(config);
-  throw permanent(
+  throw fatal(
     'config-invalid',
     `${file.pathname} must export a config as its default: export default defineConfig({ jobs: [...] })`,
   );
@@ -48,7 +48,7 @@ async function importFile(file: URL): Promise<{ readonly default?: unknown }> {
     return await import(file.href);
   } catch (cause) {
     if (tsx !== undefined || !(cause instanceof Error && mayNeedCompiler(cause))) throw cause;
-    throw permanent(
+    throw fatal(
       'config-invalid',
       `Node ${process.version} can't load ${file.pathname}: ${cause.message}. If your TypeScript needs a compiler, run: npm install --save-dev tsx`,
       { cause },

@@ -2,7 +2,7 @@ import { SQSClient } from '@aws-sdk/client-sqs';
 import { createClientConfig } from '../../aws/clients.ts';
 import { getErrorName, parseSdkError } from '../../aws/errors.ts';
 import { HttpHandler } from '../../aws/http-handler.ts';
-import { type Failure, isFailure, permanent, transient } from '../../core/failures/failure.ts';
+import { type Failure, fatal, isFailure, transient } from '../../core/failures/failure.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { type Resource, resourceFailure } from './finding.ts';
@@ -57,15 +57,15 @@ function explainClientSetupError(cause: unknown): Failure | undefined {
   if (text.startsWith('TypeError: Invalid URL')) {
     const { input } = cause as { readonly input?: unknown };
     const message = `the endpoint must be a URL such as "http://127.0.0.1:4566", got ${JSON.stringify(input)}. Check AWS_ENDPOINT_URL`;
-    return permanent('endpoint-malformed', message, { cause });
+    return fatal('endpoint-malformed', message, { cause });
   }
   if (text.startsWith('Error: Region is missing')) {
     const message = 'no region is set for AWS: set AWS_REGION, or add a region to your AWS profile';
-    return permanent('region-missing', message, { cause });
+    return fatal('region-missing', message, { cause });
   }
   if (/^(Credentials|Token)ProviderError/.test(text)) {
     const message = `there are no credentials for AWS (${text}). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or sign in again`;
-    return permanent('credentials-missing', message, { cause });
+    return fatal('credentials-missing', message, { cause });
   }
   if (badCredentials.test(text)) {
     const reason = getErrorName(cause);
@@ -73,7 +73,7 @@ function explainClientSetupError(cause: unknown): Failure | undefined {
       ? 'They have expired, so sign in again'
       : 'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AWS_PROFILE';
     const message = `AWS refused the credentials (${reason}). ${advice}`;
-    return permanent('credentials-refused', message, { facts: { reason }, cause });
+    return fatal('credentials-refused', message, { facts: { reason }, cause });
   }
   return undefined;
 }

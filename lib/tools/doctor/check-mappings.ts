@@ -16,7 +16,7 @@ import {
   resolveTargets,
 } from '../../aws/settings.ts';
 import { findDeadLetterArn, type QueueAttributes } from '../../aws/sqs/queues.ts';
-import { type Failure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { sqsMaximum, visibilityTimeoutFactor } from '../../core/resources/queue-limits.ts';
 import type { QueueReader } from '../../core/resources/queue-rules.ts';
 import {
@@ -214,12 +214,12 @@ export function checkUnmappedSources(
   }
   if (!(targets.wakeUps in targetAddresses)) {
     const message = `there is no target "${targets.wakeUps}", so short waits can't end on time. Create a standard queue with a mapping for the timer, and put it into ${environmentVariables.targets}`;
-    failures.push(permanent('wake-ups-missing', message));
+    failures.push(fatal('wake-ups-missing', message));
   }
   if (!sourceArns.some((arn) => arn.split(':')[2] === 'dynamodb')) {
     const message =
       "the jobs table's stream has no event source mapping, so events and jobs wait minutes for the timer. Create one for the relay";
-    failures.push(permanent('stream-unread', message));
+    failures.push(fatal('stream-unread', message));
   }
   return failures.map((failure) => toFinding('error', failure));
 }

@@ -1,5 +1,5 @@
 import type { Target } from '../../aws/targets/targets.ts';
-import { type Failure, isFailure, permanent } from '../../core/failures/failure.ts';
+import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
 
 export interface DoctorReport {
   readonly findings: readonly Finding[];
@@ -37,7 +37,7 @@ export function resourceFailure(resource: Resource, code: string, problem: strin
   const { kind, id, names } = resource;
   const alias = names.length === 0 ? '' : ` (configured as "${names.join('", "')}")`;
   const facts = { resource: kind, id, names: names.join(', ') };
-  return permanent(code, `the ${kind} "${id}"${alias} ${problem}`, { facts });
+  return fatal(code, `the ${kind} "${id}"${alias} ${problem}`, { facts });
 }
 
 /** Formats a call of the AWS CLI for a POSIX shell. Objects become JSON. */

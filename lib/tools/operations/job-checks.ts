@@ -1,4 +1,4 @@
-import { permanent } from '../../core/failures/failure.ts';
+import { fatal } from '../../core/failures/failure.ts';
 import { checkRequest } from '../../jobs/client/job-request.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
 import { getDefinition } from '../../jobs/define/get-definition.ts';
@@ -10,7 +10,7 @@ export function createJobChecks(jobs: readonly Job[]): JobChecks {
   function findDefinition(name: string) {
     const job = jobs.find((candidate) => candidate.name === name);
     if (job !== undefined) return getDefinition(job);
-    throw permanent(
+    throw fatal(
       'job-unknown',
       `the config has no job "${name}", only ${JSON.stringify(jobs.map((each) => each.name))}. Add it to "jobs" there, or pass another --config`,
     );

@@ -1,7 +1,7 @@
 // A worker that crashes can't end its attempt. So whoever finds its expired lease does that: the timer, or the worker to
 // which SQS delivers the command again. The job then waits for a retry, as it does after any other failure.
 
-import { type Failure, permanent, transient } from '../../../core/failures/failure.ts';
+import { type Failure, fatal, transient } from '../../../core/failures/failure.ts';
 import { createFailureText } from '../../../core/failures/failure-text.ts';
 import type { Random } from '../../../core/ports/clock.ts';
 import { tryCommit } from '../../../core/ports/commit.ts';
@@ -76,7 +76,7 @@ function chooseDelay(earlierCrashes: number, random: Random): Duration {
 }
 
 function crashedTooOftenFailure(crashes: number): Failure {
-  return permanent(
+  return fatal(
     'crashed-too-often',
     `${crashes} workers crashed or timed out while running this job. Look for the cause in the function's log, and raise memorySize if they ran out of memory`,
     { facts: { crashes, limit: jobLimits.crashes } },

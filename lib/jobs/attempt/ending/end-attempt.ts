@@ -3,7 +3,7 @@ import type { RetryPolicy } from '../../../batch/retries/retry-policy.ts';
 import { assertNever } from '../../../core/assert-never.ts';
 import { classifyError } from '../../../core/failures/classify-error.ts';
 import { findOwnFailure } from '../../../core/failures/classify-own-error.ts';
-import { type Failure, isFailure, permanent, transient } from '../../../core/failures/failure.ts';
+import { type Failure, fatal, isFailure, transient } from '../../../core/failures/failure.ts';
 import {
   findHandBackReason,
   hasTimeLeft,
@@ -207,7 +207,7 @@ function decideAfterInterruption(reason: Failure, job: RunningJob): Ending {
 }
 
 function failPermanently(code: string, message: string): Ending {
-  return { kind: 'failed', failure: permanent(code, message) };
+  return { kind: 'failed', failure: fatal(code, message) };
 }
 
 function retryLaterFailure({ reason, after }: RetryLaterAnswer): Failure {

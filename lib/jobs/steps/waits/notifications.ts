@@ -1,4 +1,4 @@
-import { permanent, unavailable } from '../../../core/failures/failure.ts';
+import { fatal, unavailable } from '../../../core/failures/failure.ts';
 import { checkKeyText, encodeKey, type JobId } from '../../../core/ids.ts';
 import type { Condition } from '../../../core/ports/store.ts';
 import { sizeLimits } from '../../../core/resources/resources.ts';
@@ -37,7 +37,7 @@ export async function prepareNotification(
   const notification = { name, id, json: serializeData(name, data) };
   const { issues } = await schema['~standard'].validate(JSON.parse(notification.json));
   if (issues === undefined) return notification;
-  throw permanent(
+  throw fatal(
     'notification-invalid',
     `the data of notification "${name}" is invalid: ${formatIssues(issues)}`,
   );
@@ -47,7 +47,7 @@ export async function prepareNotification(
 export function getNotificationSchema(job: JobDefinition, name: string): Schema<unknown, unknown> {
   const schema = job.notifications.get(name);
   if (schema !== undefined) return schema;
-  throw permanent(
+  throw fatal(
     'notification-unknown',
     `job "${job.name}" has no notification ${JSON.stringify(String(name).slice(0, 100))}: add its schema to "notifications" in defineJob(…)`,
   );
@@ -62,7 +62,7 @@ function serializeData(name: string, data: unknown): string {
     checkValue(data, { code: 'notification-invalid', subject, name: 'data' }),
   );
   if (countBytes(json) <= sizeLimits.notification) return json;
-  throw permanent(
+  throw fatal(
     'notification-too-large',
     `notification "${name}" may have at most ${sizeLimits.notification} bytes of JSON, got ${countBytes(json)}: store the data elsewhere and send its key`,
   );
@@ -111,7 +111,7 @@ export function decideNotification(
   const fields = { [field]: recordId === id ? record : { ...record, id } };
   const size = countRowBytes(fields);
   if (receivedBytes + size > sizeLimits.notifications)
-    throw permanent(
+    throw fatal(
       'notifications-full',
       `job ${job.id} has ${receivedBytes} of at most ${sizeLimits.notifications} bytes of notifications, which leaves no room for ${size} more: store the data elsewhere and send its key`,
     );
@@ -147,7 +147,7 @@ export async function readNotification(
   if (id === undefined) return undefined;
   const record = findRecord(job, 'notification', id);
   if (record === undefined)
-    throw permanent(
+    throw fatal(
       'row-malformed',
       `the row of job ${job.id} lacks the notification that wait "${waitName}" took. Repair it, then retry the job`,
     );

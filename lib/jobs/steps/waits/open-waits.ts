@@ -1,5 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
-import { type Failure, permanent } from '../../../core/failures/failure.ts';
+import { type Failure, fatal } from '../../../core/failures/failure.ts';
 import type { Call } from '../../../core/invocation/call.ts';
 import { elapsed, maxTime, toDate } from '../../../core/time.ts';
 import type { AttemptState } from '../../attempt/attempt.ts';
@@ -109,7 +109,7 @@ export class OpenWaits {
 }
 
 function tooManyWaitsFailure(name: string): Failure {
-  return permanent(
+  return fatal(
     'too-many-steps',
     `a job can have ${maxRecordsPerWrite} waits at once, and "${name}" is one more: await them one after the other, or start many children with one job.all(…)`,
   );

@@ -1,4 +1,4 @@
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import type { Write } from '../../../core/ports/store.ts';
 import { durations } from '../../../core/resources/resources.ts';
 import {
@@ -49,7 +49,7 @@ export function resolveUntil(name: string, limit: unknown, now: Instant): Instan
   const isDuration = typeof limit === 'number' && limit >= 0;
   const until = isDuration ? addDuration(now, limit as Duration) : fromDate(limit);
   if (until !== undefined && until <= maxTime) return until;
-  throw permanent(
+  throw fatal(
     'wait-invalid',
     `the wait "${name}" needs an end, got ${String(limit)}: pass a duration such as days(3)`,
   );

@@ -1,6 +1,6 @@
 // How a command selects jobs: by `NAME KEY`, by an id, or by `NAME` and filters.
 
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { tables } from '../../../core/resources/resources.ts';
 import { createJobId, type JobRow } from '../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
@@ -36,7 +36,7 @@ export async function findJob(
   if (key === undefined) throw usageError(`expected a KEY after "${name}". ${advice}`);
   const job = await readJobOrThrow(store, createJobId(name, key));
   if (job !== undefined) return job;
-  throw permanent('job-missing', `there is no ${name} with the key "${key}". ${advice}`);
+  throw fatal('job-missing', `there is no ${name} with the key "${key}". ${advice}`);
 }
 
 /** A name that was removed from the config is accepted while it has jobs, so that they can be cancelled. */

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { extname, relative, resolve } from 'node:path';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { systemClock } from '../../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../../core/resources/resources.ts';
 import { seconds } from '../../../core/time.ts';
@@ -127,14 +127,14 @@ async function openEmulator(
   prefix = 'dev',
 ): Promise<Services> {
   if (!/^[a-z0-9][a-z0-9-]{0,19}$/.test(prefix))
-    throw permanent(
+    throw fatal(
       'setting-malformed',
       `--prefix is part of a bucket's name, so it must be 1 to 20 lowercase letters, digits and dashes, got "${prefix}"`,
     );
   const endpoint = parseEndpoint(url);
   const missing = emulatorPackages.filter((name) => !isInstalled(name));
   if (missing.length > 0)
-    throw permanent(
+    throw fatal(
       'package-missing',
       `lanekeeper dev --endpoint needs ${missing.join(' and ')}. Run: npm install --save-dev ${missing.join(' ')}`,
     );
@@ -148,7 +148,7 @@ async function refuseSecondStart({ cwd }: Shell): Promise<void> {
   const url = findRunningDev(cwd)?.url;
   // After `dev` was killed, another program may have got its process id.
   if (url === undefined || !(await isListening(new URL(url)))) return;
-  throw permanent(
+  throw fatal(
     'dev-running',
     `lanekeeper dev is already running in this folder. Stop it first, or open its console at ${url}`,
   );

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { quoteForShell } from '../../operations/format.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -45,16 +45,16 @@ function requireEmptyFolder(folder: string): void {
   if (!existsSync(folder)) return;
   const advice = 'Choose an empty or new folder, for example with "lanekeeper init my-project"';
   if (!statSync(folder).isDirectory())
-    throw permanent('folder-not-empty', `${folder} is a file. ${advice}`);
+    throw fatal('folder-not-empty', `${folder} is a file. ${advice}`);
   const names = readdirSync(folder).filter((name) => !toolFiles.includes(name));
   if (names.length === 0) return;
   if (names.includes('cdk.json'))
-    throw permanent(
+    throw fatal(
       'folder-not-empty',
       `${folder} is a CDK project, and init only creates new ones. ${stepsForCdkProject}`,
     );
   const more = names.length > 5 ? ` and ${names.length - 5} more` : '';
-  throw permanent(
+  throw fatal(
     'folder-not-empty',
     `${folder} contains ${names.slice(0, 5).join(', ')}${more}. ${advice}`,
   );

@@ -1,4 +1,4 @@
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { parseGroupId } from '../../../core/ids.ts';
 import type { OutgoingMessage, Sender } from '../../../core/ports/sender.ts';
 import { countBytes } from '../../../core/values/json.ts';
@@ -70,12 +70,9 @@ async function sendMessage(sender: Sender, arn: string, message: OutgoingMessage
   const [result] = await sender.send(arn, [message]);
   if (result?.kind === 'sent') return;
   if (result?.kind === 'refused')
-    throw permanent('message-refused', `SQS refuses the message: ${result.reason}`);
+    throw fatal('message-refused', `SQS refuses the message: ${result.reason}`);
   const hint = arn.endsWith('.fifo')
     ? `. To try again without a duplicate, pass --id ${message.id}`
     : '';
-  throw permanent(
-    'message-unconfirmed',
-    `SQS did not confirm the message: ${result?.reason}${hint}`,
-  );
+  throw fatal('message-unconfirmed', `SQS did not confirm the message: ${result?.reason}${hint}`);
 }

@@ -16,7 +16,7 @@ import { getErrorName } from '../../../aws/errors.ts';
 import { createS3Config } from '../../../aws/s3/s3-bucket.ts';
 import type { NameMap } from '../../../aws/settings.ts';
 import { describeQueue, type QueueAddress, type QueueAttributes } from '../../../aws/sqs/queues.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import {
   defaultKeySchema,
   type KeySchema,
@@ -96,7 +96,7 @@ export function checkQueueName(prefix: string, name: string): void {
   const excess = longestName.length - maxQueueNameLength;
   if (excess <= 0) return;
   const message = `the dead-letter queue of "${name}" would be called "${longestName}", which has ${longestName.length} characters, but SQS allows ${maxQueueNameLength}. Shorten the name or the prefix "${prefix}" by ${excess}`;
-  throw permanent('queue-name-too-long', message, { facts: { queue: name } });
+  throw fatal('queue-name-too-long', message, { facts: { queue: name } });
 }
 
 function formatDeadLetterQueueName(prefix: string, name: string): string {
@@ -143,7 +143,7 @@ async function requireSameKeys(
   const { TableName } = wanted;
   const { Table = {} } = await client.send(new DescribeTableCommand({ TableName }));
   if (formatKeys(Table) === formatKeys(wanted)) return;
-  throw permanent(
+  throw fatal(
     'table-keys-wrong',
     `the table "${TableName}" has the keys ${formatKeys(Table)}, but the config has ${formatKeys(wanted)}. Delete it with its rows, and start again: aws dynamodb delete-table --table-name ${TableName} --endpoint-url ${endpoint}`,
   );

@@ -11,7 +11,7 @@ import { describeQueue, type QueueAddress } from '../../../aws/sqs/queues.ts';
 import { resolveQueueUrl } from '../../../aws/sqs/sqs-client.ts';
 import { loadNames } from '../../../aws/stored-names.ts';
 import { parseTargets } from '../../../aws/targets/targets.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { environmentVariables } from '../../../core/resources/resources.ts';
 import type { Resources } from './create-resources.ts';
 
@@ -36,7 +36,7 @@ export async function findResources(
     const target = parseTargets(targets).get(id);
     if (target?.kind !== 'queue') {
       const message = `${environmentVariables.targets} names no queue "${id}", but a function reads from it. Add the queue's URL or ARN`;
-      throw permanent('target-unknown', message, { facts: { target: id } });
+      throw fatal('target-unknown', message, { facts: { target: id } });
     }
     queues[localName] = await describeQueue(sqs, await resolveQueueUrl(sqs, target.address));
   }

@@ -10,7 +10,7 @@ import type { DynamoDBRecord } from 'aws-lambda';
 import { createClientConfig } from '../../../aws/clients.ts';
 import { toStreamImage } from '../../../aws/dynamodb/dynamo-format.ts';
 import { getErrorName } from '../../../aws/errors.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 
 export interface StreamShard {
   readonly id: string;
@@ -91,7 +91,7 @@ export class StreamSource {
     const { Table } = await this.#dynamo.send(new DescribeTableCommand({ TableName: this.#table }));
     if (Table?.LatestStreamArn === undefined) {
       const message = `table "${this.#table}" has no stream. Enable it with NEW_AND_OLD_IMAGES`;
-      throw permanent('stream-off', message);
+      throw fatal('stream-off', message);
     }
     this.#streamArn = Table.LatestStreamArn;
     return this.#streamArn;

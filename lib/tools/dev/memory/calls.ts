@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Page } from '../../../aws/dev-client/connection.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import type { ObjectMetadata } from '../../../core/ports/bucket.ts';
 import type { ReceiveRequest } from '../../../core/ports/receiver.ts';
 import type { Store } from '../../../core/ports/store.ts';
@@ -94,7 +94,7 @@ class Cursors {
   next(cursor: string): Promise<Page<unknown>> {
     const reader = this.#readers.get(cursor);
     if (reader === undefined)
-      throw permanent(
+      throw fatal(
         'cursor-expired',
         'lanekeeper dev has forgotten this unfinished read, for example because it was restarted. Read again from the start',
       );

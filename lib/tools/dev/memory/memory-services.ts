@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { createSystemRandom } from '../../../aws/on-aws.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { systemClock } from '../../../core/invocation/system-clock.ts';
 import type { Backend } from '../../../core/ports/backend.ts';
 import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
@@ -107,7 +107,7 @@ export class MemoryServices implements Services, Disposable {
   findQueue(arn: string): MemoryQueue {
     const queue = this.#sqs.all.find((candidate) => candidate.arn === arn);
     if (queue !== undefined) return queue;
-    throw permanent('queue-unknown', `lanekeeper dev has no queue ${arn}`);
+    throw fatal('queue-unknown', `lanekeeper dev has no queue ${arn}`);
   }
 
   [Symbol.dispose](): void {
@@ -121,7 +121,7 @@ export class MemoryServices implements Services, Disposable {
     if (old !== undefined) {
       if (isDeepStrictEqual([old.partitionKey, old.sortKey], [partitionKey, sortKey])) return;
       if (this.store.rawRows(name).length > 0)
-        throw permanent(
+        throw fatal(
           'table-keys-wrong',
           `the keys of table "${name}" have changed, but it has rows with the old ones. Undo the change, or restart lanekeeper dev, which empties all tables`,
         );

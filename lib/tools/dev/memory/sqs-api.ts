@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import * as v from 'valibot';
 import { isEqualInConstantTime } from '../../../core/constant-time.ts';
-import { isFailure, permanent } from '../../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../../core/failures/failure.ts';
 import { md5 } from '../../../core/ids.ts';
 import { seconds } from '../../../core/time.ts';
 import { mapValues, tryParseJson } from '../../../core/values/json.ts';
@@ -47,10 +47,10 @@ export async function answerSqsRequest(
 
 async function runAction(services: MemoryServices, token: string, request: Request) {
   if (request.headers.has('origin'))
-    throw permanent('AccessDenied', 'lanekeeper dev accepts no messages from a web page');
+    throw fatal('AccessDenied', 'lanekeeper dev accepts no messages from a web page');
   const action = request.headers.get('x-amz-target') ?? 'a request without X-Amz-Target';
   if (!/^AmazonSQS\.SendMessage(Batch)?$/.test(action))
-    throw permanent(
+    throw fatal(
       'UnsupportedOperation',
       `lanekeeper dev answers only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
     );
@@ -62,12 +62,12 @@ async function runAction(services: MemoryServices, token: string, request: Reque
 function findQueue(services: MemoryServices, token: string, url: string): MemoryQueue {
   const [, theirToken = '', name] = /\/([^/]+)\/queues\/([^/]+)$/.exec(url) ?? [];
   if (!isEqualInConstantTime(theirToken, token))
-    throw permanent('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
+    throw fatal('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
   const queues = services.listQueues();
   const queue = queues.find((candidate) => candidate.name === name);
   if (queue !== undefined) return queue;
   const names = queues.map((known) => known.name).join(', ');
-  throw permanent('QueueDoesNotExist', `there is no queue "${name}". Use one of: ${names}`);
+  throw fatal('QueueDoesNotExist', `there is no queue "${name}". Use one of: ${names}`);
 }
 
 function sendBatch(queue: MemoryQueue, input: unknown) {
@@ -106,16 +106,16 @@ function sendMessage(queue: MemoryQueue, input: unknown) {
 function checkFifoMessage({ name }: MemoryQueue, message: v.InferOutput<typeof messageSchema>) {
   for (const field of ['MessageGroupId', 'MessageDeduplicationId'] as const)
     if (message[field] === undefined)
-      throw permanent('MissingParameter', `${name} is a FIFO queue, so a message needs a ${field}`);
+      throw fatal('MissingParameter', `${name} is a FIFO queue, so a message needs a ${field}`);
   if (message.DelaySeconds > 0)
-    throw permanent('delay-invalid', `${name} is a FIFO queue, so leave out DelaySeconds`);
+    throw fatal('delay-invalid', `${name} is a FIFO queue, so leave out DelaySeconds`);
 }
 
 function parse<Schema extends v.GenericSchema>(schema: Schema, input: unknown) {
   const result = v.safeParse(schema, input);
   if (result.success) return result.output;
   const [issue] = result.issues;
-  throw permanent('request-invalid', `${v.getDotPath(issue) ?? 'the request'}: ${issue.message}`);
+  throw fatal('request-invalid', `${v.getDotPath(issue) ?? 'the request'}: ${issue.message}`);
 }
 
 /** A code with a capital is one of SQS's own. For all other mistakes, SQS has one code. */

@@ -11,7 +11,7 @@ import { getErrorName } from '../../../aws/errors.ts';
 import { findDeadLetterArn, readQueueAttributes } from '../../../aws/sqs/queues.ts';
 import { toLambdaRecord } from '../../../aws/sqs/receiver.ts';
 import { readQueueUrl, resolveQueueUrl } from '../../../aws/sqs/sqs-client.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import {
   inspectionTimeout,
   type Mapping,
@@ -130,7 +130,7 @@ function explainError(action: string, resource: string): (cause: unknown) => nev
   return (cause) => {
     const name = getErrorName(cause);
     if (/NonExistentQueue|QueueDoesNotExist/.test(name))
-      throw permanent(
+      throw fatal(
         'queue-unknown',
         `SQS has no queue "${resource}", or you may not call ${action} on it`,
         { cause },
@@ -138,6 +138,6 @@ function explainError(action: string, resource: string): (cause: unknown) => nev
     if (!/^(kms\.?)?AccessDenied/i.test(name)) throw cause;
     const denied = /^kms/i.test(name) ? 'kms:Decrypt on the key of' : `${action} on`;
     const message = `you may not call ${denied} ${resource}. Allow it for your user or role`;
-    throw permanent('access-denied', message, { cause });
+    throw fatal('access-denied', message, { cause });
   };
 }

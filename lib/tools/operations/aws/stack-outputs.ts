@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { type Connection, createClientConfig } from '../../../aws/clients.ts';
 import { type ConstructResources, hasJobs } from '../../../aws/settings.ts';
-import { isFailure, permanent } from '../../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../../core/failures/failure.ts';
 import { tryParseJson } from '../../../core/values/json.ts';
 import { DiagnosticHttpHandler, explainAccessError } from '../../doctor/access-errors.ts';
 
@@ -39,7 +39,7 @@ export async function readStackResources(
     // CloudFormation has no error code for a missing stack.
     if (error instanceof Error && /does not exist/.test(error.message)) {
       const message = `there is no stack "${stack}" in ${region}: deploy it, or choose another stack or region`;
-      throw permanent('stack-missing', message);
+      throw fatal('stack-missing', message);
     }
     const resource = { kind: 'stack', id: stack, names: [] } as const;
     throw explainAccessError(error, resource, 'cloudformation:DescribeStacks', region);
@@ -63,7 +63,7 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
     .filter(isConstructResources);
   if (all.length === 0) {
     const message = `the stack "${stack}" has no output that lists its resources. Deploy it with a construct of lanekeeper/infra, or set the LANEKEEPER_… variables`;
-    throw permanent('stack-output-missing', message);
+    throw fatal('stack-output-missing', message);
   }
 
   const toAddress = (output: ConstructResources) => `${stack}/${output.construct}`;
@@ -73,7 +73,7 @@ export function parseStackOutputs(address: string, outputs: readonly Output[]): 
   if (resources === undefined || matches.length > 1) {
     const problem = construct ? `no construct "${construct}"` : `${all.length} constructs`;
     const message = `the stack "${stack}" has ${problem}. Pass one of these as --stack: ${all.map(toAddress).join(', ')}`;
-    throw permanent(construct ? 'stack-output-missing' : 'stack-ambiguous', message);
+    throw fatal(construct ? 'stack-output-missing' : 'stack-ambiguous', message);
   }
   const others = construct ? [] : all.filter((output) => output !== resources);
   return { resources, alternatives: others.map(toAddress) };

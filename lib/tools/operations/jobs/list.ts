@@ -1,4 +1,4 @@
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { RowQuery, Store } from '../../../core/ports/store.ts';
 import {
@@ -61,7 +61,7 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
   const order = index === dueIndex ? 'due' : 'newest';
   const pattern = index.sortKeyType === 'N' ? /^\d{16}\/./ : /^[0-9A-Z]{26}\/./;
   if (query.after !== undefined && !pattern.test(query.after))
-    throw permanent(
+    throw fatal(
       'page-invalid',
       `this list has no page after ${JSON.stringify(query.after)}. Begin at its first page`,
     );

@@ -1,4 +1,4 @@
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
@@ -34,10 +34,7 @@ export async function readRows(store: Store, ids: readonly JobId[]): Promise<Row
 export async function requireJob(store: Store, id: JobId): Promise<JobRow> {
   const job = await readJobOrThrow(store, id);
   if (job !== undefined) return job;
-  throw permanent(
-    'job-missing',
-    `there is no job ${id}. Find jobs with "lanekeeper jobs list NAME"`,
-  );
+  throw fatal('job-missing', `there is no job ${id}. Find jobs with "lanekeeper jobs list NAME"`);
 }
 
 export const isJobId = (text: string): text is JobId =>

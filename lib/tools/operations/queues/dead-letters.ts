@@ -1,7 +1,7 @@
 import type { SQSRecord } from 'aws-lambda';
 import { copyAttributes, parseDeadLetterReason } from '../../../batch/retries/dead-letter.ts';
 import { nameError } from '../../../core/failures/error-names.ts';
-import { permanent } from '../../../core/failures/failure.ts';
+import { fatal } from '../../../core/failures/failure.ts';
 import { toMessageGroupId } from '../../../core/ids.ts';
 import type { QueueAdmin } from '../../../core/ports/queue-admin.ts';
 import type { Instant } from '../../../core/time.ts';
@@ -69,7 +69,7 @@ export async function findDeadLetterQueue(source: QueueSource, name: string) {
   const { arn: sourceArn, deadLetterQueue } = await source.queues.describe(address);
   if (deadLetterQueue === undefined) {
     const message = `queue "${name}" has no dead-letter queue. Pass the source queue, not the dead-letter queue itself`;
-    throw permanent('no-dead-letters', message);
+    throw fatal('no-dead-letters', message);
   }
   const { arn, waiting, inFlight } = await source.queues.describe(deadLetterQueue);
   return { arn, sourceArn, count: waiting + inFlight };

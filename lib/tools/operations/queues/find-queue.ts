@@ -1,4 +1,4 @@
-import { isFailure, permanent } from '../../../core/failures/failure.ts';
+import { fatal, isFailure } from '../../../core/failures/failure.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { formatQueueId } from '../../../plan/topology.ts';
 import type { Source } from '../source.ts';
@@ -22,7 +22,7 @@ export async function findQueue(
     const known = catalog.queues.flatMap((queue) => [queue.name, ...queue.jobs]);
     const choices = known.length > 0 ? `one of ${[...new Set(known)].join(', ')}, or ` : '';
     const message = `there is no queue "${name}". Pass ${choices}the name, URL or ARN of a queue in SQS`;
-    throw permanent('queue-unknown', message, { cause });
+    throw fatal('queue-unknown', message, { cause });
   });
   const other: CatalogQueue = { name, kind: 'queue', address: arn, jobs: [] };
   return catalog.queues.find((queue) => getSqsName(queue) === getSqsName(other)) ?? other;

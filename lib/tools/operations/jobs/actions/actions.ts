@@ -1,5 +1,5 @@
 import { assertNever } from '../../../../core/assert-never.ts';
-import { permanent } from '../../../../core/failures/failure.ts';
+import { fatal } from '../../../../core/failures/failure.ts';
 import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
 import { createEngine } from '../../../../jobs/client/early-send.ts';
 import { changeJob } from '../../../../jobs/client/operator-actions.ts';
@@ -41,7 +41,7 @@ export async function applyJobAction(
   let stale: Outcome | undefined;
   const check: JobCheck = (job) => {
     stale = describeStale(action.job, job);
-    if (stale) throw permanent('job-changed', `job ${id} has changed`);
+    if (stale) throw fatal('job-changed', `job ${id} has changed`);
   };
   try {
     return { id, ...(await change(source, { engine, check }, action)) };
@@ -135,5 +135,5 @@ export const missingSchemas =
 
 export function requireChecks({ checks }: JobSource): JobChecks {
   if (checks !== undefined) return checks;
-  throw permanent('config-missing', `this needs ${missingSchemas}`);
+  throw fatal('config-missing', `this needs ${missingSchemas}`);
 }
