@@ -55,6 +55,7 @@ describe('the text of a failure', () => {
 
     expect(createFailureText(failure)).toEqual({
       code: 'no-total',
+      expected: true,
       message: 'total is missing',
       facts: { order: 7, isNew: true },
     });
@@ -84,6 +85,7 @@ describe('the text of a failure', () => {
 
     expect(createFailureText(permanent('odd', 'odd facts', { facts }))).toStrictEqual({
       code: 'odd',
+      expected: true,
       message: 'odd facts',
       facts: {
         id: '7',

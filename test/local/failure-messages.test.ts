@@ -27,6 +27,7 @@ describe('the message of a failure', () => {
     expect(JSON.parse(JSON.stringify(failure))).toEqual({
       name: 'Failure',
       code: 'no-stock',
+      expected: true,
       message: 'nothing is left',
       action: 'give-up',
       facts: {},

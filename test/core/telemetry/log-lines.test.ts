@@ -43,6 +43,7 @@ describe('the default log', () => {
       target: 'events',
       event: 'e-1',
       code: 'no-total',
+      expected: true,
       message: 'total is missing',
       facts: { field: 'total' },
       stack: expect.stringMatching(/^Error\n +at .*telemetry-events\.ts/),
