@@ -21,7 +21,7 @@ const groupArguments: Arguments = {
 export const groupsShow = defineCommand({
   arguments: groupArguments,
   options: deploymentOptions,
-  examples: ['payout seller-7', 'webhooks cust-2'],
+  examples: ['payout seller-7', 'webhooks cust-2'] as const,
   async run(shell, options, [name = '', group = '']) {
     const { source, printResult } = await connect(shell, options);
     const { isBlocked, causes, line } = await findGroup(source, name, group);

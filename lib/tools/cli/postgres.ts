@@ -14,7 +14,7 @@ export const postgresSql = defineCommand({
   options: {},
   notes:
     'Put the output into a migration of your own tool. The same script also upgrades an older schema.',
-  examples: ['> migrations/lanekeeper.sql'],
+  examples: ['> migrations/lanekeeper.sql'] as const,
   async run(shell) {
     for (const line of postgresSchema.trim().split('\n')) shell.print(line);
     return 'succeeded';

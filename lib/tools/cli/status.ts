@@ -26,7 +26,7 @@ export const status = defineCommand({
   options: { config: configOption, ...deploymentOptions },
   notes:
     'The exit code is 1 if something needs attention. The config is needed only for PostgreSQL.',
-  examples: ['--stack shop', 'invoice --stack shop'],
+  examples: ['--stack shop', 'invoice --stack shop'] as const,
   async run(shell, options, [name]) {
     const { source, printResult } = await addDatabase(
       await connect(shell, options),

@@ -61,7 +61,7 @@ expected failures unless --error names them. The exit code is 1 if it had to lea
     'invoice --error TypeError --since 2h',
     'sync-crm --status retrying --yes',
     'purchase order-1 --from charge',
-  ],
+  ] as const,
   async run(shell, options, args) {
     const { input, reason, force, from, status = 'failed', 'dry-run': dryRun } = options;
     checkSelection(args, options, ['from', 'input', 'force']);
@@ -98,7 +98,7 @@ export const jobsCancel = defineCommand({
   },
   notes: `A running job is asked to stop. A failed job can be cancelled too, so that no retry runs it.
 Without a key, it needs a filter, counts the jobs and asks. The exit code is 1 if some are left.`,
-  examples: ['invoice inv-7 --reason "ordered twice"', 'payout --group seller-7'],
+  examples: ['invoice inv-7 --reason "ordered twice"', 'payout --group seller-7'] as const,
   async run(shell, options, args) {
     const { force, reason } = options;
     checkSelection(args, options, ['force']);

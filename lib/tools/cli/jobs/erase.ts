@@ -15,7 +15,7 @@ export const jobsErase = defineCommand({
   notes: `If it is interrupted, run it again. The job's key and its group stay for ever.
 Copies stay in the table's stream (24 hours), in queues (14 days), in old versions of files (30 days),
 in backups (35 days), and in whatever your consumers have saved.`,
-  examples: ['invoice inv-7 --reason "request 512"'],
+  examples: ['invoice inv-7 --reason "request 512"'] as const,
   async run(shell, options, args) {
     const { reason, 'dry-run': dryRun } = options;
     if (!reason) throw usageError("--reason TEXT is required, because this change can't be undone");

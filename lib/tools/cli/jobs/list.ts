@@ -18,7 +18,7 @@ export const jobsList = defineCommand({
   },
   notes: `The status "active" means queued or running, and "retrying" that the last attempt has failed.
 At --limit it has the newest jobs, unless you ask for a status of unfinished jobs.`,
-  examples: ['invoice --status failed --since 2h', 'payout --group seller-7'],
+  examples: ['invoice --status failed --since 2h', 'payout --group seller-7'] as const,
   async run(shell, options, [name = '']) {
     const limit = parseInteger('--limit', options.limit);
     const { source, printList } = await connect(shell, options);

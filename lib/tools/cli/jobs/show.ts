@@ -43,7 +43,7 @@ export const jobsShow = defineCommand({
   },
   notes: `A failure is an attempt that threw an error or ran too long, a crash is one whose worker never reported back,
 and an interruption is one that stopped at its abort signal. All three count from zero after each saved step.`,
-  examples: ['invoice inv-7', 'invoice inv-7 --data'],
+  examples: ['invoice inv-7', 'invoice inv-7 --data'] as const,
   async run(shell, options, args) {
     const deployment = await connect(shell, options);
     const report = await readReport(

@@ -18,7 +18,10 @@ export const jobsSubmit = defineCommand({
     ...actionOptions,
   },
   notes: 'Submitting a key again with the same input changes nothing.',
-  examples: [`invoice inv-7 --input '{"order":"o-7"}'`, 'invoice inv-8 --input @order.json'],
+  examples: [
+    `invoice inv-7 --input '{"order":"o-7"}'`,
+    'invoice inv-8 --input @order.json',
+  ] as const,
   async run(shell, options, [name = '', key = '']) {
     const input = parseJsonOption(shell, '--input', options.input);
     const deployment = await addChecks(await connect(shell, options), options.config);
@@ -37,7 +40,7 @@ export const jobsNotify = defineCommand({
     ...actionOptions,
   },
   notes: "A notification can't be taken back.",
-  examples: [`refund order-1 --name approval --id review-1 --data '{"approved":true}'`],
+  examples: [`refund order-1 --name approval --id review-1 --data '{"approved":true}'`] as const,
   async run(shell, options, args) {
     const { name, id } = options;
     if (name === undefined || id === undefined)

@@ -32,7 +32,7 @@ export const outboxList = defineCommand({
   options: { limit: limitOption, ...postgresOptions, ...deploymentOptions },
   notes:
     'It shows the first event of each job, or the first row of each group. The others wait behind it.',
-  examples: ['--stack shop', '--postgres'],
+  examples: ['--stack shop', '--postgres'] as const,
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit, { max: 10_000 });
     if (usesPostgres(options)) return listRows(shell, options, limit);
@@ -63,7 +63,7 @@ export const outboxList = defineCommand({
 export const outboxRetry = defineCommand({
   options: { limit: limitOption, ...actionOptions },
   notes: "It sends with your own credentials. The exit code is 1 if an event wasn't accepted.",
-  examples: ['--stack shop'],
+  examples: ['--stack shop'] as const,
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit);
     const deployment = await connect(shell, options);
@@ -95,7 +95,7 @@ export const outboxDrop = defineCommand({
   options: { ...postgresOptions, ...actionOptions },
   notes: `The job's first unpublished event then counts as published, and its group continues. Consumers see a gap.
 With --postgres, it deletes the row and prints its body, which is then the only copy.`,
-  examples: ['invoice inv-7', '--postgres 6f1c0c1e-53b0-4c5e-9d0a-7b1f2e8a4c11'],
+  examples: ['invoice inv-7', '--postgres 6f1c0c1e-53b0-4c5e-9d0a-7b1f2e8a4c11'] as const,
   async run(shell, options, args) {
     if (usesPostgres(options)) return dropRow(shell, options, args.join(' '));
     const dryRun = options['dry-run'];

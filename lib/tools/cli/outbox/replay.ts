@@ -25,7 +25,10 @@ export const outboxReplay = defineCommand({
   notes: `Without --for, every consumer repeats the events that are older than 36 days, because it has forgotten them.
 Without a KEY, it needs --since or --group, and scans the entire jobs table.
 The exit code is 1 if the topic didn't accept all events, or if a job could not be read.`,
-  examples: ['invoice --since 2026-01-01T00:00Z --for totals', 'invoice inv-7 --for mail --as fix'],
+  examples: [
+    'invoice --since 2026-01-01T00:00Z --for totals',
+    'invoice inv-7 --for mail --as fix',
+  ] as const,
   async run(shell, options, args) {
     const { group, 'dry-run': dryRun } = options;
     const consumers = options.for?.split(',');

@@ -46,7 +46,7 @@ export const deadLettersList = defineCommand({
     ...deploymentOptions,
   },
   notes: visitNotes,
-  examples: ['orders --since 2h', 'orders --id 0e5ad702-f0a6-45a7-872b-1da069a3a82c'],
+  examples: ['orders --since 2h', 'orders --id 0e5ad702-f0a6-45a7-872b-1da069a3a82c'] as const,
   async run(shell, options, [queue = '']) {
     const { deployment, selection } = await select(shell, options, queue);
     const count = await printDeadLetters(deployment, selection);
@@ -65,7 +65,7 @@ export const deadLettersRedrive = defineCommand({
 It is sent first and then deleted, so a crash in between can leave a duplicate.
 
 ${visitNotes}`,
-  examples: ['orders', 'orders --error TypeError --dry-run'],
+  examples: ['orders', 'orders --error TypeError --dry-run'] as const,
   run: (shell, options, [queue = '']) => remove(shell, options, queue, 'redrive'),
 });
 
@@ -77,7 +77,7 @@ export const deadLettersPurge = defineCommand({
     ...actionOptions,
   },
   notes: visitNotes,
-  examples: ['orders --until 7d', 'orders --all'],
+  examples: ['orders --until 7d', 'orders --all'] as const,
   async run(shell, options, [queue = '']) {
     const { id, group, error, since, until } = options;
     const hasFilter = (id ?? group ?? error ?? since ?? until) !== undefined;

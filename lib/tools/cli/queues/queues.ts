@@ -26,7 +26,7 @@ export const queuesSend = defineCommand({
   },
   notes:
     'The body is sent as it is, and no schema checks it. To start a job, use "lanekeeper jobs submit".',
-  examples: [`orders '{"id":7}' --group cust-2`],
+  examples: [`orders '{"id":7}' --group cust-2`] as const,
   async run(shell, options, [name = '', bodyOrFile = '']) {
     const { group, 'dry-run': dryRun } = options;
     const body = readTextOrFile(shell, bodyOrFile);
