@@ -10,7 +10,7 @@ import { changeJob, checkReason } from '../jobs/client/operator-actions.ts';
 import { createDraft, submitJob } from '../jobs/client/submit.ts';
 import type { Job, JobRequest } from '../jobs/define/define-job.ts';
 import { getDefinition } from '../jobs/define/get-definition.ts';
-import { type Engine, sendIfQueued } from '../jobs/outbox/engine.ts';
+import { type Engine, sendIfQueued } from '../jobs/engine.ts';
 import { createJobId } from '../jobs/row/job-row.ts';
 import { notifyJob, prepareNotification } from '../jobs/steps/waits/notifications.ts';
 import { jobsTarget, type NewRow, type OutboxRow, readTrace } from './outbox-rows.ts';

@@ -5,7 +5,7 @@ import type { OutgoingMessage } from '../core/ports/sender.ts';
 import { targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
-import { createEarlySend } from '../jobs/client/early-send.ts';
+import { createEarlySend } from '../jobs/outbox/early-send.ts';
 import type { Send } from '../jobs/outbox/send-batches.ts';
 import type { Host } from './database.ts';
 

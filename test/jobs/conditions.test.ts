@@ -13,8 +13,8 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../lib/jobs/client/operator-actions.ts';
+import type { Decision } from '../../lib/jobs/engine.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
-import type { Decision } from '../../lib/jobs/outbox/engine.ts';
 import { type JobRow, jobRowKey, type RunningJob } from '../../lib/jobs/row/job-row.ts';
 import { buildMark, buildPostponement, buildTransition } from '../../lib/jobs/row/job-writes.ts';
 import { buildCommitWrite } from '../../lib/jobs/steps/commit-step.ts';

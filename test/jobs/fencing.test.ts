@@ -6,7 +6,6 @@ import { claimJob } from '../../lib/jobs/attempt/claim.ts';
 import { applyCancelRequest, type Ending } from '../../lib/jobs/attempt/ending/end-attempt.ts';
 import { buildEnding } from '../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
-import { interpretCommit } from '../../lib/jobs/attempt/write-results.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
@@ -18,6 +17,7 @@ import {
   type RunningJob,
 } from '../../lib/jobs/row/job-row.ts';
 import { buildTransition } from '../../lib/jobs/row/job-writes.ts';
+import { interpretCommit } from '../../lib/jobs/row/write-results.ts';
 import { createWaitingEnding } from '../../lib/jobs/steps/waits/waits.ts';
 import { create, wake } from '../../lib/jobs/transitions.ts';
 import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';

@@ -10,7 +10,7 @@ import {
   permanent,
   seconds,
 } from '../../lib/index.ts';
-import { describeJobs } from '../../lib/jobs/define/deployment.ts';
+import { describeJobs } from '../../lib/jobs/define/deployed-jobs.ts';
 import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
 import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';

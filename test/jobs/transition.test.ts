@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Row } from '../../lib/core/ports/store.ts';
 import { shards, sizeLimits } from '../../lib/core/resources/resources.ts';
 import type { Json } from '../../lib/core/values/json.ts';
-import { interpretCommit } from '../../lib/jobs/attempt/write-results.ts';
 import { dueIn, listDueKeys } from '../../lib/jobs/row/due.ts';
 import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
 import { buildTransition, fitsInEvent, hasSpaceForEvent } from '../../lib/jobs/row/job-writes.ts';
+import { interpretCommit } from '../../lib/jobs/row/write-results.ts';
 import { end } from '../../lib/jobs/transitions.ts';
 import { queuedJob, runningJob, testTime, toRow } from '../support/job-rows.ts';
 

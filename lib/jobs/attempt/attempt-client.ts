@@ -2,7 +2,7 @@ import { copyArgument } from '../../core/values/copy-argument.ts';
 import { createClient, type JobClient } from '../client/client.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import { getPermissions } from '../define/get-definition.ts';
-import type { Engine } from '../outbox/engine.ts';
+import type { Engine } from '../engine.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import type { AttemptState } from './attempt.ts';
 

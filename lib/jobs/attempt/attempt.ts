@@ -10,6 +10,7 @@ import { durations, tables } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
 import { buildRefusalWrite } from '../row/history.ts';
 import { jobRowKey, type RunningJob } from '../row/job-row.ts';
+import { interpretRow, type Superseded, type WriteResult } from '../row/write-results.ts';
 import { listRecords } from '../steps/records.ts';
 import { emitRefusedWrite } from '../telemetry.ts';
 import type { Ending } from './ending/end-attempt.ts';
@@ -20,7 +21,6 @@ import {
   endingLeavesOrphans,
   uploadCandidate,
 } from './result-objects.ts';
-import { interpretRow, type Superseded, type WriteResult } from './write-results.ts';
 
 /** On Lambda, waiting costs money and holds up the batch. So these only bridge a short spell of trouble. */
 const maxSaveTries = 3;

@@ -16,9 +16,9 @@ import {
   subtractDuration,
 } from '../../core/time.ts';
 import { jobRowKey, type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
+import { interpretCommit, type Superseded } from '../row/write-results.ts';
 import { emitDelayedWrite, emitExpiredLease } from '../telemetry.ts';
 import type { AttemptState } from './attempt.ts';
-import { interpretCommit, type Superseded } from './write-results.ts';
 
 /**
  * Renews the lease of an attempt under `startWorker`. On Lambda, the claim's lease outlasts the attempt instead.

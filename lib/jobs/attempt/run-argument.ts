@@ -5,7 +5,7 @@ import { copyArgument } from '../../core/values/copy-argument.ts';
 import { createChildSteps } from '../children/child-steps.ts';
 import type { Attempt, JobDefinition } from '../define/define-job.ts';
 import { getPermissions } from '../define/get-definition.ts';
-import type { Engine } from '../outbox/engine.ts';
+import type { Engine } from '../engine.ts';
 import type { Steps } from '../steps/api.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
 import { createTables, type Tables } from '../tables/reader.ts';

@@ -5,7 +5,7 @@
 import { type JobId, sha256 } from '../../core/ids.ts';
 import type { Row, Store, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import type { EntryKey } from '../../core/resources/table-keys.ts';
+import type { EntryKey } from '../row/entry-keys.ts';
 import type { JobRow } from '../row/job-row.ts';
 
 /** With this many, the row stays below 1 KB, so a child's report costs one write unit. */

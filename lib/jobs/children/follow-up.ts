@@ -4,7 +4,7 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import type { Condition, Key, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import { type Engine, updateJob } from '../outbox/engine.ts';
+import { type Engine, updateJob } from '../engine.ts';
 import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../row/job-row.ts';
 import { buildConfirmation, buildTransition, extendChange } from '../row/job-writes.ts';
 import { findRecord, recordField } from '../steps/records.ts';

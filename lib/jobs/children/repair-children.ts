@@ -2,7 +2,7 @@
 
 import type { JobId } from '../../core/ids.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import type { Engine } from '../outbox/engine.ts';
+import type { Engine } from '../engine.ts';
 import { type JobRow, jobRowKey, type Parent } from '../row/job-row.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { emitRepair, emitStuckJob } from '../telemetry.ts';

@@ -7,12 +7,7 @@ import { sha256 } from '../../core/ids.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Condition, Row, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import {
-  type EntryKey,
-  isGroupLine,
-  parseTicket,
-  ticketKey,
-} from '../../core/resources/table-keys.ts';
+import { type EntryKey, isGroupLine, parseTicket, ticketKey } from '../row/entry-keys.ts';
 
 /** How often the entry of an existing job is checked, because that job can change before each check. */
 const maxChecks = 8;

@@ -2,8 +2,8 @@ import type { TraceContext } from '../../core/cloud-event.ts';
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { splitIntoChunks } from '../../core/cursor.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import { type Engine, sendIfQueued } from '../engine.ts';
 import { findFirstLine } from '../lines/advance-line.ts';
-import { type Engine, sendIfQueued } from '../outbox/engine.ts';
 import type { CheckedRequest } from './job-request.ts';
 import { createDraft, type SubmittedJob, submitJob, submitJobs } from './submit.ts';
 

@@ -11,7 +11,7 @@ import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, days, elapsed, type Instant, seconds } from '../../core/time.ts';
 import { isOrphan, listNeededKeys, parseCandidateKey } from '../attempt/result-objects.ts';
-import { findRetention, readDeployedJobs } from '../define/deployment.ts';
+import { findRetention, readDeployedJobs } from '../define/deployed-jobs.ts';
 import { listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { buildMark, buildPostponement } from '../row/job-writes.ts';

@@ -4,15 +4,15 @@ import { forEachConcurrently } from '../../core/concurrency.ts';
 import { type JobId, parseJobName } from '../../core/ids.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
-import type { EntryKey } from '../../core/resources/table-keys.ts';
 import { type Instant, subtractDuration } from '../../core/time.ts';
 import { breakDeadlock } from '../children/deadlock.ts';
 import { repairChildren } from '../children/repair-children.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { listDueKeys } from '../row/due.ts';
+import type { EntryKey } from '../row/entry-keys.ts';
 import { parseJobId } from '../row/job-row.ts';
 import { readWellFormedJob } from '../row/malformed-rows.ts';
-import { reportFailure } from '../schedules/timer-run.ts';
+import { reportFailure } from '../schedules/schedule-run.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 
 /** Leaves most sockets to the jobs that are due. */

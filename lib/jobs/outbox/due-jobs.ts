@@ -16,14 +16,14 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
+import { sendWakeUp } from '../engine.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { type DuePartition, findNextTry, listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { buildPostponement } from '../row/job-writes.ts';
 import { parseJobRowOrReport } from '../row/malformed-rows.ts';
-import { reportFailure } from '../schedules/timer-run.ts';
+import { reportFailure } from '../schedules/schedule-run.ts';
 import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
-import { sendWakeUp } from './engine.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 import type { WakeUp } from './messages.ts';
 import type { Send } from './send-batches.ts';

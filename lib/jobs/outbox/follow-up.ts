@@ -23,7 +23,8 @@ import { addDuration, elapsed, max, multiply, seconds } from '../../core/time.ts
 import { endCrashedAttempt } from '../attempt/ending/crash.ts';
 import { cancelChildren } from '../children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from '../children/follow-up.ts';
-import { findRetention } from '../define/deployment.ts';
+import { findRetention } from '../define/deployed-jobs.ts';
+import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine.ts';
 import { noteStart, releaseSlots } from '../lines/advance-line.ts';
 import { findCurrentLimit, getLine } from '../lines/line.ts';
 import type { SharedFills } from '../lines/shared-fills.ts';
@@ -38,7 +39,6 @@ import {
 import { buildMark, buildTransition, extendChange } from '../row/job-writes.ts';
 import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
 import { type Change, wake } from '../transitions.ts';
-import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from './engine.ts';
 import { type Publication, publishEvents, reportUnpublished } from './publish-events.ts';
 
 /** One invocation of the relay or the timer. */

@@ -4,9 +4,9 @@ import { type GroupId, type JobId, sha256 } from '../../core/ids.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import type { Condition, Key, Row, Store } from '../../core/ports/store.ts';
 import { durations, schemaVersion, shards, tables } from '../../core/resources/resources.ts';
-import type { EntryKey } from '../../core/resources/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Json } from '../../core/values/json.ts';
+import type { EntryKey } from './entry-keys.ts';
 import { unpackJob } from './row-format.ts';
 
 /** A job's row, unpacked (see row-format.ts). steps/records.ts has the fields of its steps, waits and notifications. */

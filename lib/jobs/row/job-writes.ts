@@ -1,10 +1,10 @@
 import type { Condition, Key, Row, Write } from '../../core/ports/store.ts';
 import { sizeLimits, tables } from '../../core/resources/resources.ts';
-import type { EntryKey } from '../../core/resources/table-keys.ts';
 import type { Instant } from '../../core/time.ts';
 import { countJsonBytes, type Json } from '../../core/values/json.ts';
 import type { Change, ChangedFields, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
+import type { EntryKey } from './entry-keys.ts';
 import {
   getShard,
   type JobRow,

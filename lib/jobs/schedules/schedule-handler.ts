@@ -4,12 +4,12 @@ import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { addDuration, type Duration } from '../../core/time.ts';
-import { createEngine } from '../client/early-send.ts';
 import type { Job } from '../define/define-job.ts';
-import { describeJobs } from '../define/deployment.ts';
+import { describeJobs } from '../define/deployed-jobs.ts';
+import { createEngine } from '../outbox/early-send.ts';
 import { listSchedules } from './schedule.ts';
+import type { ScheduleRun } from './schedule-run.ts';
 import { submitTicks } from './submit-ticks.ts';
-import type { ScheduleRun } from './timer-run.ts';
 
 /** Options of {@link scheduleHandler}. */
 export interface ScheduleHandlerSettings {

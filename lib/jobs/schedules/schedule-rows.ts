@@ -2,9 +2,9 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import type { Key, Row } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import type { Engine } from '../outbox/engine.ts';
+import type { Engine } from '../engine.ts';
 import type { Timing } from './schedule.ts';
-import { reportFailure } from './timer-run.ts';
+import { reportFailure } from './schedule-run.ts';
 
 /** How far a schedule has come. */
 export interface ScheduleRow extends Timing {

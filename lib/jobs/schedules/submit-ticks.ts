@@ -18,14 +18,14 @@ import {
 import { commitWithSubmissions } from '../client/commit-submissions.ts';
 import { type CheckedRequest, checkRequest } from '../client/job-request.ts';
 import { createDraft } from '../client/submit.ts';
+import { sendIfQueued } from '../engine.ts';
 import { buildSubmissions } from '../lines/advance-line.ts';
-import { sendIfQueued } from '../outbox/engine.ts';
 import { createJobId, hasEnded, type JobRow } from '../row/job-row.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { emitSubmission } from '../telemetry.ts';
 import { findNextTick, type Schedule, type Timing } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
-import { reportFailure, type ScheduleRun, waitUntil } from './timer-run.ts';
+import { reportFailure, type ScheduleRun, waitUntil } from './schedule-run.ts';
 
 type SkipReason = TelemetryEvents['ticks-skipped']['reason'];
 

@@ -2,7 +2,7 @@ import { type Failure, fatal } from '../../core/failures/failure.ts';
 import { listKeyAttributes, type ResolvedTable } from '../../core/ports/table.ts';
 import { busConsumerName, targets } from '../../core/resources/resources.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
-import { describeJobs } from '../../jobs/define/deployment.ts';
+import { describeJobs } from '../../jobs/define/deployed-jobs.ts';
 import { getDefinition } from '../../jobs/define/get-definition.ts';
 import { getQueueName, groupByQueue } from '../../jobs/define/shared-queues.ts';
 import { listSchedules } from '../../jobs/schedules/schedule.ts';

@@ -2,7 +2,7 @@
 
 import { type Duration, max } from '../../core/time.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
-import { describeJobs, listLineNames } from '../../jobs/define/deployment.ts';
+import { describeJobs, listLineNames } from '../../jobs/define/deployed-jobs.ts';
 import { getDefinition } from '../../jobs/define/get-definition.ts';
 import { getQueueName, groupByQueue } from '../../jobs/define/shared-queues.ts';
 import type { Definition } from '../../queues/definition.ts';

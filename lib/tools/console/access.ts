@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { isEqualInConstantTime } from '../../core/constant-time.ts';
+import { isEqualInConstantTime } from '../constant-time.ts';
 
 /**
  * Allows only requests that know the token and don't come from another website.

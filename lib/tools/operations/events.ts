@@ -6,7 +6,7 @@ import type { Store } from '../../core/ports/store.ts';
 import { dueIndex, tables, targets } from '../../core/resources/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
-import { readDeployedJobs } from '../../jobs/define/deployment.ts';
+import { readDeployedJobs } from '../../jobs/define/deployed-jobs.ts';
 import { SharedFills } from '../../jobs/lines/shared-fills.ts';
 import { type FollowUpRun, followUp } from '../../jobs/outbox/follow-up.ts';
 import { Publisher } from '../../jobs/outbox/publisher.ts';

@@ -1,7 +1,7 @@
 import { formatDeployedJobs } from '../../../lib/aws/deployed-jobs.ts';
 import { onAws } from '../../../lib/aws/index.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { createHandler } from '../../../lib/queues/create-handler.ts';
 import { stopClock } from './clocks.ts';

@@ -1,5 +1,5 @@
 import type { Backend, Job } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import type { LocalEnvironment } from '../../../lib/local/index.ts';
 import { createHandler } from '../../../lib/queues/create-handler.ts';
 

@@ -16,8 +16,8 @@ import {
   endingLeavesOrphans,
   listNeededKeys,
 } from '../../../lib/jobs/attempt/result-objects.ts';
-import { interpretCommit, type WriteResult } from '../../../lib/jobs/attempt/write-results.ts';
 import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
+import { interpretCommit, type WriteResult } from '../../../lib/jobs/row/write-results.ts';
 import { findRecord } from '../../../lib/jobs/steps/records.ts';
 import { buildSaveWrite } from '../../../lib/jobs/steps/save-write.ts';
 import {

@@ -10,7 +10,6 @@ import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
 import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
 import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import { candidateKey, isOrphan } from '../../../lib/jobs/attempt/result-objects.ts';
-import { interpretCommit } from '../../../lib/jobs/attempt/write-results.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
@@ -22,6 +21,7 @@ import {
   type RunningJob,
 } from '../../../lib/jobs/row/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
+import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { queuedJob, testTime } from '../../support/job-rows.ts';
 import {

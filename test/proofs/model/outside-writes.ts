@@ -8,8 +8,8 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
+import type { Decision } from '../../../lib/jobs/engine.ts';
 import { countSweep } from '../../../lib/jobs/maintenance/sweeper.ts';
-import type { Decision } from '../../../lib/jobs/outbox/engine.ts';
 import { hasLeftovers } from '../../../lib/jobs/row/due.ts';
 import { getLeaseCutoff, hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { buildMark, buildTransition } from '../../../lib/jobs/row/job-writes.ts';

@@ -11,7 +11,7 @@ import {
   type Job,
   minutes,
 } from '../../../lib/index.ts';
-import { describeJobs } from '../../../lib/jobs/define/deployment.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';

@@ -210,7 +210,7 @@ export const mutants: Mutants = {
   // SQS delivers every command twice.
   'early-send-with-own-id': [
     {
-      file: 'lib/jobs/client/early-send.ts',
+      file: 'lib/jobs/outbox/early-send.ts',
       find: 'isEarly: true as const',
       replace: "isEarly: true, id: message.id + 'early'",
     },

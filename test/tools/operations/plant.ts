@@ -5,7 +5,6 @@ import type { GroupId, JobId } from '../../../lib/core/ids.ts';
 import type { Backend } from '../../../lib/core/ports/backend.ts';
 import type { Write } from '../../../lib/core/ports/store.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
-import { ticketKey } from '../../../lib/core/resources/table-keys.ts';
 import { type Instant, maxTime } from '../../../lib/core/time.ts';
 import {
   batchCountField,
@@ -18,6 +17,7 @@ import { buildCounterRaise } from '../../../lib/jobs/lines/counter.ts';
 import { buildSlotWrite } from '../../../lib/jobs/lines/line.ts';
 import { formatLine } from '../../../lib/jobs/lines/settings.ts';
 import { dueIn } from '../../../lib/jobs/row/due.ts';
+import { ticketKey } from '../../../lib/jobs/row/entry-keys.ts';
 import { recordFailure } from '../../../lib/jobs/row/errors.ts';
 import { createJobId, getShard, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { buildPut, formatListKey } from '../../../lib/jobs/row/job-writes.ts';

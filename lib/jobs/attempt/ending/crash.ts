@@ -8,7 +8,7 @@ import { tryCommit } from '../../../core/ports/commit.ts';
 import type { Condition } from '../../../core/ports/store.ts';
 import { jobLimits } from '../../../core/resources/resources.ts';
 import { addDuration, type Duration, type Instant, minutes, multiply } from '../../../core/time.ts';
-import type { Engine } from '../../outbox/engine.ts';
+import type { Engine } from '../../engine.ts';
 import { recordFailure } from '../../row/errors.ts';
 import { addPastAttempt } from '../../row/history.ts';
 import { getLeaseCutoff, type JobRow, type RunningJob, schemaIsKnown } from '../../row/job-row.ts';

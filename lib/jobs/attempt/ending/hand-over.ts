@@ -1,8 +1,8 @@
 import type { MessageContext } from '../../../core/invocation/handler-context.ts';
 import { tryCommit } from '../../../core/ports/commit.ts';
 import { addDuration, seconds } from '../../../core/time.ts';
+import type { Engine } from '../../engine.ts';
 import { noteStart, releaseSlots } from '../../lines/advance-line.ts';
-import type { Engine } from '../../outbox/engine.ts';
 import { markFollowedUp } from '../../outbox/follow-up.ts';
 import { publishEvents } from '../../outbox/publish-events.ts';
 import { hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';

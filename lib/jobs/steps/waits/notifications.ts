@@ -9,7 +9,7 @@ import { countBytes } from '../../../core/values/json.ts';
 import { formatIssues, type Schema } from '../../../core/values/schema.ts';
 import { checkValue } from '../../../core/values/values.ts';
 import type { JobDefinition } from '../../define/define-job.ts';
-import { type Decision, type Engine, type JobCheck, updateJob } from '../../outbox/engine.ts';
+import { type Decision, type Engine, type JobCheck, updateJob } from '../../engine.ts';
 import { absentOrAtMost, hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
 import { buildTransition, buildUpdate, extendChange } from '../../row/job-writes.ts';
 import { emitNotification } from '../../telemetry.ts';

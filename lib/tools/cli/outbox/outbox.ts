@@ -1,6 +1,6 @@
 import type { Instant } from '../../../core/time.ts';
-import { createEngine } from '../../../jobs/client/early-send.ts';
-import { updateJob } from '../../../jobs/outbox/engine.ts';
+import { updateJob } from '../../../jobs/engine.ts';
+import { createEngine } from '../../../jobs/outbox/early-send.ts';
 import { buildTransition } from '../../../jobs/row/job-writes.ts';
 import { findUnpublished, readBacklog, resendEvents } from '../../operations/events.ts';
 import { formatCount, formatDistance, formatNumber } from '../../operations/format.ts';

@@ -1,9 +1,9 @@
 import { createHmac, randomBytes } from 'node:crypto';
-import { isEqualInConstantTime } from '../../../core/constant-time.ts';
 import { systemClock } from '../../../core/invocation/system-clock.ts';
 import { checkExpiresIn } from '../../../core/ports/bucket.ts';
 import { addDuration, type Duration } from '../../../core/time.ts';
 import { MemoryBucket } from '../../../local/memory-bucket.ts';
+import { isEqualInConstantTime } from '../../constant-time.ts';
 
 /** A bucket in memory whose URLs work. They are signed as on S3, so that a link doesn't give away the token. */
 export class DownloadBucket extends MemoryBucket {

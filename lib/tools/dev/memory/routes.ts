@@ -6,7 +6,7 @@ import {
   readVersion,
   versionHeader,
 } from '../../../aws/dev-client/encoding.ts';
-import { isEqualInConstantTime } from '../../../core/constant-time.ts';
+import { isEqualInConstantTime } from '../../constant-time.ts';
 import type { Source } from '../../operations/source.ts';
 import { createCalls } from './calls.ts';
 import type { MemoryServices } from './memory-services.ts';

@@ -1,12 +1,12 @@
 // The part of SQS's JSON protocol that a producer needs (API reference, SendMessage and SendMessageBatch).
 import { randomUUID } from 'node:crypto';
 import * as v from 'valibot';
-import { isEqualInConstantTime } from '../../../core/constant-time.ts';
 import { fatal, isFailure } from '../../../core/failures/failure.ts';
 import { md5 } from '../../../core/ids.ts';
 import { seconds } from '../../../core/time.ts';
 import { mapValues, tryParseJson } from '../../../core/values/json.ts';
 import type { MemoryQueue } from '../../../local/sqs/fifo-queue.ts';
+import { isEqualInConstantTime } from '../../constant-time.ts';
 import type { MemoryServices } from './memory-services.ts';
 
 const optionalText = v.optional(v.string());

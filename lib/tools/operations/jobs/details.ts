@@ -1,8 +1,8 @@
 import type { JobId } from '../../../core/ids.ts';
-import { isGroupLine } from '../../../core/resources/table-keys.ts';
 import type { Instant } from '../../../core/time.ts';
 import { countBytes } from '../../../core/values/json.ts';
-import { type JobRow } from '../../../jobs/row/job-row.ts';
+import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import {
   formatCount,
   formatDistance,

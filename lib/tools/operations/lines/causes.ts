@@ -1,6 +1,6 @@
 // Answers "why does this group not move?": its line, what the holder waits for, what that waits for, and so on.
 
-import { isGroupLine } from '../../../core/resources/table-keys.ts';
+import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';

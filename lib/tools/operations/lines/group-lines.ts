@@ -1,8 +1,8 @@
 // Reads the lines of groups, and says for each why it doesn't move and whether somebody has to act.
 
 import type { Store } from '../../../core/ports/store.ts';
-import { isGroupLine } from '../../../core/resources/table-keys.ts';
 import type { Instant } from '../../../core/time.ts';
+import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
 import type { DueEntry } from '../jobs/indexes.ts';

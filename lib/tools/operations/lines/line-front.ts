@@ -2,10 +2,10 @@
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Store } from '../../../core/ports/store.ts';
-import { entryPrefix } from '../../../core/resources/table-keys.ts';
 import type { Instant } from '../../../core/time.ts';
 import { parseHolder, slotPrefix } from '../../../jobs/lines/line.ts';
 import { maxConcurrency } from '../../../jobs/lines/settings.ts';
+import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../jobs/indexes.ts';
 import { readRows } from '../jobs/rows.ts';

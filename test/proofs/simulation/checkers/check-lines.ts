@@ -1,9 +1,9 @@
 import { durations, tables } from '../../../../lib/core/resources/resources.ts';
-import { entryPrefix } from '../../../../lib/core/resources/table-keys.ts';
 import { elapsed, seconds } from '../../../../lib/core/time.ts';
 import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
 import { counterKey } from '../../../../lib/jobs/lines/counter.ts';
 import { slotKey } from '../../../../lib/jobs/lines/line.ts';
+import { entryPrefix } from '../../../../lib/jobs/row/entry-keys.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { readJobs } from '../../../../lib/local/start-local.ts';

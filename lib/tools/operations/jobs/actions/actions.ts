@@ -1,15 +1,10 @@
 import { assertNever } from '../../../../core/assert-never.ts';
 import { fatal } from '../../../../core/failures/failure.ts';
 import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
-import { createEngine } from '../../../../jobs/client/early-send.ts';
 import { changeJob } from '../../../../jobs/client/operator-actions.ts';
 import { createDraft, submitJob } from '../../../../jobs/client/submit.ts';
-import {
-  type Engine,
-  type JobCheck,
-  sendIfQueued,
-  updateJob,
-} from '../../../../jobs/outbox/engine.ts';
+import { type Engine, type JobCheck, sendIfQueued, updateJob } from '../../../../jobs/engine.ts';
+import { createEngine } from '../../../../jobs/outbox/early-send.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { notifyJob } from '../../../../jobs/steps/waits/notifications.ts';

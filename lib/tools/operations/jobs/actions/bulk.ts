@@ -3,8 +3,8 @@
 import { forEachConcurrently } from '../../../../core/concurrency.ts';
 import { parseErrorName } from '../../../../core/failures/error-names.ts';
 import { formatIsoTime, type Instant } from '../../../../core/time.ts';
-import { createEngine } from '../../../../jobs/client/early-send.ts';
 import { canCancel, checkReason } from '../../../../jobs/client/operator-actions.ts';
+import { createEngine } from '../../../../jobs/outbox/early-send.ts';
 import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { listAwaitedChildren } from '../../../../jobs/steps/records.ts';

@@ -1,16 +1,16 @@
-import { ownOutage } from '../../core/failures/own-errors.ts';
-import type { JobId } from '../../core/ids.ts';
-import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
-import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
-import { commitWithRetry } from '../../core/ports/commit.ts';
-import type { SendResult } from '../../core/ports/sender.ts';
-import { targets } from '../../core/resources/resources.ts';
-import type { Instant } from '../../core/time.ts';
-import type { JobRow, JobState } from '../row/job-row.ts';
-import type { Transition } from '../row/job-writes.ts';
-import { parseJobRowOrThrow, readJobOrThrow } from '../row/malformed-rows.ts';
-import { createCommand, createWakeUp } from './messages.ts';
-import type { Send } from './send-batches.ts';
+import { ownOutage } from '../core/failures/own-errors.ts';
+import type { JobId } from '../core/ids.ts';
+import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
+import type { Backend, DeployedJobs } from '../core/ports/backend.ts';
+import { commitWithRetry } from '../core/ports/commit.ts';
+import type { SendResult } from '../core/ports/sender.ts';
+import { targets } from '../core/resources/resources.ts';
+import type { Instant } from '../core/time.ts';
+import { createCommand, createWakeUp } from './outbox/messages.ts';
+import type { Send } from './outbox/send-batches.ts';
+import type { JobRow, JobState } from './row/job-row.ts';
+import type { Transition } from './row/job-writes.ts';
+import { parseJobRowOrThrow, readJobOrThrow } from './row/malformed-rows.ts';
 
 /** What it takes to move jobs on. Callers and workers get one from early-send.ts, the relay and the timer from prepare-engine.ts. */
 export interface Engine extends Pick<Backend, 'store' | 'clock' | 'random' | 'observe'> {

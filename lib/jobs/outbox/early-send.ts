@@ -5,8 +5,8 @@ import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
 import type { OutgoingMessage, SendResult } from '../../core/ports/sender.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, type Instant, milliseconds, minutes } from '../../core/time.ts';
-import type { Engine } from '../outbox/engine.ts';
-import { batchSends, failAll, type Send } from '../outbox/send-batches.ts';
+import type { Engine } from '../engine.ts';
+import { batchSends, failAll, type Send } from './send-batches.ts';
 
 /** The relay has usually sent the message within this time, so a longer wait would only hold up the caller. */
 const timeout = milliseconds(500);

@@ -1,5 +1,5 @@
 import type { CommitResult, Row } from '../../core/ports/store.ts';
-import { type JobRow, parseJobRow, type RunningJob } from '../row/job-row.ts';
+import { type JobRow, parseJobRow, type RunningJob } from './job-row.ts';
 
 /** The result of a write by which an attempt changes its job. */
 export type WriteResult =

@@ -5,7 +5,7 @@ import type { InvocationScope } from '../../core/invocation/invocation-scope.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { add, elapsed, type Instant } from '../../core/time.ts';
-import type { Engine } from '../outbox/engine.ts';
+import type { Engine } from '../engine.ts';
 
 /** One invocation of the function for schedules. */
 export interface ScheduleRun {
