@@ -23,8 +23,8 @@ it('passes a slot through a group with two keys on DynamoDB', async () => {
   await jobs.submit(report, { key: 'c', input: { customer: 'grace', group: 'G' } });
   await runTimer(minutes(3));
 
-  expect(await jobs.get(report, 'b')).toMatchObject({ status: 'waiting', reason: 'slot' });
-  expect(await jobs.get(report, 'c')).toMatchObject({ status: 'waiting', reason: 'turn' });
+  expect(await jobs.get(report, 'b')).toMatchObject({ status: 'waiting', reason: 'limit' });
+  expect(await jobs.get(report, 'c')).toMatchObject({ status: 'waiting', reason: 'group' });
   await runCommands();
   expect(runs).toEqual(['a', 'b', 'c']);
 });
@@ -47,6 +47,6 @@ it('starts one job of a rate on DynamoDB, and lets the next wait for its time', 
   expect(await Promise.all([...'abc'].map((key) => jobs.get(report, key)))).toMatchObject([
     { status: 'succeeded' },
     { reason: 'rate', wakeAt: expect.toSatisfy((time) => time >= before + hours(1)) },
-    { reason: 'slot' },
+    { reason: 'limit' },
   ]);
 });

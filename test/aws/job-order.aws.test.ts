@@ -26,7 +26,7 @@ describe('the jobs of a group on AWS', () => {
     const second = await jobs.submit(orderedJob, { key: 'second', input: 'costs' });
 
     expect(first).toMatchObject({ created: true, status: 'queued' });
-    expect(second).toMatchObject({ created: true, status: 'waiting', reason: 'turn' });
+    expect(second).toMatchObject({ created: true, status: 'waiting', reason: 'group' });
     expect(proxy.requests.map(({ operation }) => operation)).toEqual([
       ...['Query', 'TransactWriteItems', 'SendMessageBatch'],
       ...['Query', 'UpdateItem', 'TransactWriteItems'],

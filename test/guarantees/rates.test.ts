@@ -126,7 +126,7 @@ describe('a rate with a backlog', () => {
     await local.clock.advance(minutes(1));
 
     const states = await Promise.all(range(30).map((n) => describeJob(local, call, `ada-${n}`)));
-    expect(states.filter((state) => state !== 'waiting for slot').toSorted()).toEqual([
+    expect(states.filter((state) => state !== 'waiting for limit').toSorted()).toEqual([
       'succeeded',
       'waiting for rate',
     ]);

@@ -28,7 +28,7 @@ describe('the check of a job’s row', () => {
     ['queuedVersion', { queuedVersion: undefined }],
     ['reason', { status: 'waiting' }],
     ['wakeAt', { status: 'waiting', reason: 'retry' }],
-    ['entry', { status: 'waiting', reason: 'turn' }],
+    ['entry', { status: 'waiting', reason: 'group' }],
     ['wakeAt', { status: 'waiting', reason: 'rate' }],
     ['waitsForChildren', { status: 'waiting', reason: 'children' }],
     ['toRelease.0.number', { toRelease: [{ line: 'group#a#1' }] }],

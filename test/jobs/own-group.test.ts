@@ -29,7 +29,7 @@ describe('a job that needs another job of its own group', () => {
 
     expect(await local.jobs.get(job, 'part')).toMatchObject({
       status: 'waiting',
-      reason: 'turn',
+      reason: 'group',
       generation: 0,
     });
   });

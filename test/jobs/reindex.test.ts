@@ -129,9 +129,13 @@ describe('reindex after a restore', () => {
 
       expect(await reindexJobs(local.backend)).toMatchObject({ repairedLines: 1, problems: [] });
 
-      expect(await readStates(local, 'a', 'b', 'c')).toEqual(['notification', 'turn', 'turn']);
+      expect(await readStates(local, 'a', 'b', 'c')).toEqual(['notification', 'group', 'group']);
       await finish(local, 'a');
-      expect(await readStates(local, 'a', 'b', 'c')).toEqual(['succeeded', 'notification', 'turn']);
+      expect(await readStates(local, 'a', 'b', 'c')).toEqual([
+        'succeeded',
+        'notification',
+        'group',
+      ]);
     },
   );
 
@@ -153,7 +157,7 @@ describe('reindex after a restore', () => {
     await local.clock.advance(seconds(5));
 
     expect(await local.jobs.get(call, 'b')).toMatchObject({ reason: 'rate' });
-    expect(await local.jobs.get(call, 'c')).toMatchObject({ reason: 'slot' });
+    expect(await local.jobs.get(call, 'c')).toMatchObject({ reason: 'limit' });
     await local.jobs.cancel(call, 'b');
     await local.clock.advance(seconds(5));
     expect(await local.jobs.get(call, 'c')).toMatchObject({ reason: 'rate' });

@@ -29,7 +29,7 @@ describe('jobs with a shared queue', () => {
     await local.clock.advance(minutes(1));
     expect(await local.jobs.get(remind, 'same')).toMatchObject({
       status: 'waiting',
-      reason: 'turn',
+      reason: 'group',
     });
     expect(await local.jobs.get(remind, 'other')).toMatchObject({ status: 'succeeded' });
 

@@ -215,7 +215,7 @@ describe('a job in a container', () => {
     await local.jobs.submit(job, request);
     await local.jobs.submit(job, { ...request, key: 'b' });
     await local.clock.advance(minutes(10));
-    expect(await local.jobs.get(job, 'b')).toMatchObject({ status: 'waiting', reason: 'turn' });
+    expect(await local.jobs.get(job, 'b')).toMatchObject({ status: 'waiting', reason: 'group' });
     await local.jobs.cancel(job, 'a');
     await local.clock.advance(seconds(5));
 

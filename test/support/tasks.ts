@@ -37,7 +37,7 @@ export async function submitList(
   await jobs.submitMany(job, requests);
 }
 
-/** Describes a job as `succeeded`, or as `waiting for turn`. */
+/** Describes a job as `succeeded`, or as `waiting for group`. */
 export async function describeJob({ jobs }: LocalEnvironment, job: Job, key: string) {
   const view: JobView<unknown> | undefined = await jobs.get(job, key);
   return view?.status === 'waiting' ? `waiting for ${view.reason}` : view?.status;

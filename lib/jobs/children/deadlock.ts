@@ -29,7 +29,7 @@ const maxPathLength = 20;
 export async function breakDeadlock(engine: Engine, start: JobRow): Promise<void> {
   const circle = await findCircle(engine.store, [], start);
   const [youngest] = circle
-    .filter(({ reason }) => reason === 'turn')
+    .filter(({ reason }) => reason === 'group')
     .sort((a, b) => (a.incarnation < b.incarnation ? 1 : -1));
   if (youngest === undefined) return;
 
@@ -66,7 +66,7 @@ async function findCircle(
 
 /** Returns the job that has its group's turn, or the first open child of each step. A wait with a time ends by itself. */
 async function listAwaitedJobs(store: Store, job: JobRow): Promise<readonly (JobId | undefined)[]> {
-  if (job.reason === 'turn' && job.group !== undefined) {
+  if (job.reason === 'group' && job.group !== undefined) {
     const slot = await store.read(tables.jobs, slotKey({ line: job.group, number: 0 }));
     return [slot && parseHolder(String(slot['holder']))];
   }

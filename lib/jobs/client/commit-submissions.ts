@@ -128,7 +128,7 @@ function orderEntries(writes: readonly Write[]): readonly Write[] {
  * 3. B finds the line empty, and overtakes A.
  */
 function checkEntry(row: Row | undefined): readonly Write[] {
-  if (row?.['reason'] !== 'turn') return [];
+  if (row?.['reason'] !== 'group') return [];
   const isAsRead = ['incarnation', 'version'].map(
     (field) => ({ kind: 'equals', field, value: row[field], guard: field }) as Condition,
   );

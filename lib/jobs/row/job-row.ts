@@ -37,11 +37,18 @@ type EndedJob = JobRow & { readonly status: 'succeeded' | 'failed' | 'cancelled'
  * - `notification`: one for `job.waitFor`, or else the timeout.
  * - `children`: the end of the jobs that it started with `job.all` or `job.call`.
  * - `retry`: the end of the delay before its next attempt.
- * - `turn`: the end of the earlier jobs of its `group`.
- * - `slot`: room under the `concurrency` of its `limit`.
+ * - `group`: the earlier jobs of its `group` to finish.
+ * - `limit`: a free slot under the `concurrency` of its `limit`.
  * - `rate`: the next start time under the `rate` of its `limit`.
  */
-export type WaitReason = 'time' | 'notification' | 'children' | 'retry' | 'turn' | 'slot' | 'rate';
+export type WaitReason =
+  | 'time'
+  | 'notification'
+  | 'children'
+  | 'retry'
+  | 'group'
+  | 'limit'
+  | 'rate';
 
 /** The fields that decide a job's next state. An entry in a line has a copy of them, so a grant needs no read. */
 export interface JobState {

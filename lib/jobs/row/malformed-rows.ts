@@ -37,7 +37,7 @@ export function findJobRowDefect(row: Row): string | undefined {
 
 /** A wait must have something that ends it. */
 function listWaitShapes({ reason }: Row): Record<string, Shape> {
-  if (reason === 'turn' || reason === 'slot') return { entry: optionalFields.entry };
+  if (reason === 'group' || reason === 'limit') return { entry: optionalFields.entry };
   if (reason === 'children') return { waitsForChildren: [isText] };
   return { reason: isOneOf(['time', 'notification', 'retry', 'rate']), wakeAt: isTime };
 }

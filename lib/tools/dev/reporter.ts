@@ -41,8 +41,8 @@ interface AttemptNotes {
 const waitPhrases: Readonly<Record<string, string>> = {
   notification: 'waits for a notification',
   children: 'waits for its children',
-  turn: 'waits for its group',
-  slot: 'waits for its limit',
+  group: 'waits for its group',
+  limit: 'waits for its limit',
   rate: 'waits for its limit',
 };
 

@@ -58,7 +58,7 @@ describe('the jobs of a group', () => {
 
     await local.runUntilIdle();
     expect(ended).toEqual([9, 0]);
-    expect(await describeJob(local, payout, 'ada-2')).toBe('waiting for turn');
+    expect(await describeJob(local, payout, 'ada-2')).toBe('waiting for group');
     await local.clock.advance(hours(1));
 
     expect(ended).toEqual([9, 0, 1, 2]);

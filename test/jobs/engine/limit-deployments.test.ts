@@ -197,7 +197,7 @@ describe.each([
     });
 
   it.each([
-    ['continue', 'block', 'waiting for turn'],
+    ['continue', 'block', 'waiting for group'],
     ['block', 'continue', 'succeeded'],
   ] as const)('from %s to %s', async (before, after, next) => {
     const { job: book, deploy } = createDeployable(defineBook(before));

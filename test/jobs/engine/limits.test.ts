@@ -69,7 +69,7 @@ describe('a limit', () => {
     await local.clock.advance(seconds(5));
 
     expect(await describeJob(local, call, 'healthy-0')).toBe('succeeded');
-    expect(await describeJob(local, call, 'a-1')).toBe('waiting for turn');
+    expect(await describeJob(local, call, 'a-1')).toBe('waiting for group');
   });
 
   it('gives no slot to a job that waits behind a polling job of its group in a shared queue', async () => {
@@ -84,7 +84,7 @@ describe('a limit', () => {
 
     await local.clock.advance(seconds(5));
 
-    expect(await describeJob(local, call, 'ada-1')).toBe('waiting for turn');
+    expect(await describeJob(local, call, 'ada-1')).toBe('waiting for group');
     expect(await describeJob(local, call, 'bob-2')).toBe('succeeded');
   });
 

@@ -101,7 +101,7 @@ describe('a group whose topic fails', () => {
     await local.clock.advance(seconds(15));
 
     expect(await local.jobs.get(parent, 'ada-0')).toMatchObject({ output: 3 });
-    expect(await describeJob(local, limited, 'ada-1')).toBe('waiting for turn');
+    expect(await describeJob(local, limited, 'ada-1')).toBe('waiting for group');
   });
 
   it.each([
@@ -119,7 +119,7 @@ describe('a group whose topic fails', () => {
 
       await local.jobs[action](failing, 'ada-0');
       await local.clock.advance(minutes(10));
-      expect(await describeJob(local, failing, 'ada-1')).toBe('waiting for turn');
+      expect(await describeJob(local, failing, 'ada-1')).toBe('waiting for group');
       await local.runUntilIdle();
 
       expect(listEvents(local)).toEqual(events);

@@ -294,7 +294,7 @@ describe('"Keep a customer\'s jobs in order"', () => {
     await local.jobs.submit(refund, request);
     await local.clock.advance(days(6));
     expect(await local.jobs.get(payout, 'order-1')).toMatchObject({ status: 'failed' });
-    expect(await local.jobs.get(refund, 'order-1')).toMatchObject({ reason: 'turn' });
+    expect(await local.jobs.get(refund, 'order-1')).toMatchObject({ reason: 'group' });
 
     await local.jobs.cancel(payout, 'order-1');
     await local.runUntilIdle();

@@ -239,7 +239,7 @@ describe('a slot under a slow rate', () => {
 
       await submit('a');
 
-      expect([stage.job('a')?.reason, stage.status('b')]).toEqual(['slot', 'queued']);
+      expect([stage.job('a')?.reason, stage.status('b')]).toEqual(['limit', 'queued']);
     }),
   );
 

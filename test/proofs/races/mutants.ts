@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a repeated submission confirms the entry of the first',
     test: 'holds if a job is submitted again before its entry is visible',
-    edits: [['store/submissions.ts', "row?.['reason'] !== 'turn'", 'true']],
+    edits: [['store/submissions.ts', "row?.['reason'] !== 'group'", 'true']],
   },
   {
     rule: 'a submission takes a free slot only if no job waits',

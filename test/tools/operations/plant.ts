@@ -73,7 +73,7 @@ export async function plantLine(
     const job = createJob(ground, name, `${group.key}-${i}`, count - i, {
       ...member,
       status: 'waiting',
-      reason: 'turn',
+      reason: 'group',
       entry,
     });
     const { events: _events, input: _input, listKey: _listKey, ...copy } = job;
@@ -150,7 +150,7 @@ function createJob(
     // It sorts by time as a ULID does, and before all real ones.
     incarnation: `00${time}${id.slice(-11).toUpperCase()}`,
     input: 'null',
-    generation: fields.reason === 'turn' ? 0 : 1,
+    generation: fields.reason === 'group' ? 0 : 1,
     version: 1,
     submittedAt: time,
     changedAt: time,

@@ -183,9 +183,7 @@ function formatFields(report: Report): readonly string[] {
     job: `${job.name} ${job.key}`,
     group: job.group?.key,
     status: job.isErased ? `${job.status}, erased` : job.status,
-    position:
-      position &&
-      `${position} among the jobs that wait for its ${job.reason === 'slot' ? 'limit' : 'group'}`,
+    position: position && `${position} among the jobs that wait for its ${job.reason}`,
     id: job.id,
     parent,
     'forgotten by a retry': forgottenSteps,

@@ -143,14 +143,14 @@ function describeWaiting(job: WaitingJob, now: Instant): State {
   const { reason, wakeAt = now } = job;
   const soon = formatWakeUp(job, now);
   switch (reason) {
-    case 'turn':
+    case 'group':
       return {
         label: 'Waiting in its group',
         activity: say`Waits in the group ${linkGroup(job)}`,
         predicate: say`waits in the group ${linkGroup(job)}`,
         outlook: say`If you do nothing, it starts when the jobs before it have finished.`,
       };
-    case 'slot':
+    case 'limit':
       return {
         label: 'Waiting for a limit',
         activity: say`Waits for a slot of the limit ${linkLimit(job)}`,

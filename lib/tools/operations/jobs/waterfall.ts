@@ -37,7 +37,7 @@ export function buildWaterfall(job: JobRow, now: Instant): readonly Span[] {
   const findOwner = ({ start, kind }: Span) =>
     stepsAndWaits.find(
       ({ parts: [first], end = start }) =>
-        first && kind !== 'turn' && (first.end ?? start) <= start && start <= end,
+        first && kind !== 'group' && (first.end ?? start) <= start && start <= end,
     );
   const withParts = stepsAndWaits.map((step) => {
     const parts = [...step.parts, ...others.filter((span) => findOwner(span) === step)];
@@ -194,13 +194,17 @@ function createAttempt({
 
 function nameLineWaits(job: JobRow) {
   const limit = findLimit(job)?.name;
-  return { turn: 'Earlier jobs of its group', slot: `Limit ${limit}`, rate: `Rate limit ${limit}` };
+  return {
+    group: 'Earlier jobs of its group',
+    limit: `Limit ${limit}`,
+    rate: `Rate limit ${limit}`,
+  };
 }
 
 function listLineWaits(job: JobRow): readonly Span[] {
   const waits = [
-    ['turn', job.waitedForTurn],
-    ['slot', job.waitedForSlot],
+    ['group', job.waitedForTurn],
+    ['limit', job.waitedForSlot],
     ['rate', job.waitedForRate],
   ] as const;
   return waits.flatMap(([kind, times]) => {

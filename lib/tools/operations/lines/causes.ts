@@ -86,7 +86,7 @@ async function followWaits(
   };
   if (depth === maxDepth) return [cause];
   if (ahead?.unreadable) return [cause, describeUnreadable(ahead.unreadable)];
-  if (job.reason === 'turn' && ahead?.job && findAwaitedEvent(ahead.job))
+  if (job.reason === 'group' && ahead?.job && findAwaitedEvent(ahead.job))
     return [cause, describeLateEvent(source, ahead.job)];
   // A job that has ended is about to free what it has, unless it blocks its group.
   if (!ahead?.job || (hasEnded(ahead.job) && !blocksGroup(ahead.job))) return [cause];

@@ -30,7 +30,7 @@ function checkAllEnded(jobs: readonly JobRow[]): readonly string[] {
   const blockedGroups = findBlockedGroups(jobs);
   const open = jobs.filter((job): boolean => !hasEnded(job));
   const isBlocked = (job: JobRow): boolean =>
-    job.reason === 'turn'
+    job.reason === 'group'
       ? blockedGroups.has(job.group) ||
         open.some((other) => hasTurn(other, job) && isBlocked(other))
       : open.some((child) => child.parent?.incarnation === job.incarnation && isBlocked(child));

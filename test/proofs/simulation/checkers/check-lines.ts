@@ -69,7 +69,7 @@ export function createOrderChecker({ store }: LocalParts): Checker {
     checkEffect(effect) {
       const jobs = findWrittenJobs(effect);
       return jobs
-        .map((job) => (job.reason === 'turn' ? join(job, jobs) : leave(job)))
+        .map((job) => (job.reason === 'group' ? join(job, jobs) : leave(job)))
         .find(Boolean);
     },
   };

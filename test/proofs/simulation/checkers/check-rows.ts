@@ -70,12 +70,12 @@ export const rowRules: RowRules = {
     waitsForMoreTime(transition),
 
   'a job has an entry exactly while it waits for a turn or a slot': ({ after }) =>
-    (after.entry !== undefined) === (after.reason === 'turn' || after.reason === 'slot'),
+    (after.entry !== undefined) === (after.reason === 'group' || after.reason === 'limit'),
 
   'a retried job joins its group again, unless it blocks it': (transition) =>
     !isRetry(transition) ||
     transition.before.group === undefined ||
-    (transition.after.reason === 'turn') === (transition.before.turn === undefined),
+    (transition.after.reason === 'group') === (transition.before.turn === undefined),
 
   'a job is due, and has no time to live, until nothing is left to do for it': ({ after }) =>
     (hasEnded(after) && after.published === after.lastEvent && !after.toRelease && !after.turn) ||

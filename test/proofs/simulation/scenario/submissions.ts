@@ -53,8 +53,8 @@ export class Submitter {
     const other = this.#read(id);
     if (group !== job.group || other?.incarnation !== incarnation || other.lastEvent > 0)
       return false;
-    if (job.reason !== 'turn') return job.status !== 'cancelled';
-    return other.reason === 'turn' && String(other.entry?.sk) > String(job.entry?.sk);
+    if (job.reason !== 'group') return job.status !== 'cancelled';
+    return other.reason === 'group' && String(other.entry?.sk) > String(job.entry?.sk);
   }
 
   #read(id: JobRow['id']): JobRow | undefined {

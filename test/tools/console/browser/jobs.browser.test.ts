@@ -52,7 +52,7 @@ const waits: readonly Wait[] = [
     button: 'Skip the wait',
   },
   {
-    state: { reason: 'slot', name: 'transfer' },
+    state: { reason: 'limit', name: 'transfer' },
     rival: { plan: 'work', status: 'running' },
     causes: [
       'transfer holder waits for a slot of the limit bank',
@@ -77,7 +77,7 @@ describe('the page of a group', () => {
       if (rival)
         await payouts.submit('rival', { plan: rival.plan }, { name, status: rival.status });
       await payouts.submit('holder', { seller: 'ada', plan }, state);
-      await payouts.submit('next', { seller: 'ada' }, { reason: 'turn' });
+      await payouts.submit('next', { seller: 'ada' }, { reason: 'group' });
       await payouts.advance(120);
       await page.goto(`${payouts.url}group?name=seller&key=ada`);
 
@@ -183,7 +183,7 @@ describe('HTML in a key, a group, a value or a stack trace', () => {
       (name) => `<img/src=x/id=${name}>`,
     ) as [string, string, string];
     await payouts.submit(key, { seller, note, plan: 'fail' }, { status: 'failed' });
-    await payouts.submit('next', { seller }, { reason: 'turn' });
+    await payouts.submit('next', { seller }, { reason: 'group' });
     await payouts.sendPoison(seller, note);
     const expected = {
       overview: [key, seller],

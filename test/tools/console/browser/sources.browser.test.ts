@@ -71,7 +71,7 @@ describe('a deployment on an emulator', () => {
     await payouts.submit('paid', { seller, note }, { status: 'succeeded' });
     await payouts.submit('busy', { plan: 'retry', note }, { reason: 'retry' });
     await payouts.submit('rejected', { seller, plan: 'fail', note }, { status: 'failed' });
-    await payouts.submit('behind', { seller, note }, { reason: 'turn' });
+    await payouts.submit('behind', { seller, note }, { reason: 'group' });
     await payouts.sendPoison(seller, note);
     const page = await openTab();
     const bodies: string[] = [];
@@ -183,7 +183,7 @@ function testEverySource(getPayouts: () => Payouts, kind: 'in memory' | 'deploye
   it('leads from the overview to a group that a failed job blocks, and lets it go on', async () => {
     const payouts = getPayouts();
     await payouts.submit('holder', { seller: 'grace', plan: 'fail' }, { status: 'failed' });
-    await payouts.submit('next', { seller: 'grace' }, { reason: 'turn' });
+    await payouts.submit('next', { seller: 'grace' }, { reason: 'group' });
     const page = await openTab();
     await page.goto(payouts.url);
 

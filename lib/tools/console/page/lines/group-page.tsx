@@ -67,6 +67,6 @@ function Chain({ causes }: Pick<GroupView, 'causes'>) {
 }
 
 function getCauseLook({ kind }: Cause): Look {
-  if (kind === 'line') return looks.turn;
+  if (kind === 'line') return looks.group;
   return kind === 'notification' ? { ...looks.notification, tone: 'amber' } : looks[kind];
 }

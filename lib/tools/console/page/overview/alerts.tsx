@@ -10,7 +10,7 @@ import { MessageButtons } from '../queues/failing-messages.tsx';
 const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
   failed: looks.failed,
   retrying: looks.retry,
-  blocked: { ...looks.turn, tone: 'red' },
+  blocked: { ...looks.group, tone: 'red' },
   'dead-letters': { Icon: Inbox, tone: 'amber' },
   waiting: { ...looks.time, tone: 'red' },
   schedule: { Icon: Calendar, tone: 'red' },

@@ -32,7 +32,7 @@ export function planRetry(jobs: readonly JobRow[]): readonly Round[] {
 export function planCancel(jobs: readonly JobRow[]): readonly Round[] {
   const { isParent, countAncestors } = findFamilies(jobs);
   const findStage = (job: JobRow) =>
-    [job.reason === 'turn', job.reason === 'slot', isParent(job)].indexOf(true);
+    [job.reason === 'group', job.reason === 'limit', isParent(job)].indexOf(true);
   const waiting = jobs.filter((job) => findStage(job) !== -1);
   const rounds = [
     ...splitByRank(waiting, countAncestors).flatMap((level) => splitByRank(level, findStage)),

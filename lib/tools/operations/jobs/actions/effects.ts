@@ -38,7 +38,7 @@ export function listRetryEffects(
   job: JobRow,
   { hasNewInput, from }: { readonly hasNewInput: boolean; readonly from: string | undefined },
 ): readonly Text[] {
-  if (job.reason === 'turn')
+  if (job.reason === 'group')
     return [
       say`It no longer waits for its start time, but still for the earlier jobs of its group.`,
     ];
