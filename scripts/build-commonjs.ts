@@ -1,6 +1,6 @@
 /**
  * The last step of `npm run build`: adds CommonJS to the declarations that the compiler wrote into dist/cjs.
- * docs/decisions/commonjs-beside-es-modules.md says which tool loads which files.
+ * Only tools such as Jest load these files. Node and bundlers get the ES modules even for `require`, so a process has one copy.
  */
 import { appendFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';

@@ -66,7 +66,7 @@ function calculateRun(template: Template, id: string): CostItem {
     return ['the timer', invoke(0.2) + price({ readUnits: (3 + 2 * names) * readUnitsPerDueKey })];
   }
   if (id.includes('Sweeper'))
-    return ['the sweeper', invoke(0.1) + price({ readUnits: readUnitsPerDueKey })];
+    return ['cleanup', invoke(0.1) + price({ readUnits: readUnitsPerDueKey })];
   throw new Error(`the cost of the scheduled function ${id} is unknown. Add it to calculateRun`);
 }
 
@@ -74,7 +74,7 @@ function listProperties(template: Template, type: string) {
   return Object.values(template.findResources(`AWS::${type}`)).map(({ Properties }) => Properties);
 }
 
-function price(usage: Partial<Record<Unit, number>>): number {
+export function price(usage: Partial<Record<Unit, number>>): number {
   return sum(
     Object.entries(usage).map(([unit, count]) => (count * perMillion[unit as Unit]) / 1e6),
   );

@@ -6,8 +6,8 @@ import {
   QueueFunction,
   type QueueFunctionProps,
 } from 'lanekeeper/infra';
-import { calculateIdleCost, sum } from './idle-cost.ts';
-import { jobUsage, perMillion } from './prices.ts';
+import { calculateIdleCost, price, sum } from './idle-cost.ts';
+import { jobUsage } from './prices.ts';
 
 export const pagePath = 'docs/reference/costs.md';
 
@@ -57,7 +57,7 @@ function synthesize(props: Change[1] = {}, workerProps: Change[2] = {}): Templat
 
 function listIdleRows(template: Template) {
   return [
-    ['item', 'cost'],
+    ['Item', 'Cost'],
     ...calculateIdleCost(template).map(([item, dollars]) => [item, formatDollars(dollars)]),
     ['**per month**', `**${formatDollars(calculateTotal(template))}**`],
   ];
@@ -70,26 +70,27 @@ function listChangeRows(base: Template) {
     formatDollars(calculateTotal(template)),
   ];
   return [
-    ['stack', 'resources', 'idle, per month'],
+    ['Stack', 'Resources', 'Idle, per month'],
     toRow('as above', base),
     ...changes.map(([label, props, workerProps]) => toRow(label, synthesize(props, workerProps))),
   ];
 }
 
 function listJobRows() {
-  const rows = jobUsage.map(([item, unit, alone, busy]) => ({
-    cells: [item, alone, busy, `$${perMillion[unit].toFixed(3).replace(/0$/, '')}`],
-    alone: roundToCents(alone * perMillion[unit]),
-    busy: roundToCents(busy * perMillion[unit]),
-  }));
-  const total = (load: 'alone' | 'busy') =>
-    `**${formatDollars(sum(rows.map((row) => row[load])))}**`;
-  return [
-    ['item', 'units, alone', 'units, busy', 'price per million', 'cost, alone', 'cost, busy'],
-    ...rows.map(({ cells, alone, busy }) => [...cells, formatDollars(alone), formatDollars(busy)]),
-    ['**sum**', '', '', '', total('alone'), total('busy')],
-  ];
+  const rows = jobUsage.map(
+    ([job, writeUnits, readUnits, queueRequests, invocations, gigabyteSeconds]) => {
+      const dynamoDb = priceMillion({ writeUnits, readUnits });
+      const event = priceMillion({ eventsPublished: 1, eventsDelivered: 1, eventKilobytes: 1 });
+      // Lambda logs 0.5 KB for each invocation, and the metric `succeeded` takes 0.3 KB.
+      const logKilobytes = 0.5 * invocations + 0.3;
+      const rest = priceMillion({ queueRequests, invocations, gigabyteSeconds, logKilobytes });
+      return [job, `$${Math.round(dynamoDb + event + rest)}`, `$${Math.round(dynamoDb)}`];
+    },
+  );
+  return [['The job', 'Total per million', 'Of that, DynamoDB'], ...rows];
 }
+
+const priceMillion = (usage: Parameters<typeof price>[0]) => price(usage) * 1e6;
 
 const calculateTotal = (template: Template) =>
   sum(calculateIdleCost(template).map(([, dollars]) => roundToCents(dollars)));

@@ -11,31 +11,36 @@ export const perMillion = {
   eventKilobytes: 0.018,
   invocations: 0.2,
   gigabyteSeconds: 16.67,
-  objectPutsAndLists: 5,
-  objectGets: 0.4,
   logKilobytes: 0.5,
 } as const;
 
 export type Unit = keyof typeof perMillion;
 
-/** What one job with one consumer uses, if it is alone in its batches and if they are full. */
-export const jobUsage: readonly (readonly [item: string, Unit, alone: number, busy: number])[] = [
-  ['jobs table, write units: submit, claim, complete, mark as published', 'writeUnits', 4, 4],
-  ['its indexes, write units', 'writeUnits', 5, 5],
-  ['jobs table, read units: each relay run reads the row', 'readUnits', 2, 2],
-  ['command queue, requests: send', 'queueRequests', 1, 1],
-  ['command queue, requests: receive, delete', 'queueRequests', 2, 0.2],
-  ['topic, events published', 'eventsPublished', 1, 1],
-  ['topic, events delivered', 'eventsDelivered', 1, 1],
-  ['topic, KB in and out', 'eventKilobytes', 1, 1],
-  ["consumer's queue, requests: receive, delete", 'queueRequests', 2, 0.2],
-  ['Lambda, calls: worker, relay twice, consumer', 'invocations', 4, 0.4],
-  [
-    'Lambda, GB-s: 0.1 in the worker, 0.025 in each of the others',
-    'gigabyteSeconds',
-    0.175,
-    0.0175,
-  ],
-  ['result, objects put', 'objectPutsAndLists', 1, 1],
-  ['logs, KB: 0.5 a call, and 0.3 for the metric `succeeded`', 'logKilobytes', 2.3, 0.5],
+type JobUsage = readonly [
+  job: string,
+  writeUnits: number,
+  readUnits: number,
+  queueRequests: number,
+  invocations: number,
+  gigabyteSeconds: number,
+];
+
+/**
+ * What one job uses in all functions, with the indexes of its table. The job works for 200 ms with 512 MiB.
+ *
+ * The units were counted with the real handlers in simulated time. A request took 5 to 15 ms there, and transactions
+ * could conflict. Nothing recounts them, so update them when the engine's requests change.
+ */
+export const jobUsage: readonly JobUsage[] = [
+  ['is plain', 9, 2, 3, 3, 0.13],
+  ['has a consumer', 10, 3, 5, 4, 0.14],
+  ['has an input of 4 KB', 25, 4, 3, 3, 0.13],
+  ['is in an idle group', 14.8, 5.3, 3.1, 2.9, 0.15],
+  ['is in a busy group', 25.1, 11.5, 3, 3, 0.16],
+  ['has a limit with free slots', 14.6, 5.4, 3, 3.1, 0.15],
+  ['has a busy limit of 5', 27.1, 12.1, 3.1, 2.2, 0.16],
+  ['has a busy rate of 10 a second', 47.9, 114.7, 3.8, 2.7, 1.14],
+  ['has three small steps', 14, 2, 3, 3, 0.15],
+  ['waits once, for two minutes', 17.1, 4.1, 8.4, 6, 0.28],
+  ['has five small steps and a wait', 30.2, 3.8, 8.5, 5.8, 0.32],
 ];

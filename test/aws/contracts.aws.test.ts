@@ -11,7 +11,7 @@ import { storeContract } from '../support/contract/store.contract.ts';
 import { endpoint, pauseOnAws } from './support/real-aws.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
 
-/** MiniStack 1.5.33 fails these cases (see docs/contributing/emulators.md). Without Docker, LocalStack uses it for DynamoDB. */
+/** MiniStack 1.5.33 fails these cases. Without Docker, LocalStack uses it for DynamoDB. */
 const miniStackDeviations = [
   'creates no row for an update that writes no field',
   'refuses a sum that has more than 38 digits',

@@ -24,7 +24,7 @@ import { startStubEndpoint } from './support/stub-endpoint.ts';
 const sqs = createReceiverClient();
 const doNothing = async () => {};
 
-/** See docs/contributing/emulators.md. */
+/** The emulators differ from AWS in these cases, so we expect them to fail there. */
 const deviations: Readonly<Record<string, readonly string[]>> = {
   ministack: ['returns the same messages for a repeated receive'],
   localstack: [

@@ -28,7 +28,7 @@ export default defineConfig({
   },
   transformPageData({ relativePath, frontmatter }) {
     // These pages are not read in order, so they have no next page.
-    if (/^(reference\/api|decisions)\//.test(relativePath)) frontmatter['next'] = false;
+    if (relativePath.startsWith('reference/api/')) frontmatter['next'] = false;
   },
   themeConfig: {
     nav: [

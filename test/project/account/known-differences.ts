@@ -4,7 +4,7 @@ import type { Result } from './assumption.ts';
 type Differences = Readonly<Record<string, readonly [observed: RegExp, reason: string]>>;
 
 const noIam = 'The emulator enforces no policy, so it allows every request';
-const listed = 'docs/contributing/emulators.md lists these cases';
+const listed = 'The tests in test/aws list these cases as expected failures';
 
 /** Requests that are wrongly denied would be no known difference. */
 const onlyAllowed = /^Wrong: (?!.* is denied)/;

@@ -1,10 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The Markdown files in the repository's root and in docs/, and the sample's pages, but not the generated API reference. */
+/** The Markdown files in the repository's root and in docs/, the security policy, and the pages of the sample and the starter, but not the generated API reference. */
 export const pages: readonly string[] = [
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
+  '.github/SECURITY.md',
   ...listFiles('functions', '.md'),
+  ...listFiles('starter', '.md'),
   ...listFiles('docs', '.md').filter((path) => !path.startsWith('docs/reference/api/')),
 ];
 

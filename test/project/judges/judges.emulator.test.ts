@@ -1,4 +1,5 @@
-// docs/contributing/judges.md says what these tests show, and what they can't.
+// An emulator enforces no permissions, and starts functions in its own way. So iam-simulate replays recorded calls against
+// our roles, and AWS's runtime interface client runs our bundles. Neither knows service control policies or timeouts.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';

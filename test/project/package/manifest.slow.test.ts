@@ -5,27 +5,35 @@ import { scripts as scriptsWithChoices } from '../../../scripts/choices.ts';
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
+  readonly peerDependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
   readonly scripts: Readonly<Record<string, string>>;
 }
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
-const page = readFileSync('docs/dependencies.md', 'utf8');
+const page = readFileSync('CONTRIBUTING.md', 'utf8');
 const dependencies = { ...manifest.dependencies, ...manifest.devDependencies };
 
 describe('a dependency', () => {
-  it.each(Object.entries(dependencies))(
-    '%s has an exact version, and a reason in docs/dependencies.md',
-    (name, version) => {
-      expect(version).toMatch(/^(npm:.+@)?\d+\.\d+\.\d+$/);
-      expect(page).toContain(`| \`${name}\` | ${version} |`);
-    },
-  );
+  it('has an exact version', () => {
+    const ranges = Object.entries(dependencies).filter(
+      ([, version]) => !/^(npm:.+@)?\d+\.\d+\.\d+$/.test(version),
+    );
 
-  it('is listed in docs/dependencies.md only while it is in package.json', () => {
-    const rows = [...page.matchAll(/^\| `([^`]+)` \|/gm)].map(([, name]) => name);
+    expect(ranges).toEqual([]);
+  });
 
-    expect(rows.sort()).toEqual(Object.keys(dependencies).sort());
+  it('has a reason in CONTRIBUTING.md, for as long as users install it', () => {
+    const [, section = ''] = /^## Dependencies$(.*?)^## /ms.exec(page) ?? [];
+    // A line names its packages, and has their reason after a colon.
+    const lines = section.match(/^- `.+?`(?=: \S+ \S+)/gm) ?? [];
+    const explained = lines.flatMap((line) =>
+      [...line.matchAll(/`(.+?)`/g)].map(([, name]) => name),
+    );
+
+    expect(explained.sort()).toEqual(
+      Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).sort(),
+    );
   });
 });
 

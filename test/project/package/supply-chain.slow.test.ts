@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 interface LockfileEntry {
-  readonly version: string;
   readonly integrity?: string;
   readonly inBundle?: boolean;
   readonly link?: boolean;
@@ -20,7 +19,7 @@ const { dependencies, peerDependencies } = JSON.parse(
   readFileSync('package.json', 'utf8'),
 ) as Manifest;
 const directDependencies = Object.keys({ ...dependencies, ...peerDependencies });
-const page = readFileSync('docs/dependencies.md', 'utf8');
+const page = readFileSync('CONTRIBUTING.md', 'utf8');
 const { packages: lockfile } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
   readonly packages: Readonly<Record<string, LockfileEntry>>;
 };
@@ -56,14 +55,8 @@ describe('the lockfile', () => {
   });
 });
 
-describe('docs/dependencies.md', () => {
-  it.each(directDependencies)('names the licence of %s', (name) => {
-    const { license, version } = lockfile[`node_modules/${name}`] ?? {};
-
-    expect(page).toContain(`| \`${name}\` | ${version} | ${license} |`);
-  });
-
-  it('lists the licences of all transitive dependencies', () => {
+describe('CONTRIBUTING.md', () => {
+  it('lists the licences of all packages that users install', () => {
     const [, documentedLicences = ''] = /is under: (.*)\.$/m.exec(page) ?? [];
 
     const licences = new Set(listInstalledPackages().map(({ license }) => license));

@@ -60,6 +60,19 @@ describe('the search', () => {
 
     expect(await page.locator('.results a').first().getAttribute('href')).toContain(path);
   });
+
+  it.each(['DLQ', 'exponential backoff', 'idempotency', 'exactly once', 'cron', 'fan-out'])(
+    'finds a guide for "%s"',
+    async (words) => {
+      await using page = await openSite('desktop', 'light');
+
+      await page.getByRole('button', { name: 'Search' }).click();
+      await page.locator('#localsearch-input').fill(words);
+      await page.locator('.results a').first().waitFor();
+
+      expect(await page.locator('.results a[href*="/guides/"]').count()).toBeGreaterThan(0);
+    },
+  );
 });
 
 // The colours of a page's content don't depend on the width, so two passes cover both widths and both modes.

@@ -1,4 +1,4 @@
-// docs/contributing/emulators.md says what these deployments show, and what they can't.
+// These stacks are created through MiniStack's CloudFormation. That shows nothing about updates, deletion or AWS's quotas.
 
 import { join } from 'node:path';
 import { AwsSolutionsChecks } from 'cdk-nag';

@@ -1,6 +1,6 @@
 // `npm run test:suite -- mutation [folder…]` mutates folders of lib/ with Stryker, and then removes each condition of their writes in
-// turn. A test must fail each time. The results go into the table in docs/contributing/proofs.md.
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+// turn. A test must fail each time.
+import { globSync } from 'node:fs';
 import { relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Stryker } from '@stryker-mutator/core';
@@ -32,7 +32,9 @@ for (const folder of folders) {
 
   const score = `${((100 * killed) / (killed + survived)).toFixed(1)} %`;
   const tested = conditions.length - untested.length;
-  updateTableRow(folder, [killed + survived, killed, survived, score, conditions.length, tested]);
+  console.log(
+    `${folder}: the tests notice ${score} of ${killed + survived} mutants, and ${tested} of ${conditions.length} removed conditions`,
+  );
 }
 
 async function runStryker(files: string[]) {
@@ -43,12 +45,4 @@ async function runStryker(files: string[]) {
   const count = (...statuses: string[]) =>
     mutants.filter(({ status }) => statuses.includes(status)).length;
   return { killed: count('Killed', 'Timeout'), survived: count('Survived', 'NoCoverage') };
-}
-
-function updateTableRow(folder: string, cells: readonly (string | number)[]): void {
-  const page = 'docs/contributing/proofs.md';
-  const row = `| \`${folder}\` | ${cells.join(' | ')} |`;
-  const oldRow = new RegExp(`^\\| \`${folder}\` \\|.*$`, 'm');
-  writeFileSync(page, readFileSync(page, 'utf8').replace(oldRow, row));
-  console.log(row);
 }

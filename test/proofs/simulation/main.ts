@@ -1,4 +1,4 @@
-// `npm run simulate` runs scenario/scenario.ts under random faults. docs/contributing/proofs.md describes what it checks.
+// `npm run simulate` runs scenario/scenario.ts under random faults. docs/contributing/testing.md says when to run it.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { formatDiagram, formatTrace } from '../../../lib/local/simulation/format-trace.ts';
 import { createPlan, type Plan } from '../../../lib/local/simulation/plan.ts';

@@ -39,10 +39,6 @@ describe('the coverage check', () => {
 });
 
 describe('a mutant', () => {
-  it('is one of the 77 that docs/contributing/proofs.md mentions', () => {
-    expect(Object.keys(mutants)).toHaveLength(77);
-  });
-
   it.each(Object.keys(mutants))('still applies to the code: %s', (name) => {
     expect(mutateSources(name).size).toBeGreaterThan(0);
   });

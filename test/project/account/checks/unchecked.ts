@@ -93,6 +93,14 @@ export const unchecked: readonly Assumption[] = [
     method: 'No function of the stack has a key of its own',
   },
   {
+    id: 'shortened-names',
+    claim:
+      "CloudFormation shortens long stack names in resource names as the operator's policy expects",
+    source: 'Concluded from the longest name that each service allows',
+    code: 'docs/reference/resources.md',
+    method: "The test doesn't use the operator's policy",
+  },
+  {
     id: 'other-setups',
     claim:
       'The grants suffice for an `encryptionKey`, a VPC, an ECS task and the relay of PostgreSQL',
