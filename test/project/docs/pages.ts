@@ -6,7 +6,7 @@ export const pages: readonly string[] = [
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
   '.github/SECURITY.md',
   ...listFiles('functions', '.md'),
-  ...listFiles('starter', '.md'),
+  ...listFiles('lib/tools/starter', '.md'),
   ...listFiles('docs', '.md').filter((path) => !path.startsWith('docs/reference/api/')),
 ];
 

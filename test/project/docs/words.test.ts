@@ -1,0 +1,48 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { commands } from '../../../lib/tools/cli/commands.ts';
+import { runCli } from '../../support/cli.ts';
+import { pages } from './pages.ts';
+
+/** Words of the source, or of earlier versions, that have no everyday meaning in our docs. */
+const internalWords =
+  /\b(parked|jobKey|incarnations?|sweeper|orphans?|ticks?|follow-ups?|wake-up messages?|poison messages?|P\d\d?)\b/g;
+
+const read = (page: string) => readFileSync(page, 'utf8');
+
+describe('the docs', () => {
+  it('have at most 46,000 words', () => {
+    const words = pages.flatMap((page) => read(page).match(/\S+/g) ?? []);
+
+    expect(words.length).toBeGreaterThan(20_000);
+    expect(words.length).toBeLessThanOrEqual(46_000);
+  });
+
+  it('have a glossary of at most 20 entries', () => {
+    const [, glossary = ''] = read('docs/how-it-works/overview.md').split('\n## Glossary\n');
+    const entries = glossary.match(/^\| (?!Word \|)/gm) ?? [];
+
+    expect(entries.length).toBeGreaterThan(10);
+    expect(entries.length).toBeLessThanOrEqual(20);
+  });
+});
+
+describe('internal words', () => {
+  it('are on no page for users', () => {
+    const found = pages
+      .filter((page) => !/contributing/i.test(page))
+      .flatMap((page) => (read(page).match(internalWords) ?? []).map((word) => `${page}: ${word}`));
+
+    expect(found).toEqual([]);
+  });
+
+  it.each(['', ...commands.map(({ name }) => name)])(
+    'are not in "lanekeeper %s --help"',
+    async (name) => {
+      const { stdout } = await runCli(`${name} --help`.trim().split(' '));
+
+      expect(stdout).toContain('lanekeeper');
+      expect(stdout.match(internalWords)).toBeNull();
+    },
+  );
+});
