@@ -16,7 +16,7 @@ it('lists every assumption about AWS as its check describes it', async () => {
   );
 
   await expect(`${introduction}${marker}\n\n${lists.join('\n')}`).toMatchFileSnapshot(
-    `../../${page}`,
+    `../../../${page}`,
   );
   expect(assumptions.map(({ code }) => code).filter((code) => !existsSync(code))).toEqual([]);
 });

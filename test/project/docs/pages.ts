@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The Markdown files in the repository's root and in docs/, the security policy, and the pages of the sample and the starter, but not the generated API reference. */
+/** All written pages, without the generated API reference. */
 export const pages: readonly string[] = [
   ...readdirSync('.').filter((name) => name.endsWith('.md')),
   '.github/SECURITY.md',

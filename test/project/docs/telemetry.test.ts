@@ -68,7 +68,7 @@ describe('the table of telemetry events', () => {
 
     const expected = `${before}<!-- telemetry -->\n\n${table}\n\n<!-- /telemetry -->${after}`;
 
-    await expect(expected).toMatchFileSnapshot(`../../${page}`);
+    await expect(expected).toMatchFileSnapshot(`../../../${page}`);
   });
 
   it('describes exactly the existing kinds, in full sentences', () => {
