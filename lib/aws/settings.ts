@@ -23,7 +23,7 @@ export interface AwsSettings {
   readonly targets?: Readonly<Record<string, string>>;
   /**
    * The deployed jobs and their settings, such as `{ greet: 'defaults', export: 'retentionDays=30' }`. Only the relay,
-   * the timer and the sweeper need them. docs/reference/resources.md has the format.
+   * the timer and the sweeper need them. The timer doesn't wake a job that is missing here.
    * @default the JSON object in `LANEKEEPER_JOBS`
    */
   readonly jobs?: Readonly<Record<string, string>>;

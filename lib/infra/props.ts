@@ -39,7 +39,11 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    * @default a new table
    */
   readonly jobsTable?: dynamodb.ITable | dynamodb.Table | dynamodb.TableV2;
-  /** An existing bucket. Its lifecycle rules must not remove lanekeeper's objects. @default a new bucket */
+  /**
+   * An existing bucket. Nothing else may delete or archive its objects under `inputs/`, `results/` and `settings/`. The
+   * construct adds no versions, no policy against overwriting, and no rule that aborts incomplete uploads.
+   * @default a new bucket
+   */
   readonly bucket?: s3.IBucket | s3.Bucket;
   /** An existing FIFO topic for the events. Consumers receive all of its messages. @default a new topic */
   readonly topic?: sns.ITopic;
@@ -56,7 +60,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    * @default true, unless `removalPolicy` is `DESTROY`, because an account often has many temporary stacks
    */
   readonly dashboard?: boolean;
-  /** How the relay reads the stream. docs/reference/scale.md says when to change it. @default one batch of 100 per shard */
+  /** How the relay reads the stream. docs/reference/limits.md says when to change it. @default one batch of 100 per shard */
   readonly relay?: RelayProps;
   /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
@@ -137,7 +141,11 @@ export interface FunctionSize {
 
 /** Existing queues for a handler. The construct checks their settings, but doesn't change them. */
 export interface ExistingQueueProps {
-  /** A queue that only this handler reads. It must be a FIFO queue, unless `fifo` is false. @default a new queue */
+  /**
+   * A queue that only this handler reads. It must be a FIFO queue, unless `fifo` is false. If you import the queues of a
+   * consumer, their policies and their KMS key must let the topic send to them.
+   * @default a new queue
+   */
   readonly queue?: sqs.IQueue;
   /** A queue of the same type for its dead letters. Required if `queue` is imported. @default that of `queue`, or a new one */
   readonly deadLetterQueue?: sqs.IQueue;

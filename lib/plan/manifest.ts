@@ -1,4 +1,4 @@
-// A plan in the form that other tools than CDK read. docs/reference/manifest.md describes it for users.
+// A plan in the form that other tools than CDK read. docs/guides/deploy-with-terraform.md introduces it.
 
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../core/ports/table.ts';

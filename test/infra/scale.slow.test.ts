@@ -1,15 +1,10 @@
-import { type aws_lambda as lambda, Stack } from 'aws-cdk-lib';
-import { Match } from 'aws-cdk-lib/assertions';
+import { Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
 import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
 
-/** Has the settings of docs/reference/scale.md. */
 const getTemplate = memoize(() => {
   const relay = { parallelizationFactor: 4 };
   const lanekeeper = createLanekeeper({ monitoring: false, relay });
-  const mapping = lanekeeper.mapping('copy').node.defaultChild as lambda.CfnEventSourceMapping;
-  mapping.addPropertyDeletionOverride('ScalingConfig');
-  mapping.provisionedPollerConfig = { minimumPollers: 5, maximumPollers: 200 };
   return toTemplate(Stack.of(lanekeeper));
 });
 
@@ -25,13 +20,6 @@ describe('a stack for heavy traffic', () => {
       StartingPosition: 'TRIM_HORIZON',
       BatchSize: 100,
       ParallelizationFactor: 4,
-    });
-  });
-
-  it('can replace the maximum concurrency of a queue with provisioned pollers', () => {
-    getTemplate().hasResourceProperties('AWS::Lambda::EventSourceMapping', {
-      ProvisionedPollerConfig: { MinimumPollers: 5, MaximumPollers: 200 },
-      ScalingConfig: Match.absent(),
     });
   });
 

@@ -14,7 +14,7 @@ export interface TelemetryFormat {
 }
 
 /**
- * The source for logs, metrics and the table in docs/reference/telemetry.md.
+ * The source for logs and metrics.
  *
  * Routine events are `debug`, so they cost nothing by default.
  */

@@ -21,7 +21,7 @@ export interface LogLine {
 const maxBodyLength = 16_000;
 
 /**
- * Logs every telemetry event with its correlation, at the level that docs/reference/telemetry.md lists.
+ * Logs every telemetry event with its correlation: routine ones at the level `debug`, and the others as `warn` or `error`.
  *
  * No line contains a message's body or a job's input, unless `bodies` is set: it adds the first 16,000 characters of
  * each message that fails.

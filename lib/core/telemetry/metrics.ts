@@ -23,7 +23,7 @@ interface MetricGroup {
 
 /**
  * Records a metric for each kind of telemetry event, and publishes the metrics at the end of each invocation.
- * docs/reference/telemetry.md lists their units and dimensions.
+ * A metric is named after its kind. Its dimension is a name, such as that of the job or the queue, and never an id.
  *
  * Give it a `Metrics` instance of its own, because a dimension applies to everything that an instance publishes.
  *

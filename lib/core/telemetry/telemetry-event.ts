@@ -10,7 +10,7 @@ export type TelemetryEvent = {
 }[keyof TelemetryEvents];
 
 /**
- * The fields of each kind of {@link TelemetryEvent}. The table in docs/reference/telemetry.md is built from these comments.
+ * The fields of each kind of {@link TelemetryEvent}. The table in docs/reference/telemetry.md quotes some of these comments.
  *
  * "Look for" marks a recovery: nothing was lost, but the cause is still there.
  */
@@ -26,7 +26,7 @@ export interface TelemetryEvents {
     failingFor?: Duration | undefined;
     blocksGroup?: true | undefined;
   };
-  /** A poison message was sent to the dead-letter queue. */
+  /** A message that kept failing, or that an operator skipped, was sent to the dead-letter queue. */
   'message-dead-lettered': MessageFields & { attempt: number; failure: Failure };
   /** A redriven dead letter was processed. Look for the reason why it failed, and check that it was fixed. */
   'message-redriven': MessageFields;
@@ -48,17 +48,17 @@ export interface TelemetryEvents {
   /** A worker could not change the protection of its ECS task, so scale-in may interrupt its work. */
   'task-protection-failed': { failure: Failure };
 
-  /** A command was ignored because its job no longer exists. */
+  /** A job's message was ignored because the job no longer exists. */
   'command-ignored': MessageFields & { reason: string };
   /** The queue of a job got a message that names no job. It becomes a dead letter. */
   'command-invalid': MessageFields;
-  /** A worker is too old for a command's job, row, `codeVersion` or input. Look for an unfinished deployment. */
+  /** A worker postponed a job, because it doesn't know the job, its `codeVersion` or the format of its row or input. Look for an unfinished deployment. */
   'command-deferred': MessageFields & {
     reason: 'unknown-job' | 'newer-schema' | 'newer-code' | 'input-invalid';
   };
   /** A job was submitted. */
   'job-submitted': JobFields;
-  /** A submitter or worker could not send a command or event, and leaves that to the relay for up to a minute. `reason` says why. */
+  /** A submitter or worker could not send a job's message or event, and leaves that to the relay for up to a minute. `reason` says why. */
   'early-send-failed': { target: string; reason: string };
   /** A worker claimed a job. */
   'job-claimed': JobFields;
@@ -93,15 +93,15 @@ export interface TelemetryEvents {
   /** A row could not be read and was skipped. `key` is its partition key. Repair or delete it. */
   'row-malformed': { table: string; key: string; reason: string };
 
-  /** Work that a write left, such as passing on a group's turn, could not be done. The timer tries again. */
+  /** Work that a write left, such as starting the next job of a group, could not be done. The timer tries again. */
   'follow-up-failed': { job: JobId; failure: Failure };
   /** The timer has run. `count` is the number of jobs that it looked at. */
   'timer-ran': { count: number };
   /** The function for schedules has run. */
   'schedules-ran': object;
-  /** An index, line or schedule could not be read or handled. `subject` names it. The next run tries again. */
+  /** The timer could not read or handle an index, a group, a limit or a schedule. `subject` names it. The next run tries again. */
   'timer-failed': { subject: string; failure: Failure };
-  /** Ticks of a schedule get no job: they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
+  /** Scheduled runs were skipped: they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
   'ticks-skipped': {
     schedule: string;
     count: number;
@@ -117,7 +117,7 @@ export interface TelemetryEvents {
   'line-repaired': { line: string; reason: string };
   /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported every minute for each name. */
   'group-blocked': { job: JobId };
-  /** The timer found ended jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
+  /** The timer found finished jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
   'relay-missed': { count: number };
 
   /** The relay handled a batch. `count` is the number of events that it published, and `oldest` the first record's age. */
@@ -153,13 +153,13 @@ export interface TelemetryEvents {
   /** The `onGap` function replaced missing events. Look for lost events, and for jobs that are erased too early. */
   'gap-resynced': Gap & { projection: string };
 
-  /** The timer sent the commands of jobs that had no worker again. Look for a backlog, a paused queue and crashes. */
+  /** The timer sent new messages for jobs that had no worker. Look for a backlog, a paused queue and crashes. */
   'commands-resent': { count: number };
   /** An operator replayed events. Look for the reason why consumers needed them again. */
   'events-replayed': { count: number };
   /** The function `sweeper` has cleaned up. */
   'sweeper-ran': object;
-  /** The sweeper deleted objects that can't become a job's result any more. */
+  /** The cleanup deleted leftover files, which can't become a job's result any more. */
   'orphans-collected': { count: number };
   /** The sweeper deleted jobs whose `retention` was over, with their objects. */
   'jobs-deleted': { count: number };

@@ -47,10 +47,10 @@ describe('"Run it on AWS"', () => {
 });
 
 describe('the guides for an existing account', () => {
-  it('put every function into the VPC, and open the database to the worker', () => {
+  it('put the worker into the VPC, and open the database to it', () => {
     const template = synthesizeExample('vpc-stack.ts');
 
-    template.allResourcesProperties('AWS::Lambda::Function', { VpcConfig: {} });
+    template.resourcePropertiesCountIs('AWS::Lambda::Function', { VpcConfig: {} }, 1);
     template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', { ToPort: 5432 });
   });
 
@@ -83,13 +83,7 @@ describe('the guides for an existing account', () => {
   });
 });
 
-describe('"Change the encryption key"', () => {
-  it('keeps both keys', () => {
-    synthesizeExample('new-key-stack.ts').resourceCountIs('AWS::KMS::Key', 2);
-  });
-});
-
-describe('"Share a queue"', () => {
+describe('"Limits"', () => {
   it('creates one queue for both jobs', () => {
     const jobs = Object.values(loadExample<Record<string, Job>>('mails.ts'));
     const template = toTemplate(cdk.Stack.of(createLanekeeper({ jobs, consumers: [] })));

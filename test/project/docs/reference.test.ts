@@ -10,19 +10,13 @@ describe('docs/reference/limits.md', () => {
 
   it.each([
     ["A job's input", `${sizeLimits.input / 2 ** 20} MiB`],
-    ["An input that is stored in the job's row", `${sizeLimits.inlineInput / 1_024} KiB`],
     ['The output of a job', `${sizeLimits.event / 1_024} KiB`],
-    ['A progress note', `${sizeLimits.progress / 1_024} KiB`],
     ['An SQS message', `${sizeLimits.sqsMessage / 2 ** 20} MiB`],
     ['All steps and waits of a job', `${sizeLimits.steps / 1_024} KiB`],
     ['The value of a step', `${sizeLimits.stepValue / 2 ** 20} MiB`],
-    [
-      "The values of steps that are stored in the job's row",
-      `${sizeLimits.inlineStepValues / 1_024} KiB in all`,
-    ],
     ['A notification', `${sizeLimits.notification / 1_024} KiB`],
     ['All notifications of a job', `${sizeLimits.notifications / 1_024} KiB`],
-    ['One attempt under `startWorker`', `up to ${durations.maxAttemptTimeout / minutes(60)} hours`],
+    ['One attempt in a container', `up to ${durations.maxAttemptTimeout / minutes(60)} hours`],
     ['One attempt on Lambda', `up to ${durations.maxFunctionTimeout / minutes(1)} minutes`],
     ['The inbox recognizes a duplicate', `${durations.recordRetention / days(1)} days`],
   ])('has the limit of the code for "%s"', (label, value) => {
@@ -42,7 +36,9 @@ describe('a command', () => {
       const usages = text.match(new RegExp(`(lanekeeper |\`)${name}\\b[^\`\\n#&|]*`, 'g')) ?? [];
       const flags = usages.flatMap((usage) => usage.match(/(?<= --)[a-z-]+/g) ?? []);
 
-      expect(readFileSync('docs/reference/cli.md', 'utf8')).toContain(`lanekeeper ${name}`);
+      expect(readFileSync('docs/reference/cli-and-console.md', 'utf8')).toContain(
+        `lanekeeper ${name}`,
+      );
       expect(flags.filter((flag) => !known.includes(flag))).toEqual([]);
     },
   );

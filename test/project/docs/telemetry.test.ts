@@ -31,17 +31,32 @@ function readDescriptions(): ReadonlyMap<string, string> {
 const descriptions = readDescriptions();
 const kinds = Object.keys(telemetryFormats) as readonly TelemetryEvent['kind'][];
 
-function formatRow(kind: TelemetryEvent['kind']): string {
-  const { level, unit, value, dimension } = telemetryFormats[kind];
-  const measured = value === undefined ? unit : `${unit}, \`${value}\``;
-  const dimensionCell = dimension === undefined ? '' : `\`${dimension}\``;
-  return `| \`${kind}\` | ${descriptions.get(kind)} | ${level} | ${measured} | ${dimensionCell} |`;
-}
+/** The kinds that a user may have to act on. The page leaves the others to the API reference. */
+const listedKinds: readonly TelemetryEvent['kind'][] = [
+  'message-failed',
+  'message-dead-lettered',
+  'attempt-failed',
+  'step-failed',
+  'job-failed',
+  'job-crashed',
+  'command-deferred',
+  'group-blocked',
+  'ticks-skipped',
+  'job-stuck',
+  'row-malformed',
+  'queue-request-failed',
+  'event-rejected',
+  'relay-missed',
+  'jobs-overdue',
+  'timer-failed',
+  'outbox-blocked',
+  'outbox-dropped',
+];
 
 const table = [
-  '| kind | what it means | level | unit, and what is measured | dimension |',
-  '| --- | --- | --- | --- | --- |',
-  ...kinds.map(formatRow),
+  '| `kind` | Meaning |',
+  '|---|---|',
+  ...listedKinds.map((kind) => `| \`${kind}\` | ${descriptions.get(kind)} |`),
 ].join('\n');
 
 /** The kinds that report a recovery from a problem whose cause may still be there. */

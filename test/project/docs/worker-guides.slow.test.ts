@@ -37,7 +37,7 @@ describe('"Run long jobs in a container"', () => {
     expect(packages['node:fs/promises'].rm).toHaveBeenCalledOnce();
   });
 
-  it('gives the Fargate task its queue and permissions', () => {
+  it('gives the Fargate task its queue and permissions, and lets its alarm wait for six hours', () => {
     const { render } = loadExample<{ render: Job }>('render.ts', { packages: fakeNode() });
     const { stack } = loadExample<{ stack: cdk.Stack }>('render-stack.ts', {
       edit: (code) =>
@@ -59,9 +59,11 @@ describe('"Run long jobs in a container"', () => {
     template.hasResourceProperties('AWS::ECS::TaskDefinition', {
       ContainerDefinitions: [{ Environment: Match.arrayWith([queue]) }],
     });
-    expect(JSON.stringify(template.findResources('AWS::Events::Rule'))).toContain(
-      `commands-render\\":${6 * 3_600_000}`,
-    );
+    template.hasResourceProperties('AWS::CloudWatch::Alarm', {
+      Metrics: Match.arrayWith([
+        Match.objectLike({ Expression: Match.stringLikeRegexp(`age - ${6 * 3_600}`) }),
+      ]),
+    });
     expect(listPermissions(template)['RenderQueueProcessingTaskDefTaskRole']).toEqual(
       expect.arrayContaining([
         'dynamodb:UpdateItem on TablesJobs',

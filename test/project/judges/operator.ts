@@ -11,7 +11,7 @@ import type { AccessRequest, Statement } from './iam.ts';
  * `dead` in lower case.
  */
 export function readOperatorPolicies(names: { stack: string } | { prefix: string }) {
-  const page = readFileSync('docs/reference/operator-policy.md', 'utf8')
+  const page = readFileSync('docs/reference/resources.md', 'utf8')
     .replaceAll(/\bshop(-Lanekeeper|-lanekeeperresults|\/)/g, (_, rest: string) => {
       if ('prefix' in names) return `${names.prefix}${rest[0]}`;
       return (rest.includes('results') ? names.stack.toLowerCase() : names.stack) + rest;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { publishedBefore, type TempProject } from './temp-project.ts';
 
-/** A kind of CDK project that users have. docs/reference/compatibility.md lists them. */
+/** A kind of CDK project that users have. docs/reference/compatibility.md sums them up. */
 export interface Setup {
   readonly name: string;
   readonly type: 'commonjs' | 'module';
