@@ -101,7 +101,7 @@ export interface TelemetryEvents {
   'schedules-ran': object;
   /** The timer could not read or handle an index, a group, a limit or a schedule. `subject` names it. The next run tries again. */
   'timer-failed': { subject: string; failure: Failure };
-  /** Scheduled runs were skipped: they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
+  /** A schedule skipped runs, because they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
   'ticks-skipped': {
     schedule: string;
     count: number;
@@ -117,14 +117,14 @@ export interface TelemetryEvents {
   'line-repaired': { line: string; reason: string };
   /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported every minute for each name. */
   'group-blocked': { job: JobId };
-  /** The timer found finished jobs that the relay had not handled. Look for a disabled mapping, a new stream or crashes. */
+  /** The timer found finished jobs that the relay had not handled. Look for a disabled event source mapping, a new stream or crashes. */
   'relay-missed': { count: number };
 
   /** The relay handled a batch. `count` is the number of events that it published, and `oldest` the first record's age. */
   'events-published': { count: number; oldest: Duration };
   /** A target was unavailable. The timer sends the event again, and the later ones of its job after it. */
   'publish-delayed': UnpublishedEvent;
-  /** A target refused an event, for example as too large. The timer keeps trying, and the job's group waits. */
+  /** The topic refused an event, for example as too large. The timer keeps trying, and the job's group waits. */
   'event-rejected': UnpublishedEvent;
   /** An event is still unpublished after 10 minutes. `age` is the time since its commit. */
   'event-late': { target: string; event: string; age: Duration };
