@@ -109,7 +109,7 @@ export interface TelemetryEvents {
     /** How long ago the job was submitted that is still running or waiting. */
     jobAge: Duration | undefined;
   };
-  /** The timer is 5 minutes behind, or the sweeper a day. `oldest` says by how much. Look for timeouts and throttling. */
+  /** The timer is 5 minutes behind, or the cleanup a day. `oldest` says by how much. Look for timeouts and throttling. */
   'jobs-overdue': { oldest: Duration };
   /** For 10 minutes the timer could not move a job on, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
   'job-stuck': JobFields;
@@ -161,9 +161,9 @@ export interface TelemetryEvents {
   'sweeper-ran': object;
   /** The cleanup deleted leftover files, which can't become a job's result any more. */
   'orphans-collected': { count: number };
-  /** The sweeper deleted jobs whose `retention` was over, with their objects. */
+  /** The cleanup deleted jobs whose `retention` was over, with their objects. */
   'jobs-deleted': { count: number };
-  /** The sweeper could not clean up after a job. The next run tries again. */
+  /** The cleanup could not clean up after a job. The next run tries again. */
   'sweep-failed': { job: JobId; failure: Failure };
 }
 
