@@ -39,7 +39,14 @@ describe('a dependency', () => {
 
 describe('the entry points', () => {
   const subpaths = Object.entries(manifest.exports).filter(([name]) => name !== './package.json');
-  const getSourceFile = (name: string) => (name === '.' ? 'index.ts' : `${name.slice(2)}/index.ts`);
+  const elsewhere: Readonly<Record<string, string>> = {
+    '.': 'index.ts',
+    './backend': 'backend.ts',
+    './dev-client': 'aws/dev-client/index.ts',
+    './opentelemetry': 'core/opentelemetry/index.ts',
+    './telemetry': 'core/telemetry/index.ts',
+  };
+  const getSourceFile = (name: string) => elsewhere[name] ?? `${name.slice(2)}/index.ts`;
 
   it('resolve to the sources under the condition lanekeeper-source, and to the build otherwise', () => {
     for (const [name, conditions] of subpaths) {

@@ -3,7 +3,12 @@ import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { scripts } from '../../../scripts/choices.ts';
 
-const scriptNames = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
+const listScripts = (path: string) => Object.keys(JSON.parse(readFileSync(path, 'utf8')).scripts);
+const scriptNames = listScripts('package.json');
+const starterScriptNames = listScripts('lib/tools/starter/_package.json');
+
+/** These files are about the project that `lanekeeper init` writes, which has scripts of its own. */
+const aboutStarter = /\/(get-started|test-on-localstack|init|starter)\./;
 
 const choose = (...args: string[]) =>
   spawnSync(process.execPath, ['scripts/choose.ts', ...args], { encoding: 'utf8' });
@@ -32,7 +37,10 @@ describe('the npm scripts', () => {
     );
 
     expect(mentions.length).toBeGreaterThan(50);
-    expect(mentions.filter(({ name, choice }) => !canRun(name, choice))).toEqual([]);
+    const missing = mentions
+      .filter(({ path, name }) => !(aboutStarter.test(path) && starterScriptNames.includes(name)))
+      .filter(({ name, choice }) => !canRun(name, choice));
+    expect(missing).toEqual([]);
   });
 });
 
