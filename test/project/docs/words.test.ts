@@ -8,6 +8,9 @@ import { pages } from './pages.ts';
 const internalWords =
   /\b(parked|jobKey|incarnations?|sweeper|orphans?|ticks?|follow-ups?|wake-up messages?|poison messages?|P\d\d?)\b/g;
 
+/** Whoever creates the jobs table by hand needs the real name of this attribute. */
+const indexKey = '`incarnation` (string)';
+
 const read = (page: string) => readFileSync(page, 'utf8');
 
 describe('the docs', () => {
@@ -31,7 +34,11 @@ describe('internal words', () => {
   it('are on no page for users', () => {
     const found = pages
       .filter((page) => !/contributing/i.test(page))
-      .flatMap((page) => (read(page).match(internalWords) ?? []).map((word) => `${page}: ${word}`));
+      .flatMap((page) =>
+        (read(page).replaceAll(indexKey, '').match(internalWords) ?? []).map(
+          (word) => `${page}: ${word}`,
+        ),
+      );
 
     expect(found).toEqual([]);
   });
