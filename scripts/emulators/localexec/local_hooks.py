@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+import threading
 
 from localstack.runtime import hooks
 
@@ -39,6 +40,29 @@ def forward_dynamodb():
     DynamodbServer.stop_dynamodb = lambda self: None
     DynamodbServer.is_up = lambda self: True
     DynamoDBStreamsProvider.modify_stream_arn_for_ddb_local = lambda self, arn: arn
+
+
+@hooks.on_infra_start()
+def lock_table_schemas():
+    """Lets one thread at a time use the cache of table schemas, which is not thread-safe.
+
+    Each query of an index reads this cache, whose entries expire after 20 seconds. Parallel queries then all replace the
+    same entry. If one is interrupted halfway, the cache's list keeps a key that its dictionary has lost. From then on,
+    every query of an index fails with a KeyError, which the client sees as InternalError.
+    """
+    from localstack.services.dynamodb.utils import SchemaExtractor
+
+    lock = threading.RLock()
+
+    def with_lock(original):
+        def call(*args, **kwargs):
+            with lock:
+                return original(*args, **kwargs)
+
+        return staticmethod(call)
+
+    SchemaExtractor.get_table_schema = with_lock(SchemaExtractor.get_table_schema)
+    SchemaExtractor.invalidate_table_schema = with_lock(SchemaExtractor.invalidate_table_schema)
 
 
 @hooks.on_infra_start()
