@@ -68,6 +68,8 @@ async function startOnPort(port: number, settings: EmulatorSettings): Promise<Em
       HOME: folder,
       TMPDIR: folder,
       PYTHONDONTWRITEBYTECODE: '1',
+      // Every process of a function loads the AWS SDK, which this folder holds compiled.
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] ?? join(folder, 'compiled'),
       ...settings.buildEnv(port, folder),
     },
   });

@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { exitWithError } from '../process.ts';
 import { startLocalStack } from './localstack.ts';
-import { runAdapterTests, runSampleTests, testsForOneEmulator } from './suites.ts';
+import { runAdapterTests, runSampleTests } from './suites.ts';
 
 const suites = process.argv.length > 2 ? process.argv.slice(2) : ['adapters', 'sample'];
 if (suites.some((name) => name !== 'adapters' && name !== 'sample'))
@@ -29,7 +29,7 @@ async function runSuite(name: string): Promise<number> {
   if (controller.signal.aborted) return 1;
   try {
     if (name === 'sample') return await runSampleTests(emulator.endpoint, controller.signal);
-    const code = await runAdapterTests(emulator.endpoint, 'localstack', testsForOneEmulator);
+    const code = await runAdapterTests(emulator.endpoint, 'localstack');
     assertIsolated();
     return code;
   } catch (error) {

@@ -10,7 +10,10 @@ import { S3Bucket } from '../../lib/aws/s3/s3-bucket.ts';
 import { createReceiverClient } from '../../lib/aws/sqs/receiver.ts';
 import { seconds } from '../../lib/index.ts';
 import { mebibyte, mebibytes } from './support/fixtures.ts';
+import { useFakeCredentials } from './support/credentials.ts';
 import { startServer } from './support/stub-endpoint.ts';
+
+useFakeCredentials();
 
 const sendHalf = (response: ServerResponse) =>
   response.writeHead(200, { 'content-length': '2' }).write('{');

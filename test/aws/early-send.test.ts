@@ -5,10 +5,12 @@ import { overrideBackend } from '../../lib/core/ports/backend.ts';
 import { createJobs, seconds } from '../../lib/index.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { completeWithInput, countJob } from '../support/count-job.ts';
+import { useFakeCredentials } from './support/credentials.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';
 
 const message = { id: 'a', groupId: 'A' as GroupId, body: '{}' };
 
+useFakeCredentials();
 afterEach(() => void vi.unstubAllEnvs());
 
 describe('an early send on AWS', () => {

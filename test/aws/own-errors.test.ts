@@ -3,7 +3,10 @@ import { onAws } from '../../lib/aws/index.ts';
 import { classifyError } from '../../lib/core/failures/classify-error.ts';
 import type { Backend } from '../../lib/core/ports/backend.ts';
 import { readText } from '../../lib/core/ports/bucket.ts';
+import { useFakeCredentials } from './support/credentials.ts';
 import { startServer } from './support/stub-endpoint.ts';
+
+useFakeCredentials();
 
 const readRow = ({ store }: Backend) => store.read('orders', { pk: 'a' });
 const readObject = ({ bucket }: Backend) => readText(bucket, 'a');

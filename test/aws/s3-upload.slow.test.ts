@@ -3,7 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { onAws } from '../../lib/aws/index.ts';
 import { partSize, splitIntoParts } from '../../lib/aws/s3/s3-upload.ts';
 import { mebibyte } from './support/fixtures.ts';
+import { useFakeCredentials } from './support/credentials.ts';
 import { startStubEndpoint } from './support/stub-endpoint.ts';
+
+useFakeCredentials();
 
 async function* createChunks(sizes: readonly number[]): AsyncGenerator<Uint8Array> {
   for (const [i, size] of sizes.entries()) yield new Uint8Array(size).fill(i + 1);

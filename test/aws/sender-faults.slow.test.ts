@@ -5,7 +5,10 @@ import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
 import type { OutgoingMessage } from '../../lib/core/ports/sender.ts';
 import { sizeLimits } from '../../lib/core/resources/resources.ts';
+import { useFakeCredentials } from './support/credentials.ts';
 import { type StubResponse, startStubEndpoint } from './support/stub-endpoint.ts';
+
+useFakeCredentials();
 
 const targets = {
   queue: 'http://127.0.0.1/000000000000/commands.fifo',

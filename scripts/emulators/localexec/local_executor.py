@@ -95,6 +95,7 @@ class LocalExecutor(RuntimeExecutor):
             "LAMBDA_TASK_ROOT": folder,
             "PATH": os.environ["PATH"],
             "HOME": os.environ["HOME"],
+            "NODE_COMPILE_CACHE": os.environ["NODE_COMPILE_CACHE"],
             "AWS_EXECUTION_ENV": f"AWS_Lambda_{config.runtime}",
         }
         self.env.pop("LAMBDA_RUNTIME_DIR", None)

@@ -14,7 +14,7 @@ import type { Answer } from '../../../lib/tools/console/answer.ts';
 import type { Overview } from '../../../lib/tools/operations/overview.ts';
 import type { QueueView } from '../../../lib/tools/operations/queues/views.ts';
 import { checkCatalogue, type ExportView } from '../../../scripts/demo/catalogue-check.ts';
-import { runCdk } from '../../../scripts/emulators/suites.ts';
+import { destroySample } from '../../../scripts/emulators/suites.ts';
 import { checkCompletions, checkResults, type FinishedJob } from '../../proofs/kill/checks.ts';
 import { emulatorEndpoint, spawnCli } from '../../support/cli.ts';
 import { unpackRow } from '../../support/job-rows.ts';
@@ -39,20 +39,14 @@ async function mapInBatches<A, B>(all: readonly A[], send: (item: A) => Promise<
   return responses;
 }
 
-/** Waits until every job has finished. A read that fails is repeated. */
+/** Asks for one job at a time, so that the emulator has time to run them. A read that fails is repeated. */
 async function waitForJobs(jobs: JobClient): Promise<void> {
-  let open = requests;
-  await vi.waitFor(
-    async () => {
-      const isOpen = await mapInBatches(open, async ({ key }) => {
-        const view = await jobs.get(exportJob, key).catch(() => undefined);
-        return view === undefined || ['queued', 'running', 'waiting'].includes(view.status);
-      });
-      open = open.filter((_, i) => isOpen[i]);
-      expect(open.map(({ key }) => key)).toEqual([]);
-    },
-    { timeout: 1_200_000, interval: 2_000 },
-  );
+  const endings = ['succeeded', 'failed', 'cancelled'];
+  for (const { key } of requests)
+    await vi.waitFor(
+      async () => expect((await jobs.get(exportJob, key))?.status, key).toBeOneOf(endings),
+      { timeout: 600_000, interval: 1_000 },
+    );
 }
 
 /** Kills processes of this stack's functions, one at a time. The bucket's name identifies them. */
@@ -215,7 +209,7 @@ describe('destroying the sample', { timeout: 300_000 }, () => {
   const belongsToStack = (name = ''): boolean => name.includes(stackName);
 
   it('leaves no stack, function, event source mapping or queue', async () => {
-    await runCdk(['destroy', '--force'], emulatorEndpoint);
+    await destroySample(emulatorEndpoint);
 
     const lambda = new LambdaClient({});
     const { Functions = [] } = await lambda.send(new ListFunctionsCommand({}));

@@ -21,7 +21,7 @@ export async function runTool<Output>(script: string, input: unknown): Promise<O
 
 /** Installs a copy of the folder `tools`, unless one exists for its current files. Returns the copy's path. */
 export async function installTools(): Promise<string> {
-  const folder = join(import.meta.dirname, `../../node_modules/.cache/judges-${hashSources()}`);
+  const folder = join(import.meta.dirname, `../../../node_modules/.cache/judges-${hashSources()}`);
   if (existsSync(folder)) return folder;
   const temporaryFolder = `${folder}.${randomUUID()}`;
   try {

@@ -76,8 +76,7 @@ export class Account {
   /** Starts the emulator, and directs the SDK of this process to it. */
   async open(): Promise<void> {
     const recorder = join(import.meta.dirname, 'record-calls.ts');
-    const variables = `CALLS_FILE="${this.folder}/calls" NODE_COMPILE_CACHE="${this.folder}/cache"`;
-    const script = `#!/bin/sh\nexport ${variables}\nexec "${process.execPath}" --import "${recorder}" "$@" 2>>"${this.folder}/log"\n`;
+    const script = `#!/bin/sh\nexport CALLS_FILE="${this.folder}/calls"\nexec "${process.execPath}" --import "${recorder}" "$@" 2>>"${this.folder}/log"\n`;
     writeFileSync(join(this.folder, 'node'), script, { mode: 0o755 });
     vi.stubEnv('PATH', `${this.folder}${delimiter}${process.env['PATH']}`);
     this.#emulator = await startMiniStack().finally(vi.unstubAllEnvs);

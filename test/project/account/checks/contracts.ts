@@ -63,7 +63,7 @@ function useSuites(
   names: readonly string[],
   pattern: string,
 ): Pick<Assumption, 'method' | 'phase' | 'check'> {
-  const files = names.map((name) => `test/aws/${name}.test.ts`);
+  const files = names.map((name) => `test/aws/${name}.aws.test.ts`);
   return {
     method: `Runs the suites in ${files.map((file) => `\`${file}\``).join(' and ')}`,
     ...(mustRunAlone(pattern) && { phase: 'last' }),
