@@ -17,6 +17,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 import type { TraceContext } from '../cloud-event.ts';
+import { nameError } from '../failures/error-names.ts';
 import { formatStack } from '../failures/error-stack.ts';
 import type { Instrument, Observer, TracedWork } from '../ports/backend.ts';
 import { targets } from '../resources/resources.ts';
@@ -152,7 +153,7 @@ function recordOnSpan(event: TelemetryEvent): void {
   const stack = 'failure' in event && formatStack(event.failure);
   span.addEvent(event.kind, stack ? { 'exception.stacktrace': stack } : {});
   if ('failure' in event) {
-    const { code } = event.failure;
+    const code = nameError(event.failure);
     span.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR, message: code });
   }
 }

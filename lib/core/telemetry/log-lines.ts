@@ -1,5 +1,6 @@
 // The default logging. Every handler's bundle contains this file, so the optional `logObserver` has a file of its own.
 
+import { nameError } from '../failures/error-names.ts';
 import { formatStack } from '../failures/error-stack.ts';
 import { createFailureText } from '../failures/failure-text.ts';
 import type { Observer } from '../ports/backend.ts';
@@ -64,5 +65,10 @@ export function toLogEntry(event: TelemetryEvent): LogEntry | undefined {
   if (!('failure' in event)) return alwaysLogged.has(event.kind) ? event : undefined;
   const { failure, ...fields } = event;
   const stack = formatStack(failure);
-  return { ...fields, ...createFailureText(failure), ...(stack && { stack }) };
+  return {
+    ...fields,
+    ...createFailureText(failure),
+    code: nameError(failure),
+    ...(stack && { stack }),
+  };
 }

@@ -117,7 +117,7 @@ describe('an untrusted message', () => {
       throw new Error('x'.repeat(1_000_000));
     });
 
-    expect(line).toMatchObject({ kind: 'message-failed', code: 'handler-threw' });
+    expect(line).toMatchObject({ kind: 'message-failed', code: 'Error' });
     expect(JSON.stringify(line).length).toBeLessThan(5_000);
   });
 });

@@ -206,8 +206,8 @@ describe('a message of a batch', () => {
 
     const [span] = sdk.spans();
     expect(span).toMatchObject({
-      status: { code: SpanStatusCode.ERROR, message: 'handler-threw' },
-      attributes: { 'error.type': 'handler-threw' },
+      status: { code: SpanStatusCode.ERROR, message: 'Error' },
+      attributes: { 'error.type': 'Error' },
       events: [
         {
           name: 'message-failed',

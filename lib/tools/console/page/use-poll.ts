@@ -41,9 +41,10 @@ export function usePoll<Data>(
       if (!isCurrent) return;
       lastRead.current = `${revision} ${key}`;
       setPoll((last) => ({ ...(last.key === key && last), ...result, key }));
-      if (result.answer && result.answer.pollAfter === undefined) return;
+      const isFinal = result.answer !== undefined && result.answer.pollAfter === undefined;
+      if (isFinal || state !== 'live') return;
       delay = result.answer?.pollAfter ?? Math.max(delay, retryAfter);
-      if (state === 'live') timer = window.setTimeout(() => void readAndRepeat(), delay);
+      timer = window.setTimeout(() => void readAndRepeat(), delay);
     };
     void readAndRepeat();
     return () => {

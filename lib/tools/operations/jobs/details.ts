@@ -2,7 +2,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Instant } from '../../../core/time.ts';
 import { countBytes } from '../../../core/values/json.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
-import type { JobRow } from '../../../jobs/row/job-row.ts';
+import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
 import {
   formatCount,
   formatDistance,
@@ -161,7 +161,7 @@ async function describeJobsBehindSlot(
 }
 
 function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly Fact[] {
-  const { failures, crashes, interruptions, result, input, inputKey, dueAt, ttl } = job;
+  const { result, input, inputKey, dueAt, ttl } = job;
   const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
   const failingSince = job.errorKey?.includes('#retrying#') && job.errorAt;
   const stored = input ? `${formatCount(countBytes(input), 'byte')} in DynamoDB` : inputKey;
@@ -169,7 +169,7 @@ function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly
     Generation: say`${String(job.generation)}`,
     'Waits behind': ahead.length > 0 && listParts(ahead.map(linkId)),
     'Last change': at(job.changedAt),
-    'Attempts used': say`${`failures ${failures}, crashes ${crashes}, interruptions ${interruptions}`}`,
+    'Attempts used': describeUsedAttempts(job),
     'Failing since': failingSince && at(failingSince),
     'Worker must answer by': job.status === 'running' && at(job.leaseUntil),
     'Code version': job.codeVersion !== undefined && say`${String(job.codeVersion)}`,
@@ -178,4 +178,10 @@ function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly
     'Next cleanup': job.dueKey?.startsWith('clean#') && dueAt !== undefined && at(dueAt),
     Expires: ttl !== undefined && at((ttl * 1_000) as Instant),
   });
+}
+
+/** The attempt that ends a job isn't counted, so the numbers of a job that has ended would be one too low. */
+function describeUsedAttempts(job: JobRow) {
+  const counts = `failures ${job.failures}, crashes ${job.crashes}, interruptions ${job.interruptions}`;
+  return !hasEnded(job) && say`${counts}`;
 }
