@@ -52,13 +52,13 @@ function countForJob(event: TelemetryEvent): readonly Count[] | undefined {
     case 'job-crashed':
       if (event.failingFor === undefined) return [];
       return countJob(event.job, 'retried', { isFault: hasFailedLong(event.failingFor) });
-    case 'job-stuck':
+    case 'job-overdue':
       return countJob(event.job, 'faults');
     case 'row-malformed':
       return event.key.startsWith('job#') ? countJob(event.key.slice(4), 'faults') : [];
     case 'group-blocked':
       return countJob(event.job, 'blocked');
-    case 'ticks-skipped':
+    case 'scheduled-runs-skipped':
       // With `overlap: 'skip'` the user has asked for skipped runs, but not behind a job that never ends.
       if (event.reason === 'overlap' && (event.jobAge ?? 0) < thresholds.overlap) return [];
       return count('faults', event.schedule.replace(/\/.*/, ''));
@@ -72,10 +72,10 @@ function countForFunction(event: TelemetryEvent, ownName: string): readonly Coun
     case 'message-failed':
       if (event.blocksGroup) return count('blocked', ownName);
       return hasFailedLong(event.failingFor) ? count('faults', ownName) : [];
-    case 'command-invalid':
+    case 'job-message-invalid':
       return count('faults', ownName);
     case 'timer-ran':
-    case 'sweeper-ran':
+    case 'cleanup-ran':
     case 'schedules-ran':
       return count('ran', ownName);
     case 'outbox-measured':
@@ -87,7 +87,7 @@ function countForFunction(event: TelemetryEvent, ownName: string): readonly Coun
     case 'event-late':
       return count('events-late');
     case 'relay-missed':
-    case 'jobs-overdue':
+    case 'engine-late':
     case 'timer-failed':
       return count('engine-late');
     default:

@@ -90,7 +90,7 @@ function checkSettings<Body>(settings: FifoHandlerSettings<Body>, secondArgument
   if (secondArgument !== undefined)
     throw fatal(
       'setting-unknown',
-      'fifoHandler takes only one argument. Leave out the second, or use defineQueue and createHandler for a handler with a backend',
+      'fifoHandler takes only one argument. Leave out the second, or use defineQueue and createHandler if the handler needs onAws()',
     );
   refuseSettingsOfQueue(Object(settings));
   checkSettingNames<object>('fifoHandler', settings, settingNames);

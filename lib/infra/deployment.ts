@@ -44,7 +44,7 @@ export class Deployment {
   readonly workers: readonly Worker[];
   readonly relay: Reader | undefined;
   readonly timer: ReturnType<typeof createTimer> | undefined;
-  readonly sweeper: lambda.Function | undefined;
+  readonly cleanup: lambda.Function | undefined;
   readonly schedules: lambda.Function | undefined;
   readonly settings: Settings;
   readonly addresses: Addresses;
@@ -58,7 +58,7 @@ export class Deployment {
   constructor(scope: Construct, plan: Plan, props: LanekeeperProps, config: string) {
     this.scope = scope;
     this.plan = plan;
-    const { relay, timer, sweeper, schedules } = plan.builtIns;
+    const { relay, timer, cleanup, schedules } = plan.builtIns;
     // Only the jobs table has a stream, so writes to the other never invoke the relay.
     const tableScope = new Construct(scope, 'Tables');
     this.jobsTable = relay && provideJobsTable(tableScope, props);
@@ -88,7 +88,7 @@ export class Deployment {
       createBuiltInFunction(new Construct(scope, id), planned, props);
     this.relay = relay && createRelay(scope, relay, this.jobsTable?.tableStreamArn ?? '', props);
     this.timer = timer && createTimer(scope, timer, props);
-    this.sweeper = sweeper && create('Sweeper', sweeper);
+    this.cleanup = cleanup && create('Cleanup', cleanup);
     this.schedules = schedules && create('Schedules', schedules);
 
     this.#resources = this.#listResources(props);
@@ -101,8 +101,8 @@ export class Deployment {
 
   /** The built-in functions other than workers, by their names. */
   get builtIns(): Readonly<Record<keyof Plan['builtIns'], lambda.Function | undefined>> {
-    const { relay, timer, sweeper, schedules } = this;
-    return { relay: relay?.function, timer: timer?.function, sweeper, schedules };
+    const { relay, timer, cleanup, schedules } = this;
+    return { relay: relay?.function, timer: timer?.function, cleanup, schedules };
   }
 
   listTableNames({ tables: names }: Pick<PlannedFunction, 'tables'>): NameMap {

@@ -88,11 +88,11 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     checkExistingResources(this, props, plan);
 
     this.deployment = new Deployment(this, plan, props, project.file);
-    const { bucket, sweeper } = this.deployment;
+    const { bucket, cleanup } = this.deployment;
     this.bucket = bucket;
     registerResources(this, this.deployment);
     adaptTopic(this, this.deployment.topic);
-    if (sweeper && props.bucket === undefined) restrictDeletes(bucket, sweeper, props);
+    if (cleanup && props.bucket === undefined) restrictDeletes(bucket, cleanup, props);
 
     const { alarms, dashboard } = addMonitoring(this.deployment, props);
     this.alarms = alarms;
@@ -139,7 +139,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   /**
-   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `sweeper`, `schedules`
+   * Returns the function of a job, a queue or a consumer, or the built-in `relay`, `timer`, `cleanup`, `schedules`
    * or `postgres`, which is the relay of your database.
    * @throws Failure `setting-unknown` for an unknown name, and `settings-conflict` if it runs in containers
    */

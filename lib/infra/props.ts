@@ -64,7 +64,7 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   readonly relay?: RelayProps;
   /**
    * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
-   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `sweeper` and `schedules`
+   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `cleanup` and `schedules`
    * have no definition, so they take these two here. They take no settings of a queue. Nor does `postgres`, the
    * relay of your database, which takes only `memorySize` of the two.
    * @default `functionDefaults`

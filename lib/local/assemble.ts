@@ -243,7 +243,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
   const everyMinute = { count: 2, timeout: durations.timerTimeout };
   return {
     relay: create('relay', relayHandler, { count: workers * parallelizationFactor }),
-    sweeper: create('sweeper', sweepHandler),
+    sweeper: create('cleanup', sweepHandler),
     timer: create('timer', timerHandler, everyMinute),
     waker: create<SQSEvent>(targets.wakeUps, timerHandler, {
       ...everyMinute,

@@ -134,7 +134,7 @@ interface ManualClock extends Clock {
 /** The result of `runUntilIdle`. `waiting` describes the work that was left at the timeout. */
 type IdleResult =
   | { readonly kind: 'idle' }
-  | { readonly kind: 'stuck'; readonly waiting: readonly string[] };
+  | { readonly kind: 'timed-out'; readonly waiting: readonly string[] };
 
 /**
  * Starts your jobs, consumers and queue handlers in memory, together with the relay and the other built-in functions.
@@ -259,7 +259,7 @@ async function runUntilIdle(
 
     if (driver === undefined) await clock.sleep(milliseconds(5));
     const hasTimeLeft = driver ? await driver.advanceToNextAlarm(deadline) : clock.now() < deadline;
-    if (!hasTimeLeft) return { kind: 'stuck', waiting: [...findPendingWork(parts, postgres)] };
+    if (!hasTimeLeft) return { kind: 'timed-out', waiting: [...findPendingWork(parts, postgres)] };
   }
 }
 
@@ -281,7 +281,7 @@ function* findPendingWork(parts: LocalParts, postgres?: LocalPostgres): Generato
   yield* findPendingJobs(parts);
   for (const schedule of parts.schedules)
     if (findScheduleDueTime(parts, schedule) <= parts.clock.now())
-      yield `timer: schedule ${schedule.id} is due`;
+      yield `timer: schedule ${schedule.id} has a run to submit`;
   // An index that lags may hide a job that is due.
   if (parts.faults.isDown('index')) yield 'timer: the indexes have not caught up';
   if (!parts.streamMapping.isIdle()) yield 'relay: the stream has unprocessed records';
@@ -339,7 +339,7 @@ function isPending(job: JobRow, now: number): boolean {
 
 function describePendingJob({ sqs }: LocalParts, job: JobRow): string {
   const { id, name, status, reason, generation, failure } = job;
-  if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the sweeper`;
+  if (job.dueKey?.startsWith('clean')) return `job ${id}: waiting for the cleanup`;
   if (job.published < job.lastEvent) return `job ${id}: ${status}, with an unpublished event`;
   if (!sqs.sendTargets.has(targets.commands(name)))
     return `job ${id}: no worker for "${name}". Add it to the jobs of startLocal`;

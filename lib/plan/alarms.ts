@@ -195,12 +195,12 @@ function planStoppedAlarms({ builtIns, postgres }: Plan, names: DeployedNames): 
     datapoints: periods,
     isHeartbeat: true,
   });
-  const { timer, schedules, sweeper } = builtIns;
+  const { timer, schedules, cleanup } = builtIns;
   return [
     timer && whenSilent(timer.id, minutes(5), 2),
     schedules && whenSilent(schedules.id, minutes(5), 2),
     // Until it runs again, old files only cost storage.
-    sweeper && whenSilent(sweeper.id, hours(1), 24),
+    cleanup && whenSilent(cleanup.id, hours(1), 24),
     // CloudWatch allows a period of seven days, and `interval` is at most one (API reference, "PutMetricAlarm").
     postgres && whenSilent(targets.postgres, multiply(postgres.interval, 3), 1),
   ].flatMap((alarm) => alarm ?? []);

@@ -29,14 +29,14 @@ import {
 /**
  * What a project needs on AWS, as plain data. The construct and `lanekeeper build` are both made from it, so all
  * permissions are derived here. Every deployment also has the bucket and the table `messages`. Without jobs there is no
- * table `jobs`, and no relay, timer or sweeper.
+ * table `jobs`, and no relay, timer or cleanup.
  */
 export interface Plan extends Topology {
   /** The functions and containers that read a queue of their own. */
   readonly workers: readonly PlannedWorker[];
   /** The other functions. The relay reads the stream of the table `jobs`, and the timer the standard queue `wake-ups`. */
   readonly builtIns: Partial<
-    Readonly<Record<'relay' | 'timer' | 'sweeper' | 'schedules', PlannedFunction>>
+    Readonly<Record<'relay' | 'timer' | 'cleanup' | 'schedules', PlannedFunction>>
   >;
 }
 

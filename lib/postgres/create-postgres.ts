@@ -308,7 +308,7 @@ function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, bac
       `connect of createPostgres must be a function, as in () => fromPg(pool), got ${typeof connect}`,
     );
   if (backend?.clock === undefined)
-    throw settingFailure('createPostgres needs a backend: pass onAws() as its second argument');
+    throw settingFailure('createPostgres needs onAws() as its second argument');
   if (!(interval >= minutes(1) && interval <= days(1) && interval % minutes(1) === 0))
     throw settingFailure(
       `interval of createPostgres must be whole minutes from minutes(1) to days(1), got ${formatDuration(interval)}`,

@@ -199,7 +199,7 @@ export function requireOwnDatabase({ owner }: Claim): void {
 function ignoredErrorFailure(cause: unknown): Failure {
   return transient(
     'sql-error-ignored',
-    "a statement of this transaction has failed, and the code went on. PostgreSQL can't commit after that, so nothing was saved. Let the error through, or put the statement into a savepoint",
+    "a statement of this transaction has failed, and the code continued. PostgreSQL can't commit after that, so nothing was saved. Let the error through, or put the statement into a savepoint",
     { cause },
   );
 }

@@ -128,7 +128,7 @@ export function requireTable(reference: TableReference, user: string, { store }:
   if (store.knows(table)) return;
   throw fatal(
     'table-unknown',
-    `${user} needs the table "${table}", which the backend does not have. Add it to the tables of the backend`,
+    `${user} needs the table "${table}", which is not configured. Deploy with lanekeeper/infra, or add it to the tables of onAws`,
     { facts: { table } },
   );
 }

@@ -21,7 +21,7 @@ export interface Poller extends WorkerState, WorkerQueue {
 /**
  * Receives messages while slots are free, and gives each group a slot. Resolves when the worker begins to drain.
  *
- * @throws Failure `handlers-stuck`, or the permanent failure of the first receive
+ * @throws Failure `handlers-hanging`, or the permanent failure of the first receive
  */
 export async function pollQueue(
   worker: WorkerState,

@@ -44,7 +44,7 @@ export class Slots {
   /**
    * Waits for a free slot, or until the worker drains. Returns how many are free.
    *
-   * @throws Failure `handlers-stuck`
+   * @throws Failure `handlers-hanging`
    */
   async waitForFree(): Promise<number> {
     const { concurrency, draining } = this.#worker;
@@ -67,8 +67,8 @@ export class Slots {
     cancel();
     if (this.abandoned < concurrency || draining.aborted) return;
     throw fatal(
-      'handlers-stuck',
-      `all slots of queue ${this.#queueName} (${concurrency}) are held by code that ignored its abort signal. Restart the process, and pass the signal on to everything that the handler waits for`,
+      'handlers-hanging',
+      `all slots of queue ${this.#queueName} (${concurrency}) are taken by code that ignored its abort signal. Restart the process, and pass the signal on to everything that the handler waits for`,
     );
   }
 

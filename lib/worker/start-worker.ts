@@ -50,7 +50,7 @@ export interface WorkerSettings {
  *
  * @throws Failure `setting-invalid`, `queue-unknown`, `queue-unreachable` or `access-denied` at the start,
  * `settings-conflict` if a queue's settings would lose or delay messages, and
- * `handlers-stuck` if code that ignored its signal has held all slots of a queue for a minute
+ * `handlers-hanging` if code that ignored its signal has held all slots of a queue for a minute
  * @example
  * import { startWorker } from 'lanekeeper/worker';
  *

@@ -65,7 +65,7 @@ function calculateRun(template: Template, id: string): CostItem {
     const names = Object.keys(JSON.parse(Environment.Variables.LANEKEEPER_JOBS)).length;
     return ['the timer', invoke(0.2) + price({ readUnits: (3 + 2 * names) * readUnitsPerDueKey })];
   }
-  if (id.includes('Sweeper'))
+  if (id.includes('Cleanup'))
     return ['cleanup', invoke(0.1) + price({ readUnits: readUnitsPerDueKey })];
   throw new Error(`the cost of the scheduled function ${id} is unknown. Add it to calculateRun`);
 }

@@ -43,7 +43,7 @@ function describeEvent(event: TelemetryEvent, key: string): string | undefined {
         : "An event arrives again. The catalogue doesn't count it twice.";
     case 'gap-filled':
       return `${key}: the catalogue notices that an event was lost, and fetches it.`;
-    case 'orphans-collected':
+    case 'leftover-files-deleted':
       return `Files that the stopped workers left behind are deleted (${event.count}).`;
     default:
       return undefined;

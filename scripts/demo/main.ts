@@ -80,7 +80,7 @@ async function runDemo({ seed, input, out }: Options, print: (text?: string) => 
     print(`\n${paths.join('\n')}`);
   }
   await result.local[Symbol.asyncDispose]();
-  if (result.idleResult.kind === 'stuck')
+  if (result.idleResult.kind === 'timed-out')
     throw new DemoError(`Some work did not finish:\n${result.idleResult.waiting.join('\n')}`);
   return { shipments, payouts, ...report };
 }

@@ -66,7 +66,9 @@ function describeJob(local: LocalEnvironment, job: ExportView) {
 /** An orphan is a file that a worker uploaded, but that never became its job's result. */
 async function countOrphans(local: LocalEnvironment, jobs: readonly JobReport[]) {
   const resultKeys = new Set(jobs.map(({ result }) => result?.key));
-  const deleted = local.telemetry('orphans-collected').reduce((sum, { count }) => sum + count, 0);
+  const deleted = local
+    .telemetry('leftover-files-deleted')
+    .reduce((sum, { count }) => sum + count, 0);
   let left = 0;
   for await (const key of local.backend.bucket.list('results/'))
     if (!resultKeys.has(key)) left += 1;

@@ -87,7 +87,7 @@ describe('a job that uploads its result', () => {
       expect(row).toMatchObject({
         status: 'waiting',
         reason: 'retry',
-        failure: { code: 'candidate-unconfirmed' },
+        failure: { code: 'upload-unconfirmed' },
       });
     },
   );
@@ -102,7 +102,7 @@ describe('a job that uploads its result', () => {
         }),
       );
 
-      expect(row).toMatchObject({ status: 'failed', failure: { code: 'candidate-taken' } });
+      expect(row).toMatchObject({ status: 'failed', failure: { code: 'file-taken' } });
     },
   );
 });

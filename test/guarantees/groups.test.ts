@@ -49,7 +49,7 @@ describe('the jobs of a group', () => {
       await local.clock.advance(hours(3));
 
       expect(ended).toEqual(order);
-      expect(local.telemetry('line-repaired')).toEqual([]);
+      expect(local.telemetry('wait-repaired')).toEqual([]);
     },
   );
 

@@ -108,7 +108,7 @@ describe('writeFile', () => {
     expect(files).toEqual([files[0], files[0]]);
     expect(await local.jobs.get(job, first.key)).toMatchObject({
       status: 'failed',
-      failure: { code: 'candidate-taken' },
+      failure: { code: 'file-taken' },
     });
   });
 });
@@ -139,6 +139,6 @@ describe('the sweeper', () => {
 
     const file = await getFile(local.jobs, job, first.key);
     expect(file && (await text(file.open()))).toBe('attempt 2');
-    expect(local.telemetry('orphans-collected')).toMatchObject([{ count: 1 }]);
+    expect(local.telemetry('leftover-files-deleted')).toMatchObject([{ count: 1 }]);
   });
 });

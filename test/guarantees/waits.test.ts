@@ -135,7 +135,7 @@ describe('the timer', () => {
 
     const claims = local.telemetry('job-claimed');
     expect(claims.map(({ at }) => Math.floor((at - start) / 1_000))).toEqual(delays);
-    expect(local.telemetry('jobs-overdue')).toEqual([]);
+    expect(local.telemetry('engine-late')).toEqual([]);
   });
 
   it('leaves a job alone that was cancelled while it waited for that job', async () => {

@@ -66,7 +66,7 @@ describe('the alarms of a Lanekeeper', () => {
       EngineLate: 'engine-late(Test/Lanekeeper) >= 1 in 3 of 3 × 300 s',
       'timer/Stopped': 'ran(timer) < 1 in 2 of 2 × 300 s, or no data',
       'schedules/Stopped': 'ran(schedules) < 1 in 2 of 2 × 300 s, or no data',
-      'sweeper/Stopped': 'ran(sweeper) < 1 in 24 of 24 × 3600 s, or no data',
+      'cleanup/Stopped': 'ran(cleanup) < 1 in 24 of 24 × 3600 s, or no data',
     });
   });
 

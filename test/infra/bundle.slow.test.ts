@@ -164,7 +164,7 @@ describe('a function’s bundle', () => {
         copy: { bundling: { minify: false } },
         audit: { bundling: { minify: false } },
         relay: { bundling: { minify: false } },
-        sweeper: { bundling: { sourceMap: true } },
+        cleanup: { bundling: { sourceMap: true } },
       },
     });
 
@@ -172,6 +172,6 @@ describe('a function’s bundle', () => {
       Properties: { Environment: { Variables: { NODE_OPTIONS: '--enable-source-maps' } } },
     });
 
-    expect(Object.keys(withSourceMaps)).toEqual([expect.stringContaining('Sweeper')]);
+    expect(Object.keys(withSourceMaps)).toEqual([expect.stringContaining('Cleanup')]);
   });
 });

@@ -53,7 +53,7 @@ describe('90 jobs on 61 queues, with a VPC, a key and given roles', () => {
       functions: {
         'own-0': { role: createRole(stack, 'Near') },
         'own-1': { role: createRole(platform, 'Far') },
-        sweeper: { role: createRole(stack, 'Cleaner') },
+        cleanup: { role: createRole(stack, 'Cleaner') },
       },
       jobsTable: importJobsTable(stack),
       encryptionKey: new kms.Key(platform, 'Key'),
@@ -200,10 +200,10 @@ describe('a construct', () => {
   });
 
   it('keeps the defaults of a built-in function for settings that are undefined', () => {
-    const sweeper: object = { timeout: undefined };
+    const cleanup: object = { timeout: undefined };
 
     expect(
-      createLanekeeper({ functions: { sweeper } }).function('sweeper').timeout?.toMinutes(),
+      createLanekeeper({ functions: { cleanup } }).function('cleanup').timeout?.toMinutes(),
     ).toBe(15);
   });
 

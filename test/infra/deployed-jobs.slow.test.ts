@@ -10,7 +10,7 @@ import { createLanekeeper, toTemplate } from './stacks.ts';
 const empty = { input: v.null(), run: async () => {} };
 
 describe('the jobs of a stack', () => {
-  it('are known to the relay, the timer and the sweeper', async () => {
+  it('are known to the relay, the timer and the cleanup', async () => {
     const limit = { name: 'bank', concurrency: 3, rate: { count: 3, per: seconds(1) } };
     const jobs = [
       defineJob({ ...empty, name: 'greet' }),
@@ -18,7 +18,7 @@ describe('the jobs of a stack', () => {
     ];
     const lanekeeper = createLanekeeper({ jobs });
 
-    for (const name of ['relay', 'timer', 'sweeper']) {
+    for (const name of ['relay', 'timer', 'cleanup']) {
       const handler = lanekeeper.function(name);
       const variable = formatValue(readEnvironment(handler)['LANEKEEPER_JOBS']);
 
@@ -56,7 +56,7 @@ describe('the jobs of a stack', () => {
 
     template.resourcePropertiesCountIs('Custom::LanekeeperSettings', { Names }, objects);
     expect(
-      listPermissions(template)['SweeperFunctionRole']?.includes(
+      listPermissions(template)['CleanupFunctionRole']?.includes(
         's3:GetObject on ResultsBucket/settings/*',
       ),
     ).toBe(objects > 0);

@@ -29,7 +29,7 @@ const getTemplate = memoize(() => {
       functions: {
         copy: { environment: { NODE_OPTIONS: '--import ./telemetry.mjs' } },
         audit: { maxReceiveCount: 700 },
-        sweeper: { memorySize: 1_024 },
+        cleanup: { memorySize: 1_024 },
       },
     },
     stack,
@@ -121,7 +121,7 @@ describe('a function', () => {
   });
 
   it('keeps its built-in timeout if another setting changes', () => {
-    expect(getProperties('Lambda::Function', 'Sweeper').Timeout).toBe(900);
+    expect(getProperties('Lambda::Function', 'Cleanup').Timeout).toBe(900);
   });
 });
 

@@ -164,7 +164,7 @@ async function startWatchedShop(editLine = (line: string) => line) {
     cloudWatch.putLine(editLine(String(line)));
     return true;
   });
-  const sweepInterval = lanekeeper.deployment.plan.builtIns.sweeper?.interval as Duration;
+  const sweepInterval = lanekeeper.deployment.plan.builtIns.cleanup?.interval as Duration;
   const shop = startShop({ runsIdleRules: true, sweepInterval, wrapBackend: addMetrics });
   onTestFinished(async () => shop.local[Symbol.asyncDispose]());
   countLambdaErrors(shop, cloudWatch);

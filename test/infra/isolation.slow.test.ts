@@ -55,8 +55,8 @@ describe.each(Object.entries(casesByRole))('the role of %s', (role, cases) => {
 
 describe('access to a whole table or prefix that functions share', () => {
   const reasons = {
-    'Sweeper ResultsBucket/inputs/*': 'It cleans up after all jobs.',
-    'Sweeper ResultsBucket/results/*': 'It cleans up after all jobs.',
+    'Cleanup ResultsBucket/inputs/*': 'It cleans up after all jobs.',
+    'Cleanup ResultsBucket/results/*': 'It cleans up after all jobs.',
   };
 
   it('is granted only for a reason', () => {

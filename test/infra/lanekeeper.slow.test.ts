@@ -129,7 +129,7 @@ describe('the Lanekeeper construct', () => {
     });
   });
 
-  it('denies overwrites, plain HTTP, and deletes by any role but the sweeper’s', () => {
+  it('denies overwrites, plain HTTP, and deletes by any role but the cleanup’s', () => {
     defaultStack().template.hasResourceProperties('AWS::S3::BucketPolicy', {
       PolicyDocument: {
         Statement: arrayWith([
@@ -144,12 +144,12 @@ describe('the Lanekeeper construct', () => {
             },
           }),
           objectLike({
-            Sid: 'OnlyTheSweeperDeletes',
+            Sid: 'OnlyTheCleanupDeletes',
             Effect: 'Deny',
             Action: ['s3:DeleteObject', 's3:DeleteObjectVersion'],
             Condition: {
               ArnNotEquals: {
-                'aws:PrincipalArn': { 'Fn::GetAtt': [like('SweeperFunctionRole'), 'Arn'] },
+                'aws:PrincipalArn': { 'Fn::GetAtt': [like('CleanupFunctionRole'), 'Arn'] },
               },
             },
           }),
@@ -193,7 +193,7 @@ describe('the Lanekeeper construct', () => {
       ConsumerauditFunction: [...names, 'LANEKEEPER_FUNCTION', 'LANEKEEPER_METRICS'],
       RelayFunction: [...builtIn, 'LANEKEEPER_METRICS'],
       TimerFunction: [...builtIn, 'LANEKEEPER_METRICS'],
-      SweeperFunction: [...builtIn, 'LANEKEEPER_METRICS'],
+      CleanupFunction: [...builtIn, 'LANEKEEPER_METRICS'],
     });
   });
 
@@ -314,7 +314,7 @@ describe('the Lanekeeper construct', () => {
 });
 
 describe('a config with only a queue', () => {
-  it('gets no jobs table, topic, relay, timer or sweeper', () => {
+  it('gets no jobs table, topic, relay, timer or cleanup', () => {
     const { template, lanekeeper } = queueStack();
 
     template.resourceCountIs('AWS::DynamoDB::Table', 1);

@@ -97,12 +97,12 @@ describe('IAM permissions', () => {
       ],
     ],
     [
-      'the sweeper to updating jobs and deleting them and their objects',
-      'SweeperFunctionRole',
+      'the cleanup to updating jobs and deleting them and their objects',
+      'CleanupFunctionRole',
       [
         ...table('Jobs', 'DeleteItem', 'GetItem', 'Query', 'UpdateItem'),
         'dynamodb:Query on TablesJobs/index/due',
-        ...logs('Sweeper'),
+        ...logs('Cleanup'),
         ...objects('inputs', 'DeleteObject'),
         ...objects('results', 'DeleteObject'),
         listBucket,
@@ -128,7 +128,7 @@ describe('IAM permissions', () => {
     );
 
     expect(Object.keys(roles)).toEqual(
-      expect.arrayContaining(['Timer', 'Schedules', 'Sweeper'].map((id) => `${id}FunctionRole`)),
+      expect.arrayContaining(['Timer', 'Schedules', 'Cleanup'].map((id) => `${id}FunctionRole`)),
     );
     expect(actions.filter((action) => /^dynamodb:(Scan|PartiQL|.*\*)/.test(action ?? ''))).toEqual(
       [],

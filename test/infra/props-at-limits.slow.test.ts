@@ -95,7 +95,7 @@ it.each([
           [name]: options,
           [consumer]: options,
           relay: builtIn,
-          sweeper: builtIn,
+          cleanup: builtIn,
           timer: { ...builtIn, timeout: limit.timerTimeout },
         },
         relay: limit.relay,

@@ -139,7 +139,7 @@ describe('a value that AWS would refuse', () => {
     ['timeout must be at most 1800 s', { functions: { relay: { timeout: Duration.hours(1) } } }],
     [
       'memorySize must be an integer from 128 to 10240, got 64',
-      { functions: { sweeper: { memorySize: 64 } } },
+      { functions: { cleanup: { memorySize: 64 } } },
     ],
     [
       'memorySize must be an integer from 128 to 10240',

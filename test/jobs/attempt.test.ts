@@ -38,7 +38,7 @@ async function* createChunks(...all: (string | Uint8Array)[]): AsyncGenerator<st
 const unconfirmed = {
   status: 'waiting',
   failures: 0,
-  failure: { code: 'candidate-unconfirmed' },
+  failure: { code: 'upload-unconfirmed' },
 };
 
 describe('job.writeFile', () => {
@@ -85,7 +85,7 @@ describe('job.writeFile', () => {
       job.complete({ file: await job.writeFile('file', data as never, text) }),
     );
 
-    expect(row).toMatchObject({ status: 'failed', failure: { code: 'candidate-not-bytes' } });
+    expect(row).toMatchObject({ status: 'failed', failure: { code: 'file-not-bytes' } });
     expect(await listKeys(backend.bucket)).toEqual([]);
   });
 
@@ -102,7 +102,7 @@ describe('job.writeFile', () => {
       job.complete({ file: await job.writeFile(name, 'x', text) }),
     );
 
-    expect(row).toMatchObject({ failure: { code: 'candidate-name-invalid' } });
+    expect(row).toMatchObject({ failure: { code: 'file-name-invalid' } });
   });
 
   it.each([

@@ -65,7 +65,7 @@ describe.each<[string, PathEnding]>([
   ['relay', 'complete'],
   ['relay', 'retry-later'],
   ['wake-ups', 'retry-later'],
-  ['sweeper', 'fail'],
+  ['cleanup', 'fail'],
 ])('a crash at each step of %s (%s)', (functionName, ending) => {
   it('still ends every job, publishes every end and leaves no orphan', async () => {
     let step = 1;

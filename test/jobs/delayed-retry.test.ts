@@ -117,8 +117,8 @@ describe('a job whose next attempt is delayed', () => {
 
     await local.clock.advance(hours(5));
 
-    expect(local.telemetry('job-stuck')).toEqual([]);
-    expect(local.telemetry('jobs-overdue')).toEqual([]);
+    expect(local.telemetry('job-overdue')).toEqual([]);
+    expect(local.telemetry('engine-late')).toEqual([]);
     expect(local.runs).toEqual(['first']);
   });
 });

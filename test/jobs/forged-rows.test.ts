@@ -49,8 +49,8 @@ describe.each([
 
       expect(paid).toEqual(['next']);
       expect(local.row(tables.jobs, key)).toMatchObject({ status, version });
-      expect(local.telemetry('line-repaired')).toMatchObject([
-        { reason: expect.stringContaining(`is ${status}, but an entry named it`) },
+      expect(local.telemetry('wait-repaired')).toMatchObject([
+        { reason: expect.stringContaining(`is ${status}, but was still listed as waiting`) },
       ]);
       expect(await findLineRows(local)).toEqual([]);
     },

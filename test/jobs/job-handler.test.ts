@@ -141,7 +141,7 @@ describe('a worker', () => {
     const response = await deliver(backend, job, record);
 
     expect(getFailedIds(response)).toEqual([]);
-    expect(backend.kinds()).toContain('command-ignored');
+    expect(backend.kinds()).toContain('job-message-ignored');
   });
 
   it('defers the command of an unknown job without counting a failure', async () => {
@@ -157,7 +157,7 @@ describe('a worker', () => {
     expect(getFailedIds(response)).toEqual(['A1']);
     expect(backend.job('count', 'a')).toMatchObject({ status: 'queued', failures: 0 });
     expect(backend.telemetry).toContainEqual(
-      expect.objectContaining({ kind: 'command-deferred', reason: 'unknown-job' }),
+      expect.objectContaining({ kind: 'job-message-deferred', reason: 'unknown-job' }),
     );
   });
 
@@ -183,7 +183,7 @@ describe('a worker', () => {
       expect(backend.job('count', 'a')).toMatchObject({ status: 'queued', generation });
       expect(backend.hidden).toEqual([{ receiptHandle: 'handle-A1', timeout: seconds(60) }]);
       expect(backend.telemetry).toContainEqual(
-        expect.objectContaining({ kind: 'command-deferred', reason: 'newer-schema' }),
+        expect.objectContaining({ kind: 'job-message-deferred', reason: 'newer-schema' }),
       );
     },
   );
@@ -212,9 +212,9 @@ describe('a worker', () => {
       entry: { id: 'dead:A1', body },
     });
     expect(backend.telemetry).toContainEqual(
-      expect.objectContaining({ failure: expect.objectContaining({ code: 'not-a-command' }) }),
+      expect.objectContaining({ failure: expect.objectContaining({ code: 'not-a-job-message' }) }),
     );
-    expect(backend.kinds()).toContain('command-invalid');
+    expect(backend.kinds()).toContain('job-message-invalid');
   });
 
   it.each(['not json', '{}', '{"specversion":"1.0"}'])(
@@ -301,17 +301,17 @@ describe('a handler that does not complete its job', () => {
       'a candidate that it did not write',
       async ({ complete }) =>
         complete({ file: { key: 'results/x', size: 1, checksum: '' } as never }),
-      'candidate-of-another-attempt',
+      'file-of-another-attempt',
     ],
     [
       'false as its file',
       async ({ complete }) => complete({ file: false as never }),
-      'candidate-of-another-attempt',
+      'file-of-another-attempt',
     ],
     [
       'null as its file',
       async ({ complete }) => complete({ file: null as never }),
-      'candidate-of-another-attempt',
+      'file-of-another-attempt',
     ],
     ['an output that does not survive JSON', async () => ({ n: Number.NaN }), 'output-not-json'],
     [

@@ -295,7 +295,7 @@ describe('a job of hours in the local environment', () => {
     await local.jobs.submit(long, { key: 'b', input: { n: 2 } });
     await local.clock.advance(hours(3));
 
-    for (const kind of ['job-stuck', 'jobs-overdue', 'line-repaired'] as const)
+    for (const kind of ['job-overdue', 'engine-late', 'wait-repaired'] as const)
       expect(local.telemetry(kind)).toEqual([]);
     expect(local.telemetry('job-succeeded')).toMatchObject([{ generation: 1 }, { generation: 1 }]);
   });

@@ -29,7 +29,7 @@ describe('a job that polls with retryLater', () => {
     expect(await local.jobs.get(job, 'a')).toMatchObject({ status: 'succeeded' });
     expect(pauses).toHaveLength(waits);
     expect(pauses.filter((pause) => pause < after || pause > after + seconds(5))).toEqual([]);
-    expect(local.telemetry('job-stuck')).toEqual([]);
+    expect(local.telemetry('job-overdue')).toEqual([]);
   });
 
   it('keeps its place in its group for longer than SQS keeps a message', async () => {

@@ -225,7 +225,7 @@ describe('reindex after a restore', () => {
     const [a, b, c] = ['a', 'b', 'c'].map((key) => createJobId('payout', key));
     expect(problems).toEqual([
       expect.stringContaining(`job#${c} is malformed`),
-      expect.stringContaining(`${a} and ${b} both have the turn of one group`),
+      expect.stringContaining(`${a} and ${b} both are first in one group`),
     ]);
   });
 

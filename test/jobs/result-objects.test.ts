@@ -42,7 +42,7 @@ describe('the data of an upload', () => {
     ['a stream of objects', Readable.from([{ row: 1 }]), 'object'],
   ])('is refused if it is %s', async (_, data, type) => {
     await expect(read(data)).rejects.toMatchObject({
-      code: 'candidate-not-bytes',
+      code: 'file-not-bytes',
       message: expect.stringMatching(new RegExp(`a string, a Uint8Array or .*, got ${type}$`)),
     });
   });
@@ -175,7 +175,7 @@ describe('an upload', () => {
 
   it('fails permanently if its key holds other bytes', async () => {
     await expect(upload({ kind: 'taken', stored })).rejects.toMatchObject({
-      code: 'candidate-taken',
+      code: 'file-taken',
       action: 'give-up',
       facts: { key: 'results/x' },
       message: expect.stringContaining('another object to results/x'),
@@ -195,7 +195,7 @@ describe('an upload', () => {
     ['not all bytes were sent and S3 has no object', undefined, {}],
   ])('makes the job run again after a lost response if %s', async (_, found, response) => {
     await expect(upload({ kind: 'unconfirmed', ...response }, found)).rejects.toMatchObject({
-      code: 'candidate-unconfirmed',
+      code: 'upload-unconfirmed',
       action: 'retry',
       message: expect.stringContaining('runs again'),
     });

@@ -71,7 +71,7 @@ describe('a job with a retention', () => {
     expect(await listKeys(local.backend.bucket, '')).toEqual([]);
     expect(local.events(report)).toMatchObject([{ type: `report.${status}` }]);
     expect(local.telemetry('jobs-deleted')).toMatchObject([{ count: 1 }]);
-    expect(local.telemetry('orphans-collected')).toEqual([]);
+    expect(local.telemetry('leftover-files-deleted')).toEqual([]);
   });
 
   it('stays while it waits, and counts again from the end of a retry', async () => {
@@ -299,7 +299,7 @@ describe('an expired job', () => {
 
     expect(await deliverLastCommand(backend, report)).toEqual({ batchItemFailures: [] });
     expect(backend.store.all('jobs')).toEqual([]);
-    expect(backend.kinds()).toContain('command-ignored');
+    expect(backend.kinds()).toContain('job-message-ignored');
   });
 });
 

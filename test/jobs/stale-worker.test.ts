@@ -52,7 +52,7 @@ describe('a worker that was frozen just before it completed', () => {
     expect(consumed).toHaveLength(1);
     const result = await getFile(local.jobs, exportJob, 'a');
     expect(result).toMatchObject({ size: 7 });
-    expect(local.telemetry('orphans-collected')).toMatchObject([{ count: 1 }]);
+    expect(local.telemetry('leftover-files-deleted')).toMatchObject([{ count: 1 }]);
   });
 });
 

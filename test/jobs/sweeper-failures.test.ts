@@ -56,12 +56,12 @@ describe('the sweeper', () => {
     expect(await sweep(backend)).toMatchObject({ deleted, failed: 1 });
     expect(backend.telemetry).toMatchObject([
       {
-        kind: 'sweep-failed',
+        kind: 'cleanup-failed',
         job: expect.stringMatching(/^video-/),
         failure: { message: expect.stringContaining('access denied') },
       },
-      { kind: 'orphans-collected', count: deleted },
-      { kind: 'sweeper-ran' },
+      { kind: 'leftover-files-deleted', count: deleted },
+      { kind: 'cleanup-ran' },
     ]);
     expect(await sweep(backend)).toMatchObject({ deleted: 4 - deleted, failed: 0 });
   });

@@ -112,7 +112,7 @@ describe('a sweep', () => {
     expect(swept).toEqual({ found: deleted, deleted, left: 0, failed: 0, expired: 0 });
     expect(await listUploads(backend)).toEqual(left);
     expect(backend.telemetry).toContainEqual(
-      expect.objectContaining({ kind: 'orphans-collected', count: deleted }),
+      expect.objectContaining({ kind: 'leftover-files-deleted', count: deleted }),
     );
   });
 

@@ -73,7 +73,7 @@ describe('a worker of an older deployment', () => {
     await deliverLastCommand(backend, newJob);
 
     expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
-    expect(backend.telemetry.filter(({ kind }) => kind === 'command-deferred')).toMatchObject([
+    expect(backend.telemetry.filter(({ kind }) => kind === 'job-message-deferred')).toMatchObject([
       { reason: 'input-invalid' },
     ]);
   });

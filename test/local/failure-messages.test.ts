@@ -50,7 +50,7 @@ describe('the message of a failure', () => {
     await using local = await startFailing(unavailable('down', 'the shop is down'));
 
     expect(await local.runUntilIdle({ timeout: minutes(1) })).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: [
         expect.stringMatching(/times, last failed with down: the shop is down$/),
         expect.stringMatching(/times$/),

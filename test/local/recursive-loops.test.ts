@@ -38,7 +38,7 @@ describe('recursive loop detection', () => {
 
   it('stops a function that sends itself more messages in a row, and says what to do', async () => {
     expect(await countDown(17, { 'ping.fifo': 'ping.fifo' })).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       runs: 16,
       waiting: [expect.stringMatching(/^queue ping.fifo: .* recursive loop.* retryLater/)],
     });
@@ -59,6 +59,6 @@ describe('recursive loop detection', () => {
   it('counts the invocations of each function in a loop through two queues', async () => {
     const result = await countDown(100, { 'ping.fifo': 'pong', pong: 'ping.fifo' });
 
-    expect(result).toMatchObject({ kind: 'stuck', runs: 32 });
+    expect(result).toMatchObject({ kind: 'timed-out', runs: 32 });
   });
 });

@@ -29,5 +29,5 @@ it('the local environment invokes no function while a job waits for a year', asy
 
   await local.clock.advance(days(2));
   expect(local.events(renew)).toHaveLength(2);
-  expect(local.telemetry('jobs-overdue')).toEqual([]);
+  expect(local.telemetry('engine-late')).toEqual([]);
 });

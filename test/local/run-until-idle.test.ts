@@ -53,7 +53,7 @@ describe('runUntilIdle', () => {
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
 
     expect(local.events(fullPathJob)).toHaveLength(3);
-    expect(local.telemetry('orphans-collected')).not.toEqual([]);
+    expect(local.telemetry('leftover-files-deleted')).not.toEqual([]);
   });
 
   it('reports a job that never ends, with its status', async () => {
@@ -65,7 +65,7 @@ describe('runUntilIdle', () => {
 
     const view = await local.jobs.get(loopJob, 'a');
     expect(result).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: [`job ${view?.id}: waiting (retry), generation ${view?.generation}`],
     });
     expect(local.clock.now() - start).toBe(minutes(55));
@@ -76,7 +76,7 @@ describe('runUntilIdle', () => {
     await local.queue('orders.fifo').send('A1', { group: 'A' });
 
     expect(await local.runUntilIdle({ timeout: seconds(1) })).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: [
         'queue orders.fifo: a message of group A, received 1 times, last failed with handler-threw: Error: no',
       ],
@@ -93,7 +93,7 @@ describe('runUntilIdle', () => {
 
     // After 3 minutes, the timer would send the command.
     expect(await local.runUntilIdle({ timeout: minutes(2) })).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: [
         expect.stringMatching(/^job walk-[0-9a-f]+: queued, generation 0$/),
         'relay: the stream has unprocessed records',
@@ -102,12 +102,12 @@ describe('runUntilIdle', () => {
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
   });
 
-  it('is stuck until a frozen worker is thawed', async () => {
+  it('times out until a frozen worker is thawed', async () => {
     await using local = await startLocal({ jobs: [fullPathJob] });
     const frozen = local.faults.freeze({ at: 'handle', when: 'before' });
     await local.jobs.submit(fullPathJob, { key: 'a', input: createLargeInput('complete') });
 
-    expect(await local.runUntilIdle({ timeout: seconds(30) })).toMatchObject({ kind: 'stuck' });
+    expect(await local.runUntilIdle({ timeout: seconds(30) })).toMatchObject({ kind: 'timed-out' });
     frozen.thaw();
 
     expect(await local.runUntilIdle()).toEqual({ kind: 'idle' });
@@ -189,7 +189,7 @@ describe('a local environment with the real clock', () => {
     expect(await waitForTimers(before)).toBeLessThanOrEqual(before);
   });
 
-  it('is stuck if work takes longer than the timeout', async () => {
+  it('times out if work takes longer than the timeout', async () => {
     await using local = await startLocal({
       clock: 'real',
       ...defineQueues({ 'orders.fifo': failingHandler }),
@@ -198,7 +198,7 @@ describe('a local environment with the real clock', () => {
 
     const result = await local.runUntilIdle({ timeout: seconds(0.05) });
 
-    expect(result).toMatchObject({ kind: 'stuck' });
+    expect(result).toMatchObject({ kind: 'timed-out' });
   });
 
   it('leaves no timer of failed, paused or running work after it is disposed', async () => {

@@ -260,7 +260,7 @@ describe('the relay', () => {
 
     const result = await local.runUntilIdle({ timeout: minutes(2) });
     expect(result).toEqual({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: expect.arrayContaining([expect.stringContaining('"lanekeeper postgres sql"')]),
     });
     await db.exec(postgresSchema);

@@ -182,7 +182,7 @@ describe('the handler of a queue', () => {
           {},
           { sender: { knows: () => false, countMessages: async () => 0, send: async () => [] } },
         ),
-      'the backend has no target "dead-letters"',
+      'there is no dead-letter queue for messages that keep failing',
     ],
     [
       'an inbox with a table',

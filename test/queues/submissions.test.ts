@@ -88,7 +88,7 @@ describe.each([
         await eraseJob(local.backend, createJobId('step', 'a'), { reason: 'requested' });
 
       expect(await run()).toEqual({ runs: 1, commits: 1, started: ['a', 'b', 'c', 'd'] });
-      expect(local.telemetry('command-ignored')).toEqual([]);
+      expect(local.telemetry('job-message-ignored')).toEqual([]);
     },
   );
 
@@ -103,7 +103,7 @@ describe.each([
     const { local, run } = await start(['a', 'b', 'a'].map((key) => request(key)));
 
     expect(await run()).toEqual({ runs: 1, commits: 1, started: ['a', 'b'] });
-    expect(local.telemetry('command-ignored')).toEqual([]);
+    expect(local.telemetry('job-message-ignored')).toEqual([]);
   });
 
   it('fails at once if a key was used with another input, earlier or in the same writes', async () => {

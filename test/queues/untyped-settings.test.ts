@@ -41,7 +41,7 @@ describe('a mistake that types would have caught', () => {
     const result = await local.runUntilIdle();
 
     expect(result).toMatchObject({
-      kind: 'stuck',
+      kind: 'timed-out',
       waiting: expect.arrayContaining([expect.stringContaining('no worker for "other"')]),
     });
   });

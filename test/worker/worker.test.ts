@@ -261,7 +261,7 @@ describe('code that ignores its signal', () => {
     [
       'ends the worker once it has held all slots for a minute',
       minutes(10),
-      'handlers-stuck at 121',
+      'handlers-hanging at 121',
     ],
   ])('%s', async (_, duration, lastLine) => {
     const test = new TestWorker({ concurrency: 1 });

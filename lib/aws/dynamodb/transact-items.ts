@@ -25,7 +25,7 @@ export async function transactItems<const T extends readonly unknown[]>(
   if (!('resolveTableName' in store))
     throw fatal(
       'backend-not-on-aws',
-      'transactItems needs a backend that was created by onAws(), on DynamoDB. To use it under lanekeeper dev, start that with --endpoint',
+      'transactItems needs onAws() as its second argument, on DynamoDB. To use it under lanekeeper dev, start that with --endpoint',
     );
   const context = { backend, call: 'transactItems', maxWrites: 100 };
   const prepared = await prepareWrites(context, writes);

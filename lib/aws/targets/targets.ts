@@ -50,7 +50,7 @@ export function parseTarget(name: string, address: string): Target {
   if (busArn.test(address)) return { kind: 'bus', address };
   throw fatal(
     'setting-malformed',
-    `the target "${name}" must be a queue's URL, or the ARN of a queue, a topic or an event bus, got ${JSON.stringify(address)}`,
+    `the address of "${name}" must be a queue's URL, or the ARN of a queue, a topic or an event bus, got ${JSON.stringify(address)}`,
     { facts: { target: name, value: address } },
   );
 }
@@ -75,7 +75,7 @@ export function createAwsSender(addresses: NameMap, clients: SenderClients): Sen
     if (queueArn.test(name)) return parseTarget(name, name);
     try {
       allTargets ??= loadNames(addresses, clients.getBucket).then(parseTargets);
-      return (await allTargets).get(name) ?? `there is no target "${name}"`;
+      return (await allTargets).get(name) ?? `no queue or topic is configured as "${name}"`;
     } catch (error) {
       allTargets = undefined;
       if (isFailure(error)) return error.message;

@@ -53,7 +53,7 @@ export function requireDeadLetterTarget({ sender }: Backend): void {
   if (sender.knows(targets.deadLetters)) return;
   throw fatal(
     'target-missing',
-    `the backend has no target "${targets.deadLetters}" for messages that can't be processed. Pass the URL of the dead-letter queue to onAws, or let lanekeeper/infra set it`,
+    `there is no dead-letter queue for messages that keep failing. Pass its URL to onAws as "${targets.deadLetters}" in targets, or let lanekeeper/infra set it`,
     { facts: { target: targets.deadLetters } },
   );
 }

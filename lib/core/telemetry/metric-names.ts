@@ -11,7 +11,7 @@ export const metricsNamespace = 'lanekeeper';
  * - `retried`: attempts of jobs that have failed or crashed, and are repeated
  * - `faults`: jobs that fail unexpectedly, work that keeps failing for 10 minutes, and scheduled runs that are lost
  * - `blocked`: reports of a blocked group
- * - `ran`: finished runs of `timer`, `sweeper`, `schedules` or `postgres`
+ * - `ran`: finished runs of `timer`, `cleanup`, `schedules` or `postgres`
  * - `events-late`: events and rows of PostgreSQL's outbox that are late or rejected
  * - `engine-late`: signs that the relay or the timer is behind
  */

@@ -49,18 +49,18 @@ export interface TelemetryEvents {
   'task-protection-failed': { failure: Failure };
 
   /** A job's message was ignored because the job no longer exists. */
-  'command-ignored': MessageFields & { reason: string };
+  'job-message-ignored': MessageFields & { reason: string };
   /** The queue of a job got a message that names no job. It becomes a dead letter. */
-  'command-invalid': MessageFields;
+  'job-message-invalid': MessageFields;
   /** A worker postponed a job, because it doesn't know the job, its `codeVersion` or the format of its row or input. Look for an unfinished deployment. */
-  'command-deferred': MessageFields & {
+  'job-message-deferred': MessageFields & {
     reason: 'unknown-job' | 'newer-schema' | 'newer-code' | 'input-invalid';
   };
   /** A job was submitted. */
   'job-submitted': JobFields;
   /** A submitter or worker could not send a job's message or event, and leaves that to the relay for up to a minute. `reason` says why. */
   'early-send-failed': { target: string; reason: string };
-  /** A worker claimed a job. */
+  /** A worker took a job, and begins an attempt. */
   'job-claimed': JobFields;
   /** An attempt threw an error or ran too long, and its job waits for a retry. `failingFor` is the time since its attempts began to fail. */
   'attempt-failed': JobFields & { failure: Failure; failingFor: Duration | undefined };
@@ -68,7 +68,7 @@ export interface TelemetryEvents {
   'step-saved': JobFields & { step: string };
   /** A step has no retry left, so the job's code gets its error, and may catch it. */
   'step-failed': JobFields & { step: string; failure: Failure };
-  /** An attempt ended, and its job waits without a worker: until `wakeAt`, a notification or the end of its children. */
+  /** A job waits without a worker: until `wakeAt`, for a notification, or for its children. */
   'job-waiting': JobFields & { reason: string; wakeAt: Instant | undefined };
   /** A job accepted a notification. `notification` is its name. */
   'job-notified': JobFields & { notification: string };
@@ -78,9 +78,9 @@ export interface TelemetryEvents {
   'job-cancelled': JobFields;
   /** A job failed and will not be retried. */
   'job-failed': JobFields & { failure: Failure };
-  /** A worker did not end its attempt in time, so the job is retried. Look for workers that crash, freeze, time out or lack memory. */
+  /** A worker did not finish its attempt in time, so the job is retried. Look for workers that crash, freeze, time out or lack memory. */
   'job-crashed': JobFields & { leaseExpiredFor: Duration; failingFor: Duration | undefined };
-  /** A progress note was too large or not JSON, so the job went on without it. Reported once per attempt. */
+  /** A progress note was too large or not JSON, so the job continued without it. Reported once per attempt. */
   'progress-skipped': JobFields & { failure: Failure };
   /** A job in a container could not renew its lease or save its work, and keeps trying. Reported once per outage. */
   'write-delayed': JobFields & { failure: Failure };
@@ -88,13 +88,13 @@ export interface TelemetryEvents {
   'lease-expired': JobFields;
   /** DynamoDB refused the write of an attempt that no longer owns its job. */
   'write-refused': JobFields & { action: string; currentGeneration: number };
-  /** A request got no response, or its target was unavailable, and was sent again. Look for timeouts and throttling. */
+  /** A request got no response, or its queue or topic was unavailable, and was sent again. Look for timeouts and throttling. */
   'response-lost': { table?: string; target?: string };
   /** A row could not be read and was skipped. `key` is its partition key. Repair or delete it. */
   'row-malformed': { table: string; key: string; reason: string };
 
-  /** Work that a write left, such as starting the next job of a group, could not be done. The timer tries again. */
-  'follow-up-failed': { job: JobId; failure: Failure };
+  /** A job has changed, but what follows from that has failed, such as starting the next job of its group. The timer tries again. */
+  'bookkeeping-failed': { job: JobId; failure: Failure };
   /** The timer has run. `count` is the number of jobs that it looked at. */
   'timer-ran': { count: number };
   /** The function for schedules has run. */
@@ -102,7 +102,7 @@ export interface TelemetryEvents {
   /** The timer could not read or handle an index, a group, a limit or a schedule. `subject` names it. The next run tries again. */
   'timer-failed': { subject: string; failure: Failure };
   /** A schedule skipped runs, because they were older than its `catchUp`, overlapped its last job, or had an invalid input. */
-  'ticks-skipped': {
+  'scheduled-runs-skipped': {
     schedule: string;
     count: number;
     reason: 'late' | 'overlap' | 'input-invalid';
@@ -110,11 +110,11 @@ export interface TelemetryEvents {
     jobAge: Duration | undefined;
   };
   /** The timer is 5 minutes behind, or the cleanup a day. `oldest` says by how much. Look for timeouts and throttling. */
-  'jobs-overdue': { oldest: Duration };
-  /** For 10 minutes the timer could not move a job on, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
-  'job-stuck': JobFields;
-  /** A group, a limit or a parent waited for a job that was deleted or edited, and now goes on. Look for manual edits. */
-  'line-repaired': { line: string; reason: string };
+  'engine-late': { oldest: Duration };
+  /** A job should have continued 10 minutes ago but has not, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
+  'job-overdue': JobFields;
+  /** A group, a limit or a parent waited for a job that was deleted or edited, and now continues. Look for manual edits. */
+  'wait-repaired': { subject: string; reason: string };
   /** Failed jobs block their groups, because of `onFailure: 'block'`. `job` is one of them. Retry or cancel it. Reported every minute for each name. */
   'group-blocked': { job: JobId };
   /** The timer found finished jobs that the relay had not handled. Look for a disabled event source mapping, a new stream or crashes. */
@@ -122,7 +122,7 @@ export interface TelemetryEvents {
 
   /** The relay handled a batch. `count` is the number of events that it published, and `oldest` the first record's age. */
   'events-published': { count: number; oldest: Duration };
-  /** A target was unavailable. The timer sends the event again, and the later ones of its job after it. */
+  /** A queue or topic was unavailable. The timer sends the event again, followed by the job's later events. */
   'publish-delayed': UnpublishedEvent;
   /** The topic refused an event, for example as too large. The timer keeps trying, and the job's group waits. */
   'event-rejected': UnpublishedEvent;
@@ -131,7 +131,7 @@ export interface TelemetryEvents {
 
   /** The PostgreSQL relay has run. `oldest` is the age of the outbox's oldest row, or 0. */
   'outbox-measured': { oldest: Duration; blocks: number };
-  /** A row of the PostgreSQL outbox was not sent. Its group waits behind it, or its whole target if `groupId` is empty. */
+  /** A row of the PostgreSQL outbox was not sent. Its group waits behind it. If `groupId` is empty, all rows for that queue or topic wait. */
   'outbox-blocked': { target: string; groupId: string; row: string; failure: Failure };
   /** The PostgreSQL relay deleted a submission, notification or cancellation that its job refused. `failure` says why. */
   'outbox-dropped': { job: JobId; row: string; failure: Failure };
@@ -154,17 +154,17 @@ export interface TelemetryEvents {
   'gap-resynced': Gap & { projection: string };
 
   /** The timer sent new messages for jobs that had no worker. Look for a backlog, a paused queue and crashes. */
-  'commands-resent': { count: number };
+  'job-messages-resent': { count: number };
   /** An operator replayed events. Look for the reason why consumers needed them again. */
   'events-replayed': { count: number };
-  /** The function `sweeper` has cleaned up. */
-  'sweeper-ran': object;
+  /** The function `cleanup` has cleaned up. */
+  'cleanup-ran': object;
   /** The cleanup deleted leftover files, which can't become a job's result any more. */
-  'orphans-collected': { count: number };
-  /** The cleanup deleted jobs whose `retention` was over, with their objects. */
+  'leftover-files-deleted': { count: number };
+  /** The cleanup deleted jobs whose `retention` was over, with their files. */
   'jobs-deleted': { count: number };
-  /** The cleanup could not clean up after a job. The next run tries again. */
-  'sweep-failed': { job: JobId; failure: Failure };
+  /** The cleanup could not delete a job or its leftover files. The next run tries again. */
+  'cleanup-failed': { job: JobId; failure: Failure };
 }
 
 /** Identifies the message of a {@link TelemetryEvent}. */
@@ -184,7 +184,7 @@ export interface JobFields {
   groupId: string;
   generation: number;
   version: number;
-  /** The current or last attempt. Undefined before the first claim. */
+  /** The current or last attempt. Undefined before the first attempt. */
   attemptId: string | undefined;
 }
 
@@ -196,7 +196,7 @@ interface EventFields {
   projection?: string;
 }
 
-/** An event that a target did not accept, and the reason. */
+/** An event that was not accepted, and the reason. `target` names the queue or topic. */
 interface UnpublishedEvent {
   target: string;
   event: string;
@@ -206,6 +206,7 @@ interface UnpublishedEvent {
 /** The events of one job that a delta projection has missed. Both sequence numbers are included. */
 export interface Gap {
   readonly job: JobId;
+  /** Tells this job from an earlier one that had the same key and was deleted. */
   readonly incarnation: string;
   readonly firstSequence: number;
   readonly lastSequence: number;

@@ -7,7 +7,7 @@ const conflicts = {
   queue: "They would take each other's messages. Give each handler its own queue",
   deadLetterQueue: 'A redrive would mix up their messages. Give each handler its own',
   jobsTable: 'Each relay would publish the events of both. Give each its own table',
-  bucket: "Their sweepers could delete each other's objects. Give each its own bucket",
+  bucket: "Their cleanups could delete each other's objects. Give each its own bucket",
 } as const;
 
 interface ResourceUse {

@@ -55,10 +55,10 @@ export function findOwnMetric(
 
 function listCountedNames(plan: Plan, metric: MetricName): readonly string[] | undefined {
   if (metricsOfDeployment.some((each) => each === metric)) return undefined;
-  const { timer, sweeper, schedules } = plan.builtIns;
+  const { timer, cleanup, schedules } = plan.builtIns;
   const postgres = plan.workers.find(({ kind }) => kind === 'postgres');
   if (metric === 'ran')
-    return [timer, sweeper, schedules, postgres].flatMap((each) => each?.id ?? []);
+    return [timer, cleanup, schedules, postgres].flatMap((each) => each?.id ?? []);
   const handlers = ['faults', 'blocked'].includes(metric) ? plan.workers : [];
   const named = [...plan.jobs, ...handlers.filter((worker) => worker !== postgres)];
   return [...new Set(named.map(({ name }) => name))];

@@ -114,20 +114,21 @@ function addCleanupLogGroup(stack: Stack): void {
   handler.addPropertyOverride('LoggingConfig.LogGroup', logGroupName);
 }
 
-/** Lets only the sweeper delete inputs and results. */
+/** Lets only the cleanup delete inputs and results. */
 export function restrictDeletes(
   bucket: s3.IBucket,
-  sweeper: lambda.Function,
+  cleanup: lambda.Function,
   props: SharedProps,
 ): void {
-  if (sweeper.role === undefined) throw fatal('role-missing', 'the sweeper has no IAM role');
+  if (cleanup.role === undefined)
+    throw fatal('role-missing', 'the cleanup function has no IAM role');
   // CDK deletes object versions to empty a bucket that is destroyed with its stack.
   const isTemporary = props.removalPolicy === RemovalPolicy.DESTROY;
   denyToAll(bucket, {
-    sid: 'OnlyTheSweeperDeletes',
+    sid: 'OnlyTheCleanupDeletes',
     actions: isTemporary ? ['s3:DeleteObject'] : ['s3:DeleteObject', 's3:DeleteObjectVersion'],
     resources: [bucket.arnForObjects('inputs/*'), bucket.arnForObjects('results/*')],
-    conditions: { ArnNotEquals: { 'aws:PrincipalArn': sweeper.role.roleArn } },
+    conditions: { ArnNotEquals: { 'aws:PrincipalArn': cleanup.role.roleArn } },
   });
 }
 

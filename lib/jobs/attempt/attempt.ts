@@ -98,7 +98,7 @@ export class AttemptState implements InvocationScope {
     if (this.lease?.expiry) throw this.lease.expiry;
     throw new Failure(
       'attempt-closed',
-      `the attempt at job ${this.#job.id} has ended, so it can't change anything any more: await all work before run() returns`,
+      `the attempt at job ${this.#job.id} is over, so it can't change anything any more: await all work before run() returns`,
       { action: 'retry-uncounted' },
     );
   }

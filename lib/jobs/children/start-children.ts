@@ -87,7 +87,7 @@ async function checkChildren(
   if (deadlocked === undefined) return checked;
   throw fatal(
     'child-in-parent-group',
-    `a child of step "${name}" is in the group ${JSON.stringify(deadlocked.groupId)} of "${definition.group?.name}", in which its parent or an ancestor has the turn, so each would wait for the other. Give the child another group, or start it with job.submit`,
+    `a child of step "${name}" is in the group ${JSON.stringify(deadlocked.groupId)} of "${definition.group?.name}", where it would run after its parent or an ancestor, so each would wait for the other. Give the child another group, or start it with job.submit`,
   );
 }
 

@@ -73,7 +73,7 @@ export function readDeployedJobs({ readDeployedJobs: read }: Backend): () => Pro
   if (read === undefined)
     throw fatal(
       'setting-missing',
-      'the relay, the timer and the sweeper need a backend with readDeployedJobs. Use onAws() or startLocal()',
+      'the relay, the timer and the cleanup need to know the deployed jobs. Use onAws() or startLocal()',
     );
   let deployed: DeployedJobs | undefined;
   return async () => {

@@ -23,7 +23,7 @@ export interface ScheduleSettings<In> {
   /** The job's input, or a function that returns it for a tick. */
   // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
   readonly input: In | ((tick: Date) => In);
-  /** After an outage, older ticks are skipped and reported as `ticks-skipped`. At least a minute. @default hours(1) */
+  /** After an outage, older ticks are skipped and reported as `scheduled-runs-skipped`. At least a minute. @default hours(1) */
   readonly catchUp?: Duration;
   /**
    * What happens to a tick while the job of the last one has not ended. With `skip`, the tick gets no job, and after an

@@ -29,7 +29,7 @@ export interface SweepReport {
   readonly deleted: number;
   /** How many objects remain, because they can still become a result or could not be deleted. */
   readonly left: number;
-  /** How many jobs it could not sweep. Each is reported as `sweep-failed` or `row-malformed`, and stays due. */
+  /** How many jobs it could not sweep. Each is reported as `cleanup-failed` or `row-malformed`, and stays due. */
   readonly failed: number;
   /** How many jobs it deleted because their `retention` was over. Their objects don't count as orphans. */
   readonly expired: number;
@@ -66,9 +66,9 @@ export function sweepHandler(backend: Backend): Handler<unknown, SweepReport> {
     if (report.expired > 0)
       observe({ kind: 'jobs-deleted', at: clock.now(), count: report.expired });
     if (report.deleted > 0)
-      observe({ kind: 'orphans-collected', at: clock.now(), count: report.deleted });
+      observe({ kind: 'leftover-files-deleted', at: clock.now(), count: report.deleted });
     await Promise.all(shards);
-    observe({ kind: 'sweeper-ran', at: clock.now() });
+    observe({ kind: 'cleanup-ran', at: clock.now() });
     return report;
   });
 }
@@ -95,7 +95,7 @@ async function* findDueRows(sweep: Sweep, dueKey: string): AsyncGenerator<Row> {
   const query = { index: dueIndex.index, pk: dueKey, endAt: now };
   for await (const entry of sweep.store.query(tables.jobs, query)) {
     const oldest = elapsed(entry['dueAt'] as Instant, now);
-    if (isFirst && oldest >= days(1)) sweep.observe({ kind: 'jobs-overdue', at: now, oldest });
+    if (isFirst && oldest >= days(1)) sweep.observe({ kind: 'engine-late', at: now, oldest });
     isFirst = false;
     if (sweep.isOutOfTime()) return;
     yield entry;
@@ -164,7 +164,7 @@ function reportFailedSweep({ clock, observe, report }: Sweep, id: JobId, error: 
   // The invocation has timed out, which is no fault of this job.
   if (failure.code === 'invocation-over') throw error;
   report.failed += 1;
-  observe({ kind: 'sweep-failed', at: clock.now(), job: id, failure });
+  observe({ kind: 'cleanup-failed', at: clock.now(), job: id, failure });
 }
 
 /** Returns whether it got through all objects. If one can't be deleted, it deletes the others before it throws. */

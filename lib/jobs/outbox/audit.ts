@@ -35,7 +35,7 @@ export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
         await auditJob(run, id).catch((error) => reportFailure(run, id, error));
     });
   } catch (error) {
-    reportFailure(run, 'the audit of lines', error);
+    reportFailure(run, 'the hourly check of waiting jobs', error);
   }
 }
 

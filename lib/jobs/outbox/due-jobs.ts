@@ -151,7 +151,7 @@ async function* readIndex(shard: Shard): AsyncGenerator<Row> {
   const { store, dueKey, until, findings } = shard;
   const query = { index: dueIndex.index, pk: dueKey, endAt: until, pageSize: 100 };
   for await (const indexRow of store.query(tables.jobs, query)) {
-    // Only `check` and `wake` count for the alarm `jobs-overdue`. The jobs of `run` and `send` are late on purpose
+    // Only `check` and `wake` count for the alarm `engine-late`. The jobs of `run` and `send` are late on purpose
     // while their queue is long or their target is down.
     const dueAt = indexRow['dueAt'] as Instant;
     const lateness = elapsed(dueAt, shard.clock.now());
@@ -242,6 +242,6 @@ function reportFindings({ observe, clock }: FollowUpRun, findings: Findings): vo
   const { missedByRelay, resentCommands, oldest } = findings;
   const at = clock.now();
   if (missedByRelay > 0) observe({ kind: 'relay-missed', at, count: missedByRelay });
-  if (resentCommands > 0) observe({ kind: 'commands-resent', at, count: resentCommands });
-  if (oldest >= overdueAfter) observe({ kind: 'jobs-overdue', at, oldest });
+  if (resentCommands > 0) observe({ kind: 'job-messages-resent', at, count: resentCommands });
+  if (oldest >= overdueAfter) observe({ kind: 'engine-late', at, oldest });
 }

@@ -47,7 +47,7 @@ class EarlySender {
   async send(target: string, messages: readonly OutgoingMessage[]): Promise<readonly SendResult[]> {
     const { clock, observe } = this.#backend;
     const start = clock.now();
-    const leftToRelay = failAll(messages, 'the target is left to the relay');
+    const leftToRelay = failAll(messages, 'the relay sends to this queue or topic for now');
     if (this.#isPaused(target, start)) return leftToRelay;
 
     const deadline = addDuration(start, timeout);

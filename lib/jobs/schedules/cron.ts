@@ -105,8 +105,8 @@ function adviseOnFields(expression: Expression, text: string): string | undefine
   if (error !== undefined) return `${generalAdvice}. ${error}`;
 
   const losses = [
-    /^0+$/.test(second) ? '' : '. A schedule has no seconds: it ticks at most once a minute',
-    year === '*' ? '' : '. A schedule has no year: remove it when it should end',
+    /^0+$/.test(second) ? '' : '. A schedule has no seconds: it runs at most once a minute',
+    year === '*' ? '' : '. A schedule has no year: remove it when it should stop',
   ].join('');
   if (otherWeekday !== weekday)
     return `Write "${cron}" if it comes from Quartz or EventBridge, where Sunday is 1, or else "${format(dayOrAny, otherWeekday)}"${losses}`;

@@ -61,7 +61,7 @@ function resolveSchedule(
   if (job.retention !== undefined && catchUp >= job.retention)
     throw scheduleFailure(
       schedule,
-      `has a catchUp of ${formatDuration(catchUp)}, so a tick could run again after its job was deleted. Use less than the job's retention of ${formatDuration(job.retention)}`,
+      `has a catchUp of ${formatDuration(catchUp)}, so a scheduled run could be repeated after its job was deleted. Use less than the job's retention of ${formatDuration(job.retention)}`,
     );
   if (overlap !== 'skip' && overlap !== 'queue')
     throw scheduleFailure(

@@ -27,7 +27,7 @@ import { findNextTick, type Schedule, type Timing } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
 import { reportFailure, type ScheduleRun, waitUntil } from './schedule-run.ts';
 
-type SkipReason = TelemetryEvents['ticks-skipped']['reason'];
+type SkipReason = TelemetryEvents['scheduled-runs-skipped']['reason'];
 
 /** What a schedule needs next, and when. */
 type ScheduleStep = { readonly time: Instant } & (
@@ -131,7 +131,7 @@ async function skipTicks(
   // After a lost response, the write may have been refused because its first send succeeded.
   if (result.kind === 'committed' || result.wasResent)
     observe({
-      kind: 'ticks-skipped',
+      kind: 'scheduled-runs-skipped',
       at: clock.now(),
       schedule: schedule.id,
       count,

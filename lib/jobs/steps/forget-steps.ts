@@ -90,7 +90,7 @@ export function forgetCalls(job: JobRow, calls: readonly SavedCall[], force: boo
   if (starter && !force)
     throw fatal(
       'step-started-jobs',
-      `step ${JSON.stringify(starter.name)} of job ${job.id} has started jobs, and would not start them again. If their work was undone, submit this job with a new key. To go on with what they have done, use "force"`,
+      `step ${JSON.stringify(starter.name)} of job ${job.id} has started jobs, and would not start them again. If their work was undone, submit this job with a new key. To continue with what they have done, use "force"`,
     );
   const forgotten = new Set(calls.map(({ kind, name }) => recordField(kind, name)));
   const kept = Object.entries(job).filter(([field]) => !forgotten.has(field));

@@ -125,7 +125,7 @@ function pickTargetOutage(random: SeededRandom, queues: readonly string[]) {
 
 /** Picks a named point or a numbered step. Squaring favours early ones, which more runs reach. */
 function pickTarget(random: SeededRandom, queues: readonly string[], workers: number): FaultTarget {
-  const functions = [...queues.map(toFunctionName), 'relay', 'sweeper', 'timer', 'wake-ups'];
+  const functions = [...queues.map(toFunctionName), 'relay', 'cleanup', 'timer', 'wake-ups'];
   const functionName = random.oneOf(functions);
   if (random.fraction() < 0.5)
     return {

@@ -37,7 +37,9 @@ export class Trace {
 
   add(line: TraceLine): void {
     if (this.violation !== undefined) return;
-    const actor = line.actor.replace(/^commands-(\S+) (.*)$/, '$1 worker $2');
+    const actor = line.actor
+      .replace(/^commands-(\S+) (.*)$/, '$1 worker $2')
+      .replace(/^commands-([^.]+).*/, 'queue of $1');
     this.lines.push({ ...line, actor, text: this.#replaceJobIds(line.text) });
   }
 
@@ -86,7 +88,8 @@ function describeEffect(effect: Effect): Description {
     case 'send': {
       const { target, messages, results } = effect;
       const list = messages.map((message, i) => `${formatMessage(message)} (${results[i]?.kind})`);
-      return { target: 'queues', text: `sends to ${target}: ${list.join(', ')}` };
+      const receiver = target.replace(/^commands-/, 'the queue of ');
+      return { target: 'queues', text: `sends to ${receiver}: ${list.join(', ')}` };
     }
     case 'change-visibility':
       return { text: `changes the visibility of messages: ${effect.results.join(', ')}` };
@@ -125,12 +128,12 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
 }
 
 const verbs: Readonly<Record<string, string>> = {
-  claim: 'claims',
-  complete: 'ends',
+  claim: 'starts',
+  complete: 'finishes',
   wait: 'begins to wait',
   wake: 'wakes',
-  grant: 'grants a turn or slot',
-  mark: 'marks',
+  grant: 'gives it its place in a group or limit',
+  mark: 'records that nothing is left to send',
 };
 
 function formatWrite(write: Write): string {

@@ -35,9 +35,15 @@ export function createMemorySender(
       checkSendRequest(messages);
       const target = targets.get(name);
       if (target === undefined)
-        return messages.map(() => ({ kind: 'outage', reason: `target "${name}" does not exist` }));
+        return messages.map(() => ({
+          kind: 'outage',
+          reason: `the queue or topic "${name}" does not exist`,
+        }));
       if (faults?.isDown(getServiceName(name, target)))
-        return messages.map(() => ({ kind: 'outage', reason: `target "${name}" is unavailable` }));
+        return messages.map(() => ({
+          kind: 'outage',
+          reason: `the queue or topic "${name}" is unavailable`,
+        }));
       if (scope?.isOpen() === false)
         return messages.map(() => ({ kind: 'outage', reason: 'the invocation has ended' }));
 

@@ -30,7 +30,7 @@ interface BuiltInSettings extends ScheduleSettings {
 
 const invocationTimeout = minutes(5);
 
-/** Runs relay, timer and sweeper. They need none of the project's code, so they keep running during a reload. */
+/** Runs relay, timer and cleanup. They need none of the project's code, so they keep running during a reload. */
 export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<void> {
   const { getDeployment, signal, emit } = settings;
   const getBackend = () => getDeployment().backend;
@@ -40,8 +40,8 @@ export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<vo
       signal,
       emit,
     }),
-    // The sweeper runs more often than in a deployment, so that a developer can watch it work.
-    runSchedule(settings, 'sweeper', minutes(1), (context) =>
+    // The cleanup runs more often than in a deployment, so that a developer can watch it work.
+    runSchedule(settings, 'cleanup', minutes(1), (context) =>
       sweepHandler(getBackend())({}, context),
     ),
     runSchedule(settings, 'timer', durations.timerInterval, (context) =>

@@ -225,11 +225,11 @@ const skipReasons = {
 
 /** Returns `undefined` for what is routine, repeats another event, or mends itself. */
 function describeWarning(event: TelemetryEvent): string | undefined {
-  if (event.kind === 'ticks-skipped')
+  if (event.kind === 'scheduled-runs-skipped')
     return `skipped ${formatCount(event.count, 'run')} of the schedule ${event.schedule}: ${skipReasons[event.reason]}`;
-  if (event.kind === 'command-deferred' && event.reason === 'input-invalid')
+  if (event.kind === 'job-message-deferred' && event.reason === 'input-invalid')
     return 'a job waits, because its saved input does not match the schema any more';
-  if (event.kind === 'command-deferred' && event.reason === 'newer-code')
+  if (event.kind === 'job-message-deferred' && event.reason === 'newer-code')
     return 'a job waits, because it has run with a higher codeVersion than your code has now';
   if (event.kind === 'row-malformed')
     return `skipped the row ${event.key} of the table ${event.table}: ${event.reason}`;

@@ -165,7 +165,7 @@ export async function resendEvents(
   const unsent: { readonly event: string; readonly reason: string }[] = [];
   let error: Failure | undefined;
   const run = await createFollowUpRun(backend, (report) => {
-    if (report.kind === 'follow-up-failed') error = report.failure;
+    if (report.kind === 'bookkeeping-failed') error = report.failure;
     if (report.kind === 'publish-delayed' || report.kind === 'event-rejected')
       unsent.push({ event: report.event, reason: report.failure.message });
   });

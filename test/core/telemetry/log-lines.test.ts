@@ -68,7 +68,7 @@ describe('the default log', () => {
   );
 
   it('contains the fields of each event', () => {
-    const output = lines(sampleEvents['write-refused'], sampleEvents['orphans-collected']).map(
+    const output = lines(sampleEvents['write-refused'], sampleEvents['leftover-files-deleted']).map(
       (line) => JSON.parse(line),
     );
 

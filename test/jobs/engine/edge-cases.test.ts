@@ -100,9 +100,9 @@ describe('work that is due', () => {
     local.faults.outage('s3', days(2));
 
     await local.clock.advance(hours(23));
-    expect(local.telemetry('jobs-overdue')).toEqual([]);
+    expect(local.telemetry('engine-late')).toEqual([]);
     await local.clock.advance(hours(2));
-    expect(local.telemetry('jobs-overdue')).not.toEqual([]);
+    expect(local.telemetry('engine-late')).not.toEqual([]);
   });
 
   it('keeps runUntilIdle waiting although the index does not show it yet', async () => {

@@ -107,7 +107,7 @@ describe('the jobs of a group', () => {
     await createJobs(local.backend).submit(removed, request('ada', 0));
     await local.jobs.submit(payout, request('ada', 1));
     await local.clock.advance(hours(2.5));
-    expect(local.telemetry('job-stuck')[0]?.job).toBe(createJobId('removed', 'ada-0'));
+    expect(local.telemetry('job-overdue')[0]?.job).toBe(createJobId('removed', 'ada-0'));
 
     await local.jobs.cancel(removed, 'ada-0');
     await local.runUntilIdle();
@@ -130,7 +130,12 @@ describe('the jobs of a group', () => {
 
   it.each([
     ['holder', 'ada-0', [1, 2], /job payout-\w+ no longer exists, but slot 0 named it/],
-    ['next job', 'ada-1', [0, 2], /job payout-\w+ no longer exists, but an entry named it/],
+    [
+      'next job',
+      'ada-1',
+      [0, 2],
+      /job payout-\w+ no longer exists, but was still listed as waiting/,
+    ],
   ])('go on, with a report, after their %s was deleted by hand', async (_, key, order, reason) => {
     const { payout, ended } = defineOrdered(async (job) => {
       if (job.input.n === 0) await job.sleep('pause', minutes(5));
@@ -144,7 +149,7 @@ describe('the jobs of a group', () => {
     await local.clock.advance(hours(3));
 
     expect(ended).toEqual(order);
-    expect(local.telemetry('line-repaired')).toMatchObject([{ reason }]);
+    expect(local.telemetry('wait-repaired')).toMatchObject([{ reason }]);
     expect(local.listLineRows()).toEqual([]);
   });
 
@@ -162,7 +167,7 @@ describe('the jobs of a group', () => {
     await local.clock.advance(hours(4));
 
     expect(ended).toEqual([0, 1, 2]);
-    expect(local.telemetry('line-repaired')).toHaveLength(1);
+    expect(local.telemetry('wait-repaired')).toHaveLength(1);
   });
 
   it('hold up no other group if one of them was edited by hand', async () => {

@@ -52,7 +52,7 @@ describe('a parent whose child was deleted', () => {
     await local.clock.advance(hours(2.1));
 
     expect(await local.jobs.get(parent, 'ada-1')).toMatchObject({ output: 1 });
-    expect(local.telemetry('line-repaired')).toMatchObject([
+    expect(local.telemetry('wait-repaired')).toMatchObject([
       { reason: expect.stringContaining(`${createJobId('slow', 'child0-0')} no longer exists`) },
     ]);
   });
@@ -65,7 +65,7 @@ describe('a parent whose child was deleted', () => {
     await local.clock.advance(minutes(30));
 
     expect(await countCancelled(local)).toBe(1);
-    expect(local.telemetry('job-stuck')).toEqual([]);
+    expect(local.telemetry('job-overdue')).toEqual([]);
   });
 });
 
@@ -105,7 +105,7 @@ describe('a job that has the turn, and whose status was set to cancelled by hand
     await local.clock.advance(hours(2.1));
 
     expect(await describeJob(local, slow, 'ada-1')).toBe('succeeded');
-    expect(local.telemetry('line-repaired')).toMatchObject([
+    expect(local.telemetry('wait-repaired')).toMatchObject([
       { reason: expect.stringContaining('is cancelled, but still had a slot') },
     ]);
   });
@@ -118,7 +118,7 @@ describe('a deployment', () => {
     Reflect.deleteProperty(local.parts.topology.deployedJobs, 'slow');
     await local.clock.advance(hours(2.1));
 
-    expect(local.telemetry('job-stuck')).toContainEqual(
+    expect(local.telemetry('job-overdue')).toContainEqual(
       expect.objectContaining({ job: createJobId('slow', 'child0-0') }),
     );
   });

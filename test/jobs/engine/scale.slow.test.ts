@@ -83,7 +83,7 @@ describe(`with ${size} jobs`, { timeout: 1_800_000 }, () => {
 
     await local.clock.advance(hours(0.5));
 
-    const counts = local.telemetry('commands-resent').map(({ count }) => count);
+    const counts = local.telemetry('job-messages-resent').map(({ count }) => count);
     print(`a backlog of ${size}: at most ${Math.max(...counts)} commands a minute`);
     expect(counts.length).toBeGreaterThan(20);
     expect(Math.max(...counts)).toBe(1);

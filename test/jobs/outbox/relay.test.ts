@@ -121,7 +121,7 @@ describe('the relay', () => {
       advanceTime(backend, minutes(2));
       await runTimer(backend);
 
-      expect(listTelemetry(backend, 'follow-up-failed')).toHaveLength(1);
+      expect(listTelemetry(backend, 'bookkeeping-failed')).toHaveLength(1);
       expect(listTelemetry(backend, 'relay-missed')).toMatchObject([{ count: 1 }]);
       expect(new Set(sentEvents(backend).map(({ dedupId }) => dedupId)).size).toBe(1);
       expect(backend.job('count', 'a')).toMatchObject({ published: 1 });

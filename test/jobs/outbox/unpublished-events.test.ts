@@ -138,6 +138,6 @@ describe('a write that the stream loses', () => {
     advanceTime(backend, minutes(1));
     await runTimer(backend);
     expect(sentEvents(backend)).toMatchObject([{ type: 'count.run' }]);
-    expect(listTelemetry(backend, 'commands-resent')).toMatchObject([{ count: 1 }]);
+    expect(listTelemetry(backend, 'job-messages-resent')).toMatchObject([{ count: 1 }]);
   });
 });

@@ -161,8 +161,8 @@ describe('the timer', () => {
     );
     expect(backend.telemetry).toMatchObject([
       { kind: 'row-malformed', key: key.pk },
-      { kind: 'follow-up-failed', job: failing },
-      { kind: 'follow-up-failed', job: failing },
+      { kind: 'bookkeeping-failed', job: failing },
+      { kind: 'bookkeeping-failed', job: failing },
       { kind: 'timer-ran' },
     ]);
   });
@@ -183,7 +183,7 @@ describe('the timer', () => {
     await local.clock.advance(minutes(22));
 
     expect(listClaims(local)).toEqual([1_200]);
-    expect(local.telemetry('jobs-overdue')).toMatchObject([{ oldest: minutes(10) }]);
+    expect(local.telemetry('engine-late')).toMatchObject([{ oldest: minutes(10) }]);
   });
 });
 

@@ -129,7 +129,7 @@ describe('a schedule', () => {
 
     expect(listTicks(backend)).toEqual(['04:00', '05:00']);
     expect(listReports(backend)[0]).toMatchObject({
-      kind: 'ticks-skipped',
+      kind: 'scheduled-runs-skipped',
       schedule: 'report/hourly',
       count: 3,
       reason: 'late',
@@ -165,7 +165,7 @@ describe('a schedule', () => {
     expect(listKinds(backend).toSorted()).toEqual([
       'job-submitted',
       'job-submitted',
-      'ticks-skipped',
+      'scheduled-runs-skipped',
     ]);
   });
 
@@ -244,7 +244,7 @@ describe('a schedule', () => {
     const times = local.telemetry('job-submitted').map(({ at }) => new Date(at).toISOString());
     expect(times.map((time) => time.slice(14, 19))).toEqual(['03:00', '04:00', '06:00']);
     expect(local.telemetry('timer-failed')[0]).toMatchObject({ failure: { code } });
-    expect(local.telemetry('ticks-skipped')).toMatchObject([
+    expect(local.telemetry('scheduled-runs-skipped')).toMatchObject([
       { schedule: 'report/often', count: 1, reason: 'input-invalid' },
     ]);
   });
@@ -332,7 +332,7 @@ describe('ticks that overlap', () => {
     });
     await using local: LocalEnvironment = await startLocal({ jobs: [sync] });
     await local.clock.advance(minutes(end));
-    return { synced, skipped: local.telemetry('ticks-skipped') };
+    return { synced, skipped: local.telemetry('scheduled-runs-skipped') };
   }
 
   it('give one run, not 70, after a partner was down for 6 hours', async () => {

@@ -42,7 +42,7 @@ it(
     expect(late.map(({ at }) => at)).toEqual(
       outages.map((date) => Date.parse(`2026-${date}T03:00Z`)),
     );
-    expect(local.telemetry('ticks-skipped')).toEqual([]);
+    expect(local.telemetry('scheduled-runs-skipped')).toEqual([]);
   },
   minutes(2),
 );

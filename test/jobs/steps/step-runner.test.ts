@@ -359,7 +359,7 @@ describe('new code for a job that is under way', () => {
       wakeAt: backend.clock.now() + seconds(60),
     });
     expect(backend.telemetry).toContainEqual(
-      expect.objectContaining({ kind: 'command-deferred', reason: 'newer-code' }),
+      expect.objectContaining({ kind: 'job-message-deferred', reason: 'newer-code' }),
     );
   });
 

@@ -63,7 +63,7 @@ describe('npm run test:aws on MiniStack', { timeout: 1_200_000 }, () => {
       expect.arrayContaining(['alarm-topic', 'children', 'faults', 'redrive', 'update']),
     );
     expect(report.list('Passed')).toEqual(
-      expect.arrayContaining(['caller', 'schedule', 'sweeper']),
+      expect.arrayContaining(['caller', 'schedule', 'cleanup']),
     );
     expect(report.list('Not checked')).toEqual(
       expect.arrayContaining(['alarm-fires', 'time-to-live']),

@@ -18,7 +18,7 @@ export type Outputs = Readonly<
     | 'CallerFunction'
     | 'DeadLettersUrl'
     | 'LogTable'
-    | 'SweeperFunction'
+    | 'CleanupFunction'
     | 'WorkerFunction'
     | 'WorkerRole',
     string

@@ -35,7 +35,7 @@ describe('a Lambda function of the sample', () => {
 
   it("logs lanekeeper's telemetry with the request id", async () => {
     const handler = addMiddleware(async () => {
-      aws.observe?.({ kind: 'orphans-collected', at: aws.clock.now(), count: 3 });
+      aws.observe?.({ kind: 'leftover-files-deleted', at: aws.clock.now(), count: 3 });
     });
 
     await handler({}, createContext());
@@ -45,7 +45,7 @@ describe('a Lambda function of the sample', () => {
         level: 'WARN',
         service: 'shop',
         function_request_id: 'request-1',
-        kind: 'orphans-collected',
+        kind: 'leftover-files-deleted',
         count: 3,
       },
     ]);

@@ -6,7 +6,7 @@ const writers = [
   'relay',
   'schedules',
   'settings',
-  'sweeper',
+  'cleanup',
   'timer',
   'worker',
 ];
@@ -24,7 +24,7 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
         `${role}: kms:Encrypt on key`,
         `${role}: kms:ReEncrypt* on key`,
       ]),
-      'sweeper: kms:GenerateDataKey* on key',
+      'cleanup: kms:GenerateDataKey* on key',
     ],
   'The relay of PostgreSQL wakes itself if its time ends before the outbox is empty': ofBusyOutbox,
   'A container knows only the ARNs of queues and extends the visibility of its messages, and it gets the grants of a function':
@@ -56,9 +56,9 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'postgres: dynamodb:ConditionCheckItem on table jobs',
     'schedules: dynamodb:ConditionCheckItem on table jobs',
   ],
-  'The sweeper deletes the list of children when the retention of a parent with many ends': [
-    'sweeper: dynamodb:Query on table jobs',
-    'sweeper: keys children# in table jobs',
+  'The cleanup deletes the list of children when the retention of a parent with many ends': [
+    'cleanup: dynamodb:Query on table jobs',
+    'cleanup: keys children# in table jobs',
   ],
   "ECS's agent makes this call with the role of the task": [
     'handler: ecs:UpdateTaskProtection on task',

@@ -129,7 +129,7 @@ function createSimulatedStack({ runOn, ...props }: Settings) {
     ['api', { roleArn: api.roleArn }],
     ['orders', createWorker('Queue', 'orders')],
     ['wake-ups', { ...ofFunction('timer'), queue: lanekeeper.deployment.timer?.queue }],
-    ...['relay', 'timer', 'sweeper', 'schedules', 'postgres'].map((name) => [
+    ...['relay', 'timer', 'cleanup', 'schedules', 'postgres'].map((name) => [
       name,
       ofFunction(name),
     ]),

@@ -12,7 +12,7 @@ type Rule = readonly [requests: readonly AccessRequest[], allowed: readonly stri
 type Names = Pick<ConstructResources, 'tables' | 'bucket' | 'targets'>;
 
 // A stack has only some of these functions.
-const sweeper = ['Sweeper'];
+const cleanup = ['Cleanup'];
 const publishers = ['Relay', 'Timer'];
 const fifoHandlerId = 'OrdersWorker';
 const hash = '0'.repeat(32);
@@ -57,19 +57,19 @@ function listJobRules(names: Names, job: string, queueUrl: string): readonly Rul
   const writers = [...sharers, ...callers, ...publishers];
   const batches = `children#${id}#1`;
   return [
-    [rows('jobs', jobRowKey(id).pk, 'GetItem UpdateItem'), [...writers, ...sweeper]],
+    [rows('jobs', jobRowKey(id).pk, 'GetItem UpdateItem'), [...writers, ...cleanup]],
     [rows('jobs', jobRowKey(id).pk, 'PutItem ConditionCheckItem'), writers],
-    [rows('jobs', jobRowKey(id).pk, 'DeleteItem'), sweeper],
+    [rows('jobs', jobRowKey(id).pk, 'DeleteItem'), cleanup],
     [rows('jobs', jobRowKey(id).pk, 'Query BatchGetItem BatchWriteItem'), []],
     [rows('jobs', batches, 'PutItem UpdateItem'), [worker, ...publishers]],
-    [rows('jobs', batches, 'Query DeleteItem'), [worker, ...publishers, ...sweeper]],
+    [rows('jobs', batches, 'Query DeleteItem'), [worker, ...publishers, ...cleanup]],
     [rows('messages', historyKey(id), 'PutItem'), [worker]],
     [objects(`inputs/${id}/`, 'GetObject'), [...submitters, ...callers]],
     [objects(`inputs/${id}/`, 'PutObject'), [...submitters, ...callers]],
-    [objects(`inputs/${id}/`, 'DeleteObject'), sweeper],
+    [objects(`inputs/${id}/`, 'DeleteObject'), cleanup],
     [objects(`results/${id}/`, 'GetObject'), [...submitters, ...callers]],
     [objects(`results/${id}/`, 'PutObject AbortMultipartUpload'), [worker]],
-    [objects(`results/${id}/`, 'DeleteObject'), sweeper],
+    [objects(`results/${id}/`, 'DeleteObject'), cleanup],
     [toRequests('sqs', toQueueArn(queueUrl), 'ChangeMessageVisibility'), [worker]],
     ...listQueueRules(queueUrl, worker, writers),
   ];

@@ -123,7 +123,7 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
   it('runs its scheduled functions', async () => {
     const expiredId = createJobId(jobs[0]?.name ?? '', request.key);
 
-    // The sweeper deletes a job's orphans in one run, and its result and its row in the next.
+    // The cleanup deletes a job's orphans in one run, and its result and its row in the next.
     for (let run = 1; run <= 2; run++) {
       await markAsExpired(backend, expiredId);
       await account.runSchedules();
@@ -190,7 +190,7 @@ async function processOrder(account: Account): Promise<void> {
   await vi.waitUntil(isShipped, patiently);
 }
 
-/** Gives the sweeper a job to delete, as if it had swept the job yesterday and the job's retention had ended. */
+/** Gives the cleanup a job to delete, as if it had swept the job yesterday and the job's retention had ended. */
 async function markAsExpired({ store, clock }: Backend, id: JobId): Promise<void> {
   const past = clock.now() - minutes(1);
   const sweptAt = past - days(1);

@@ -19,7 +19,7 @@ const functionNames = {
   Payout: 'shop-commands-payout',
   Catalogue: 'shop-consumer-catalogue',
   Relay: 'shop-relay',
-  Sweeper: 'shop-sweeper',
+  Cleanup: 'shop-cleanup',
   Timer: 'shop-timer',
 };
 

@@ -58,11 +58,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/transition.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
-  'result jobs/telemetry command-invalid': [
+  'result jobs/telemetry job-message-invalid': [
     'test/jobs/job-handler.test.ts',
     'dead-letters a command that has %s, and claims nothing',
   ],
-  'result jobs/telemetry command-deferred': [
+  'result jobs/telemetry job-message-deferred': [
     'test/jobs/job-handler.test.ts',
     'defers the command of an unknown job without counting a failure',
   ],
@@ -164,7 +164,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
   'guard batch-exists': [edgeCaseFile, 'is not created again by a child that reports to its batch'],
   'guard entry-exists': repairTest,
-  'result jobs/telemetry line-repaired': repairTest,
+  'result jobs/telemetry wait-repaired': repairTest,
   'result jobs/maintenance/reindex committed': [
     'test/jobs/reindex.test.ts',
     'only counts in a dry run',
@@ -183,15 +183,15 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/support/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
   ],
-  'result jobs/telemetry job-stuck': [
+  'result jobs/telemetry job-overdue': [
     'test/jobs/engine/groups.test.ts',
     'go on when a holder whose kind was removed from a shared queue is cancelled',
   ],
-  'result jobs/maintenance/sweeper jobs-overdue': [
+  'result jobs/maintenance/sweeper engine-late': [
     edgeCaseFile,
     'is reported if the sweeper has not managed it for a day',
   ],
-  'result jobs/maintenance/sweeper sweep-failed': [
+  'result jobs/maintenance/sweeper cleanup-failed': [
     'test/jobs/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
   ],

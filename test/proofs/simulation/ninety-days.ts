@@ -59,7 +59,7 @@ function injectFaults({ faults }: LocalEnvironment): void {
   faults.dropBatch();
   faults.loseResponse('expire');
   faults.crash({ functionName: 'commands-report', at: 'write', when: 'after' });
-  faults.crash({ functionName: 'sweeper', at: 'commit', when: 'before' });
+  faults.crash({ functionName: 'cleanup', at: 'commit', when: 'before' });
 }
 
 function checkWhatIsLeft(

@@ -49,7 +49,7 @@ describe('lanekeeper build', () => {
     expect(read('commands-export/index.mjs')).not.toContain('name:"catalogue"');
   });
 
-  it('gives a config without jobs no jobs table, topic, relay, timer or sweeper', async () => {
+  it('gives a config without jobs no jobs table, topic, relay, timer or cleanup', async () => {
     const { cwd, readManifest } = createProject('');
 
     await runCli(['build'], { cwd });

@@ -229,7 +229,7 @@ describe('lanekeeper jobs cancel, retry and erase', () => {
     const { code, stderr } = await lanekeeper('jobs', 'erase', id, '--reason', 'test');
 
     expect(stderr).toBe(
-      `job-unfinished: job ${id} is queued, and only a job that has ended can be erased: cancel it first\n`,
+      `job-unfinished: job ${id} is queued, and only a finished job can be erased: cancel it first\n`,
     );
     expect([code, (await readJobRow(backend, id))?.['status']]).toEqual([1, 'queued']);
   });

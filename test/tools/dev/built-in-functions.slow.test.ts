@@ -8,7 +8,7 @@ import { MemoryServices } from '../../../lib/tools/dev/memory/memory-services.ts
 import { waitUntil } from './project.ts';
 import { emptyPlan } from './services.ts';
 
-it('the dev server runs the sweeper and the timer at intervals', async () => {
+it('the dev server runs the cleanup and the timer at intervals', async () => {
   using services = new MemoryServices(() => {});
   const deployment = await services.deploy(emptyPlan);
   const { backend } = deployment;

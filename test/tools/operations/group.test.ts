@@ -196,7 +196,7 @@ describe('a group that waits for an event', () => {
     project.local.faults.outage('events', minutes(7));
     for (const key of ['first', 'second']) await project.submit(key);
     const explanation =
-      'The group waits until the event "payout.succeeded" is published. The last error was "target "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop payout first --stack shop".';
+      'The group waits until the event "payout.succeeded" is published. The last error was "the queue or topic "events" is unavailable". If you do nothing, the timer keeps trying. Fix the topic and run "lanekeeper outbox retry --stack shop", or give the event up with "lanekeeper outbox drop payout first --stack shop".';
     return { ...project, explanation };
   }
 

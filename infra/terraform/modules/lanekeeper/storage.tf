@@ -76,7 +76,7 @@ resource "aws_s3_bucket_versioning" "results" {
   }
 }
 
-# Don't let current objects expire. Only the sweeper knows which ones a job still needs.
+# Don't let current objects expire. Only the cleanup knows which ones a job still needs.
 resource "aws_s3_bucket_lifecycle_configuration" "results" {
   bucket = aws_s3_bucket_versioning.results.bucket
 
@@ -122,8 +122,8 @@ resource "aws_s3_bucket_policy" "results" {
         Resource  = "${aws_s3_bucket.results.arn}/*"
         Condition = { Null = { "s3:if-none-match" = "true" }, Bool = { "s3:ObjectCreationOperation" = "true" } }
       },
-      ], [for id in setintersection(keys(local.manifest.functions), ["sweeper"]) : {
-        Sid       = "OnlyTheSweeperDeletes"
+      ], [for id in setintersection(keys(local.manifest.functions), ["cleanup"]) : {
+        Sid       = "OnlyTheCleanupDeletes"
         Effect    = "Deny"
         Principal = "*"
         Action    = ["s3:DeleteObject", "s3:DeleteObjectVersion"]

@@ -164,7 +164,7 @@ function decideCompletion(
   const object = file && attempt.findObject(file.key);
   if (file !== undefined && !object)
     return failPermanently(
-      'candidate-of-another-attempt',
+      'file-of-another-attempt',
       `job.complete({ file }) needs a file that job.writeFile(…) returned in this attempt or in a saved step, got ${file?.key ?? file}`,
     );
   const json = toJson(output);

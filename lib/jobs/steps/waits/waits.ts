@@ -51,7 +51,7 @@ export function resolveUntil(name: string, limit: unknown, now: Instant): Instan
   if (until !== undefined && until <= maxTime) return until;
   throw fatal(
     'wait-invalid',
-    `the wait "${name}" needs an end, got ${String(limit)}: pass a duration such as days(3)`,
+    `the wait "${name}" needs a time limit, got ${String(limit)}: pass a duration such as days(3)`,
   );
 }
 

@@ -111,7 +111,7 @@ const outputs: Outputs = {
   CallerFunction: caller.functionName,
   DeadLettersUrl: deadLetters.queueUrl,
   LogTable: lanekeeper.table('log').tableName,
-  SweeperFunction: lanekeeper.function('sweeper').functionName,
+  CleanupFunction: lanekeeper.function('cleanup').functionName,
   WorkerFunction: worker.functionName,
   WorkerRole: role.roleArn,
 };

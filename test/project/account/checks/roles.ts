@@ -47,12 +47,12 @@ export const roles: readonly Assumption[] = [
     },
   },
   {
-    id: 'sweeper',
+    id: 'cleanup',
     claim:
-      "The sweeper may delete a job's file and row, although the bucket's policy forbids others to",
+      "The cleanup may delete a job's file and row, although the bucket's policy forbids others to",
     source,
     code: 'lib/plan/built-ins.ts',
-    method: 'Marks a job with a file as expired, and invokes the sweeper',
+    method: 'Marks a job with a file as expired, and invokes the cleanup',
     async check(context) {
       const { store, bucket, clock } = context.backend;
       const [key = ''] = await submitGroup(context, task, 'swept', ['note']);
@@ -64,15 +64,15 @@ export const roles: readonly Assumption[] = [
       const when = [{ guard: 'job-exists', kind: 'present' }] as const;
       // The index lags behind the row, and the relay may still change the row, so one run may not be enough.
       await waitFor(context.signal, {
-        what: 'the sweeper to delete the job',
+        what: 'the cleanup to delete the job',
         async read() {
           await store.commit([
             { table: tables.jobs, key: jobRowKey(id), when, kind: 'update', set },
           ]);
           await sleep(seconds(1));
-          const answer = await invoke(context, context.outputs.SweeperFunction);
+          const answer = await invoke(context, context.outputs.CleanupFunction);
           const { failed }: SweepReport = JSON.parse(answer);
-          assert.equal(failed, 0, `The sweeper reports ${answer}.`);
+          assert.equal(failed, 0, `The cleanup reports ${answer}.`);
           return (await readJobRow(store, id))?.status;
         },
         until: (status) => status === undefined,

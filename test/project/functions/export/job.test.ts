@@ -58,7 +58,7 @@ describe.each(['lambda', 'container'] as const)('the export job with runOn: %s',
       file: { key: expect.stringContaining('/0000000001/') },
     });
     expect(local.telemetry('step-saved')).toMatchObject([{ generation: 1 }]);
-    expect(local.telemetry('orphans-collected')).toEqual([]);
+    expect(local.telemetry('leftover-files-deleted')).toEqual([]);
   });
 
   it.each([

@@ -118,10 +118,10 @@ export function createEventDelayChecker({ faults }: LocalParts): Checker {
 
 /** Checks that nothing raises an alarm without a cause. No fault damages a line, so none may need a repair. */
 export function createAlarmChecker(parts: LocalParts): Checker {
-  const alarms = ['relay-missed', 'job-stuck', 'jobs-overdue', 'event-late'];
+  const alarms = ['relay-missed', 'job-overdue', 'engine-late', 'event-late'];
   return {
     checkTelemetry(event) {
-      if (event.kind === 'line-repaired') return `a line needed a repair: ${event.reason}`;
+      if (event.kind === 'wait-repaired') return `a line needed a repair: ${event.reason}`;
       if (event.kind === 'event-rejected' && !hadFault(parts, 'rejectMessage'))
         return `event ${event.event} was reported as rejected, but no target had rejected it`;
       if (!alarms.includes(event.kind) || parts.faults.triggered.length > 0) return undefined;
