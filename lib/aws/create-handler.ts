@@ -4,7 +4,7 @@ import { type Failure, fatal } from '../core/failures/failure.ts';
 import type { Backend } from '../core/ports/backend.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkNoMoreArguments } from '../core/setting-names.ts';
-import { createHandler as createOnBackend } from '../queues/create-handler.ts';
+import { createHandlerOn } from '../queues/create-handler.ts';
 import type { Definition } from '../queues/definition.ts';
 import { onAws } from './on-aws.ts';
 
@@ -27,7 +27,7 @@ export function createHandler(
   ...rest: unknown[]
 ): SqsHandler {
   checkNoMoreArguments('createHandler', rest);
-  const handler = createOnBackend(definition, backend);
+  const handler = createHandlerOn(definition, backend);
   const mistake = findWrongEntry(definition);
   if (mistake === undefined) return handler;
   // The invocation fails, and not this call, because the file of a used job may export a handler for its own function.

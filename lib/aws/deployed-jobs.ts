@@ -38,7 +38,7 @@ type Fields = Readonly<Record<string, string | undefined>>;
 function parseDeployedJob(name: string, text: string): DeployedJob {
   const pairs = text === noSettings ? [] : text.split(' ').map((field) => field.split(/=(.*)/));
   const fields: Fields = Object.fromEntries(pairs.map(([field, value = '']) => [field, value]));
-  const problem = findProblem(fields);
+  const problem = findInvalidField(fields);
   if (problem !== undefined) {
     const variable = environmentVariables.jobs;
     const message = `job "${name}" has "${text}" in ${variable}, but ${problem}. Write "${noSettings}", or settings such as "retentionDays=30 limit=bank concurrency=3 intervalMs=100"`;
@@ -54,7 +54,7 @@ function parseDeployedJob(name: string, text: string): DeployedJob {
   };
 }
 
-function findProblem(fields: Fields): string | undefined {
+function findInvalidField(fields: Fields): string | undefined {
   const { retentionDays, limit, concurrency, intervalMs, schedules: _, ...others } = fields;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return `there is no setting "${unknown}"`;

@@ -55,16 +55,19 @@ export function fifoHandler<Body>(
   settings: FifoHandlerSettings<Body>,
   secondArgument?: unknown,
 ): SqsHandler {
-  checkSettings(settings, secondArgument);
-  const handler = createHandler(settings, settings.observe ?? consoleObserver);
+  checkFifoSettings(settings, secondArgument);
+  const handler = createObservedHandler(settings, settings.observe ?? consoleObserver);
   return (event, lambdaContext) => {
     const observe = settings.observe ? undefined : findObserver(lambdaContext);
-    const handle = observe ? createHandler(settings, observe) : handler;
+    const handle = observe ? createObservedHandler(settings, observe) : handler;
     return handle(completeTestEvent(event), lambdaContext);
   };
 }
 
-function createHandler<Body>(settings: FifoHandlerSettings<Body>, observe: Observer): SqsHandler {
+function createObservedHandler<Body>(
+  settings: FifoHandlerSettings<Body>,
+  observe: Observer,
+): SqsHandler {
   const { backoff } = settings;
   const parse = createParser(settings);
   const environment = { observe, findVisibility: backoff?.['~findVisibility'] };
@@ -86,7 +89,10 @@ const settingNames = {
   backoff: true,
 } as const;
 
-function checkSettings<Body>(settings: FifoHandlerSettings<Body>, secondArgument: unknown): void {
+function checkFifoSettings<Body>(
+  settings: FifoHandlerSettings<Body>,
+  secondArgument: unknown,
+): void {
   if (secondArgument !== undefined)
     throw fatal(
       'setting-unknown',

@@ -227,7 +227,7 @@ class GroupBatch {
     messages: readonly Message<unknown>[],
     context: MessageContext,
   ): Promise<BatchResult> {
-    if (!hasTimeLeft(context)) throw noTimeFailure();
+    if (!hasTimeLeft(context)) throw noTimeForBatchFailure();
     for (const { record } of messages) this.#unseen.delete(record);
     // The user's code gets a copy, because it may empty the list while it works.
     const returned = await this.#invocation.handler.handleBatch([...messages], context);
@@ -245,7 +245,7 @@ class GroupBatch {
 const canShare = (message: Message<string>): boolean =>
   readReceiveCount(message.record) === 1 && typeof message.body === 'string';
 
-const noTimeFailure = (): Failure =>
+const noTimeForBatchFailure = (): Failure =>
   new Failure('deadline', 'no time was left to call handleBatch, so the message is redelivered', {
     action: 'retry-uncounted',
   });

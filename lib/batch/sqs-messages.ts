@@ -65,14 +65,14 @@ function checkRecord(record: SQSRecord, index: number): void {
   }
   const { messageId, eventSourceARN, attributes } = record;
   // With an empty id in the response, Lambda would keep or delete the wrong messages.
-  if (!isId(messageId)) throw missingFieldFailure(index, 'messageId', messageId);
+  if (!isMessageId(messageId)) throw missingFieldFailure(index, 'messageId', messageId);
   if (!isQueueArn(eventSourceARN))
     throw missingFieldFailure(index, 'eventSourceARN', eventSourceARN);
   if (isFifoRecord(record) && !attributes?.MessageGroupId)
     throw missingFieldFailure(index, 'attributes.MessageGroupId', attributes?.MessageGroupId);
 }
 
-const isId = (id: unknown): boolean => typeof id === 'string' && id !== '';
+const isMessageId = (id: unknown): boolean => typeof id === 'string' && id !== '';
 
 const isQueueArn = (arn: unknown): boolean => /^arn:[^:]+:sqs:/.test(String(arn));
 
@@ -101,7 +101,7 @@ export function completeTestEvent(event: SQSEvent): SQSEvent {
     return {
       ...record,
       // Lambda repeats the whole batch if the response has an id that it doesn't know.
-      messageId: isId(messageId) ? messageId : `record-${index}`,
+      messageId: isMessageId(messageId) ? messageId : `record-${index}`,
       eventSourceARN: arn,
       attributes: { ...attributes, ...(lacksGroup && { MessageGroupId: 'test' }) },
     };

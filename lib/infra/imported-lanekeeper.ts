@@ -21,7 +21,7 @@ import {
 } from './access/callers.ts';
 import { grantEncryption } from './access/grants.ts';
 import { resolveAlias } from './access/keys.ts';
-import { checkAttributes } from './checks/check-props.ts';
+import { checkLanekeeperAttributes } from './checks/check-props.ts';
 import { addRules, listLocationRules } from './checks/existing-resources.ts';
 import type { LanekeeperAttributes } from './props.ts';
 
@@ -37,7 +37,7 @@ export class ImportedLanekeeper extends Construct implements ILanekeeper {
     keyArns: readonly string[] = [],
   ) {
     super(scope, id);
-    checkAttributes(attributes);
+    checkLanekeeperAttributes(attributes);
     this.#attributes = attributes;
     this.#keys = keyArns.map((arn, index) => kms.Key.fromKeyArn(this, `Key${index}`, arn));
     const { jobsTable } = attributes;

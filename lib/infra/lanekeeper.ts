@@ -16,7 +16,7 @@ import { environmentVariables, targets } from '../core/resources/resources.ts';
 import type { MetricName } from '../core/telemetry/metric-names.ts';
 import type { Project } from '../plan/config/project.ts';
 import { formatEnvironment, listOperatedResources } from '../plan/environment.ts';
-import { createPlan, formatWorker, selectJobs } from '../plan/plan.ts';
+import { createPlan, formatWorker, pickJobs } from '../plan/plan.ts';
 import {
   buildSubmitEnvironment,
   type CallerResources,
@@ -213,7 +213,7 @@ export class Lanekeeper extends Construct implements ILanekeeper {
     const names = allJobs.map(({ name }) => name);
     const unknown = jobs?.find((name) => !names.includes(name));
     if (unknown !== undefined) throw unknownName('grantSubmit', unknown, this.#config, names);
-    return grantSubmit(this.#callerResources, grantee, jobs && selectJobs(allJobs, jobs));
+    return grantSubmit(this.#callerResources, grantee, jobs && pickJobs(allJobs, jobs));
   }
 
   submitEnvironment(): Record<string, string> {

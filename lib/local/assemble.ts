@@ -213,7 +213,7 @@ function createQueueWorker(services: Services, planned: WorkerQueue): QueueWorke
     return { planned, queue, deadLetters, lambda: service, mapping: service };
   }
   const guarded = detectRecursiveLoops(queue, createHandler);
-  const lambda = createFunction({ ...services, backend }, name, guarded, { timeout });
+  const lambda = createLocalFunction({ ...services, backend }, name, guarded, { timeout });
   const mapping = new QueueMapping({ queue, lambda, clock, faults, batchSize: settings.batchSize });
   return { planned, queue, deadLetters, lambda, mapping };
 }
@@ -233,7 +233,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
     const withWorkers = { ...services, settings: { ...settings, workers: count } };
     const withJobs = (backend: Backend) =>
       createHandler(overrideBackend(backend, { readDeployedJobs }));
-    return createFunction(withWorkers, name, withJobs, { timeout, isBuiltIn: true });
+    return createLocalFunction(withWorkers, name, withJobs, { timeout, isBuiltIn: true });
   }
   function createScheduleHandler(backend: Backend): Handler<unknown, void> {
     const handler = scheduleHandler(backend, { jobs: settings.jobs ?? [] });
@@ -253,7 +253,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
   };
 }
 
-function createFunction<Event>(
+function createLocalFunction<Event>(
   services: Services,
   name: string,
   createHandler: CreateHandler<Event>,

@@ -3,7 +3,7 @@ import type { Backend } from '../core/ports/backend.ts';
 import { outageError } from '../core/ports/commit.ts';
 import { commitWithSubmissions } from '../jobs/client/commit-submissions.ts';
 import { describeRefusal, prepareWrites } from '../jobs/tables/prepare-writes.ts';
-import { createTables, type Tables } from '../jobs/tables/reader.ts';
+import { createTableReader, type Tables } from '../jobs/tables/reader.ts';
 import type { Usable } from '../jobs/tables/uses.ts';
 import type { Writes } from '../jobs/tables/writes.ts';
 
@@ -16,7 +16,7 @@ export interface LocalTables extends Tables {
 export function createLocalTables(backend: Backend): LocalTables {
   const call = 'local.tables.commit';
   return {
-    ...createTables(backend),
+    ...createTableReader(backend),
     async commit(list: unknown) {
       const prepared = await prepareWrites({ backend, call, maxWrites: 100 }, list);
       const writes = prepared.map(({ write }) => write);

@@ -7,7 +7,7 @@ import { findDefinition } from '../plan/config/describe-config.ts';
 import type { WorkerQueue } from '../plan/topology.ts';
 import type { PostgresDefinition } from '../postgres/create-postgres.ts';
 import { postgresRelayHandler } from '../postgres/relay.ts';
-import { createHandler } from '../queues/create-handler.ts';
+import { createHandlerOn } from '../queues/create-handler.ts';
 import type { SharedParts } from './assemble.ts';
 import type { CreateHandler } from './compute/lambda-function.ts';
 import type { FaultGate } from './faults/fault-gate.ts';
@@ -22,7 +22,7 @@ export function chooseHandler(shared: SharedParts, queue: WorkerQueue): CreateHa
     case 'job': {
       const jobs = settings.jobs?.filter(({ name }) => queue.jobs.includes(name)) ?? [];
       return (backend, gate) =>
-        createHandler(
+        createHandlerOn(
           jobs.map((job) => addFaultPoint(job, shared, backend, gate)),
           backend,
         );
@@ -31,7 +31,7 @@ export function chooseHandler(shared: SharedParts, queue: WorkerQueue): CreateHa
     case 'consumer': {
       const definition = findDefinition(settings, queue);
       const functionLimits = describeLimits(queue, settings);
-      return (backend) => createHandler(definition, { ...backend, functionLimits });
+      return (backend) => createHandlerOn(definition, { ...backend, functionLimits });
     }
     case 'postgres': {
       const postgres = settings.postgres as PostgresDefinition;

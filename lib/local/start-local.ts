@@ -321,7 +321,7 @@ function describeLastFailures(telemetry: readonly TelemetryEvent[]): ReadonlyMap
 }
 
 /** Returns all jobs in the store. The rows are not copied, so don't change them. */
-export function readJobs({ store }: LocalParts): readonly JobRow[] {
+export function readLocalJobs({ store }: LocalParts): readonly JobRow[] {
   const rows = store.rawRows(tables.jobs).filter(isJobRow);
   return rows.flatMap((row) => parseJobRow(row) ?? []);
 }

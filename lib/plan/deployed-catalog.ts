@@ -53,10 +53,10 @@ async function inferJobs(backend: Backend, env: EnvironmentVariables, addresses:
   const names = deployed
     ? Object.keys(deployed)
     : Object.keys(addresses).flatMap((target) => removePrefix(target, targets.commands('')) ?? []);
-  return names.map((name) => describeJob(name, deployed?.[name]));
+  return names.map((name) => inferJob(name, deployed?.[name]));
 }
 
-function describeJob(name: string, { limit }: DeployedJob = {}): CatalogJob {
+function inferJob(name: string, { limit }: DeployedJob = {}): CatalogJob {
   const interval = limit?.interval as Duration | undefined;
   return { name, limit: limit && { ...limit, interval, hasKey: true }, notifications: [] };
 }

@@ -34,7 +34,7 @@ export function createManifest(plan: Plan) {
     topics: plan.topics,
     queues: describeQueues(plan),
     functions: {
-      ...byId(onLambda, (worker) => describeWorker(worker, plan)),
+      ...byId(onLambda, (worker) => describeWorkerFunction(worker, plan)),
       ...byId(Object.values(plan.builtIns), (builtIn) => describeBuiltIn(builtIn, plan)),
     },
     containers: byId(containers, (worker) => describeContainer(worker, plan)),
@@ -93,7 +93,7 @@ function describeQueues({ queues }: Plan) {
   }));
 }
 
-function describeWorker(worker: PlannedWorker, plan: Plan) {
+function describeWorkerFunction(worker: PlannedWorker, plan: Plan) {
   return {
     ...describeFunction(worker, buildWorkerEnvironment(worker, plan)),
     mapping: {

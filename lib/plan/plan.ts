@@ -131,7 +131,7 @@ type Access = Pick<PlannedFunction, 'tables' | 'targets' | 'statements'>;
 
 function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access {
   const ownJobs = jobs.filter((job) => job.worker === worker.name);
-  const reach = findWorkerReach(ownJobs, selectJobs(jobs, worker.usedJobs), jobs);
+  const reach = findWorkerReach(ownJobs, pickJobs(jobs, worker.usedJobs), jobs);
   // The worker of a group publishes a job's events before it passes the turn on, so that they keep the group's order.
   const publishes = ownJobs.some(({ group }) => group !== undefined);
   return {
@@ -145,7 +145,7 @@ function findJobAccess(worker: WorkerDescription, jobs: Project['jobs']): Access
 }
 
 function findHandlerAccess(worker: WorkerDescription, jobs: Project['jobs']): Access {
-  const usedJobs = selectJobs(jobs, worker.usedJobs);
+  const usedJobs = pickJobs(jobs, worker.usedJobs);
   const { kind, name, fillsGaps } = worker;
   return {
     tables: [tables.messages, ...(usedJobs.length > 0 || fillsGaps ? [tables.jobs] : [])],
@@ -163,6 +163,6 @@ export function countSharingFunctions({ workers }: Plan): number {
   return workers.filter(({ runOn }) => runOn === 'lambda').length;
 }
 
-export function selectJobs(jobs: Project['jobs'], names: readonly string[]): Project['jobs'] {
+export function pickJobs(jobs: Project['jobs'], names: readonly string[]): Project['jobs'] {
   return jobs.filter(({ name }) => names.includes(name));
 }

@@ -30,7 +30,7 @@ export function fromPg<
   surviveLostConnections(pool);
   return {
     client: asTransaction(pool),
-    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    call: async (tx, name, request) => readTextColumn(await tx.query(writeSelect(name), [request])),
     async transaction(work) {
       const tx = await pool.connect();
       let isBroken = false;
@@ -65,7 +65,8 @@ export function fromPostgresJs<
 }): PostgresAdapter<Tx> {
   return {
     client: asTransaction(sql),
-    call: async (tx, name, request) => readText(await tx.unsafe(writeSelect(name), [request])),
+    call: async (tx, name, request) =>
+      readTextColumn(await tx.unsafe(writeSelect(name), [request])),
     transaction: <T>(work: (tx: Tx) => Promise<T>) => sql.begin(work) as Promise<T>,
   };
 }
@@ -88,7 +89,7 @@ export function fromPrisma<
   return {
     client: asTransaction(prisma),
     call: async (tx, name, request) =>
-      readText(await tx.$queryRawUnsafe(writeSelect(name), request)),
+      readTextColumn(await tx.$queryRawUnsafe(writeSelect(name), request)),
     transaction: (work) => prisma.$transaction(work, options),
   };
 }
@@ -109,7 +110,7 @@ export function fromDrizzle<
     client: asTransaction(db),
     async call(tx, name, request) {
       try {
-        return readText(
+        return readTextColumn(
           await tx.execute(sql`select lanekeeper.${sql.raw(name)}(${request}::text)`),
         );
       } catch (error) {
@@ -137,7 +138,7 @@ export function fromKysely<Tx>(db: {
       const query = (tx as KyselyMethods)
         .withoutPlugins()
         .selectNoFrom(({ fn, val }) => fn(`lanekeeper.${name}`, [val(request)]).as('result'));
-      return readText(await query.execute());
+      return readTextColumn(await query.execute());
     },
     transaction: (work) => db.transaction().execute(guardTx(work)),
   };
@@ -155,7 +156,7 @@ export function fromTypeOrm<
 }): PostgresAdapter<Tx> {
   return {
     client: asTransaction(source),
-    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    call: async (tx, name, request) => readTextColumn(await tx.query(writeSelect(name), [request])),
     transaction: (work) => source.transaction(guardTx(work)),
   };
 }
@@ -169,7 +170,7 @@ export function fromPglite<
 >(db: { transaction<T>(work: (tx: Tx) => Promise<T>): Promise<T> }): PostgresAdapter<Tx> {
   return {
     client: asTransaction(db),
-    call: async (tx, name, request) => readText(await tx.query(writeSelect(name), [request])),
+    call: async (tx, name, request) => readTextColumn(await tx.query(writeSelect(name), [request])),
     transaction: (work) => db.transaction(work),
   };
 }
@@ -221,12 +222,12 @@ function surviveLostConnections(client: unknown): void {
   const isPoolOfPg = 'totalCount' in Object(client);
   // `connect` may adapt the same pool again, which must not add its listeners twice.
   if (isPoolOfPg)
-    ignoreErrors(client as Emitter)
-      .off('acquire', ignoreErrors)
-      .on('acquire', ignoreErrors);
+    ignoreConnectionErrors(client as Emitter)
+      .off('acquire', ignoreConnectionErrors)
+      .on('acquire', ignoreConnectionErrors);
 }
 
-function ignoreErrors(emitter: Emitter): Emitter {
+function ignoreConnectionErrors(emitter: Emitter): Emitter {
   return emitter.off('error', ignore).on('error', ignore);
 }
 
@@ -247,7 +248,7 @@ function writeSelect(name: string): string {
 }
 
 /** Some drivers return the rows, and others an object with `rows`. Some can be set to rename columns. */
-function readText(result: unknown): string {
+function readTextColumn(result: unknown): string {
   const [row] = Object(result).rows ?? result;
   return String(Object.values(row)[0]);
 }

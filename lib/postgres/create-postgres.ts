@@ -314,11 +314,11 @@ function resolveSettings(settings: PostgresSettings<unknown, TargetSchemas>, bac
       `interval of createPostgres must be whole minutes from minutes(1) to days(1), got ${formatDuration(interval)}`,
     );
   resolveFunctionSettings('createPostgres', { runOn });
-  for (const [name, schema] of Object.entries(targets)) checkTarget(name, schema);
+  for (const [name, schema] of Object.entries(targets)) checkTargetName(name, schema);
   return { schemas: new Map(Object.entries(targets)), interval, runOn };
 }
 
-function checkTarget(name: string, schema: unknown): void {
+function checkTargetName(name: string, schema: unknown): void {
   if (name === jobsTarget)
     throw settingFailure(`the target "${name}" is reserved for the rows of jobs. Rename yours`);
   if (!isName(name))

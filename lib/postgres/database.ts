@@ -116,7 +116,7 @@ export class Database<Tx = unknown> {
       this.#hasCurrentSchema = true;
       return JSON.parse(await adapter.call(tx, name, JSON.stringify(request))) as Result;
     } catch (error) {
-      throw explainError(error) ?? error;
+      throw explainDatabaseError(error) ?? error;
     }
   }
 }
@@ -149,7 +149,7 @@ function checkVersion(version: string): void {
 }
 
 /** Explains the errors that only our own statements can have. The codes are from PostgreSQL's appendix "Error Codes". */
-function explainError(cause: unknown): Failure | undefined {
+function explainDatabaseError(cause: unknown): Failure | undefined {
   const codes = listCodes(cause);
   if (codes.includes('3F000') || codes.includes('42883'))
     return unavailable(

@@ -81,12 +81,12 @@ export function prepareSends(backend: Backend): (scope: InvocationScope) => Send
     const send = publisher.open(scope);
     return (row) =>
       row.target === jobsTarget
-        ? callJob(row, scope).catch(toSendResult)
+        ? callJob(row, scope).catch(toRowResult)
         : send(targets.outbox(row.target), toOutgoingMessage(row));
   };
 }
 
-function toSendResult(error: unknown): SendResult {
+function toRowResult(error: unknown): SendResult {
   const { kind, failure } = classifyOwnError(error);
   const reason = `${failure.code}: ${failure.message}`;
   return { kind: kind === 'outage' ? 'outage' : 'refused', reason };

@@ -72,7 +72,7 @@ export class Inbox<Tx> {
       const entered = await database
         .callIn<Entered>(tx, 'enter', { ...key, generation, timeout })
         .catch(throwAsOutage);
-      if (entered.kind === 'superseded') throw supersededFailure(id);
+      if (entered.kind === 'superseded') throw lostTransactionFailure(id);
       if (entered.kind === 'duplicate') return entered.result ?? undefined;
 
       // `enter` may have waited for a lock until the time was up.
@@ -82,7 +82,7 @@ export class Inbox<Tx> {
       // success. One more statement brings that error to light.
       const { transaction } = entered;
       if (!(await database.callIn(tx, 'leave', { ...key, transaction, result })))
-        throw endedFailure();
+        throw endedTransactionFailure();
       context.signal.throwIfAborted();
       return result;
     });
@@ -97,12 +97,12 @@ export class Inbox<Tx> {
   }
 }
 
-function supersededFailure(step: string): Failure {
+function lostTransactionFailure(step: string): Failure {
   const message = `this attempt can't run step "${step}" any more: a later attempt has its job`;
   return new Failure('superseded', message, { action: 'retry-uncounted' });
 }
 
-function endedFailure(): Failure {
+function endedTransactionFailure(): Failure {
   return fatal(
     'transaction-ended',
     'the code has committed or rolled back tx itself. Return to commit, and throw to roll back',

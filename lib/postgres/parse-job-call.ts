@@ -20,48 +20,51 @@ export type JobCall = { readonly id: JobId; readonly name: string; readonly key:
 export function parseJobCall(body: string): JobCall {
   const call = Object(tryParseJson(body));
   const { kind } = call;
-  check('kind', ['submit', 'notify', 'cancel'].includes(kind));
+  checkField('kind', ['submit', 'notify', 'cancel'].includes(kind));
   const [name, key] = [readKey('name', call.name), readKey('key', call.key)];
   const job = { id: createJobId(name, key), name, key };
   if (kind === 'submit') return { kind, ...job, ...readRequest(call) };
   if (kind === 'cancel') return { kind, ...job, reason: call.reason };
-  return { kind, ...job, notification: readNotification(Object(call.notification)) };
+  return { kind, ...job, notification: readNotificationCall(Object(call.notification)) };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
 function readRequest({ json, startAt, groupId, group, onFailure, limit }: Fields) {
-  check('startAt', startAt === undefined || Number.isSafeInteger(startAt));
+  checkField('startAt', startAt === undefined || Number.isSafeInteger(startAt));
   return {
-    json: readJson('json', json),
+    json: readJsonField('json', json),
     startAt: startAt as Instant | undefined,
     groupId: readKey('groupId', groupId) as GroupId,
-    group: group === undefined ? undefined : readLine('group', group),
+    group: group === undefined ? undefined : readLineField('group', group),
     onFailure: onFailure === 'block' ? ('block' as const) : undefined,
-    limit: limit === undefined ? undefined : readLimit(Object(limit)),
+    limit: limit === undefined ? undefined : readLimitField(Object(limit)),
   };
 }
 
-function readLimit({ line, key, concurrency, interval }: JobLimit): JobLimit {
+function readLimitField({ line, key, concurrency, interval }: JobLimit): JobLimit {
   const isCount = Number.isInteger(concurrency) && concurrency >= 1;
-  check('limit.concurrency', isCount && concurrency <= maxConcurrency);
-  check('limit.interval', interval === undefined || (Number.isFinite(interval) && interval > 0));
+  checkField('limit.concurrency', isCount && concurrency <= maxConcurrency);
+  checkField(
+    'limit.interval',
+    interval === undefined || (Number.isFinite(interval) && interval > 0),
+  );
   if (key !== '') readKey('limit.key', key);
-  return { line: readLine('limit', line), key, concurrency, interval };
+  return { line: readLineField('limit', line), key, concurrency, interval };
 }
 
 /** A line is the partition key of rows that the relay writes, so it must not name those of anything else. */
-function readLine(kind: 'group' | 'limit', line: unknown): string {
+function readLineField(kind: 'group' | 'limit', line: unknown): string {
   const pattern = new RegExp(`^${kind}#[A-Za-z0-9-]{1,64}#[\\da-f]{32}$`);
-  check(kind, typeof line === 'string' && pattern.test(line));
+  checkField(kind, typeof line === 'string' && pattern.test(line));
   return line as string;
 }
 
-function readNotification({ name, id, json }: Fields): Notification {
+function readNotificationCall({ name, id, json }: Fields): Notification {
   return {
     name: readKey('notification.name', name),
     id: readKey('notification.id', id),
-    json: readJson('notification.json', json),
+    json: readJsonField('notification.json', json),
   };
 }
 
@@ -69,12 +72,12 @@ function readKey(field: string, text: unknown): string {
   return checkKeyText(text, 'row-malformed', `the field ${field} of the row's body`);
 }
 
-function readJson(field: string, text: unknown): string {
-  check(field, typeof text === 'string' && tryParseJson(text) !== undefined);
+function readJsonField(field: string, text: unknown): string {
+  checkField(field, typeof text === 'string' && tryParseJson(text) !== undefined);
   return text as string;
 }
 
-function check(field: string, isValid: boolean): void {
+function checkField(field: string, isValid: boolean): void {
   if (isValid) return;
   throw fatal(
     'row-malformed',

@@ -56,7 +56,7 @@ export function postgresRelayHandler(postgres: PostgresDefinition, backend?: Bac
     throw settingFailure(
       `postgresRelayHandler needs the result of createPostgres, got ${typeof postgres}`,
     );
-  return createRelay(database, backend ?? database.host.backend);
+  return createOutboxRelay(database, backend ?? database.host.backend);
 }
 
 /** What one invocation works with. */
@@ -71,7 +71,7 @@ interface RelayRun extends Pick<Backend, 'clock' | 'observe'> {
   readonly deadline: Instant;
 }
 
-function createRelay(database: Database, backend: Backend): SqsHandler {
+function createOutboxRelay(database: Database, backend: Backend): SqsHandler {
   const { clock } = backend;
   const observe = ignoreObserverErrors(backend.observe);
   const openSends = prepareSends(backend);
@@ -129,7 +129,7 @@ async function drainWithRetries(run: RelayRun): Promise<'busy' | 'done'> {
       observe({ kind: 'outbox-measured', at: clock.now(), ...backlog });
       return state;
     } catch (error) {
-      reportError(run, error);
+      reportRelayFailure(run, error);
       // The scheduled wake-ups go on from here.
       if (addDuration(clock.now(), pause) >= deadline) return 'done';
       await clock.sleep(pause);
@@ -156,13 +156,13 @@ function stopAt<T>(run: RelayRun, end: Instant, work: Promise<T>): Promise<T | u
   return new Promise((resolve) => {
     const cancelAlarm = run.clock.alarm(end, () => {
       const message = `the relay got no response from the database, a queue or a topic in time. Check the network of the function "${targets.postgres}"`;
-      reportError(run, unavailable('timed-out', message));
+      reportRelayFailure(run, unavailable('timed-out', message));
       resolve(undefined);
     });
     void work.finally(cancelAlarm).then(resolve);
   });
 }
 
-function reportError({ clock, observe }: RelayRun, error: unknown): void {
+function reportRelayFailure({ clock, observe }: RelayRun, error: unknown): void {
   observe({ kind: 'outbox-relay-failed', at: clock.now(), failure: classifyError(error).failure });
 }

@@ -4,14 +4,14 @@ import type { Backend } from '../core/ports/backend.ts';
 import type { Definition } from './definition.ts';
 
 /** `createHandler` of `lanekeeper/aws`, for code that has a backend and must not load the AWS SDK. */
-export function createHandler(definition: Definition, backend: Backend): SqsHandler {
+export function createHandlerOn(definition: Definition, backend: Backend): SqsHandler {
   const definitions: readonly unknown[] = [definition].flat();
   const [first] = definitions;
   const create: unknown = Object(first)['~createHandler'];
   if (typeof create !== 'function')
     throw fatal(
       'definition-invalid',
-      `createHandler needs the result of defineJob, defineQueue or defineConsumer, got ${describe(definition)}`,
+      `createHandler needs the result of defineJob, defineQueue or defineConsumer, got ${describeWrongDefinition(definition)}`,
     );
   if (definitions.length > 1 && definitions.some((each) => Object(each).kind !== 'job'))
     throw fatal(
@@ -21,8 +21,9 @@ export function createHandler(definition: Definition, backend: Backend): SqsHand
   return create(backend, definitions);
 }
 
-function describe(value: unknown): string {
-  if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : describe(value[0]);
+function describeWrongDefinition(value: unknown): string {
+  if (Array.isArray(value))
+    return value.length === 0 ? 'an empty list' : describeWrongDefinition(value[0]);
   const { kind, name } = Object(value);
   return kind === 'job' ? `only the declaration of job "${name}"` : typeof value;
 }

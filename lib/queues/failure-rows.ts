@@ -83,7 +83,7 @@ export async function saveOutcome(
   if (!isStored) return;
   // The row of a skipped message stays, so that a duplicate of it doesn't run either.
   if (isAcknowledged(outcome) && row.skipReason === undefined)
-    return commit(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
+    return commitQuietly(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
   // After `retryLater`, the message no longer fails.
   const hasRecovered = isAcknowledged(outcome) || outcome.kind === 'deferred';
   const remove = hasRecovered ? ['failing', 'unavailableSince'] : [];
@@ -145,7 +145,7 @@ export function updateFailureRow(
     ...fields,
     ttl: timeToLive(delivery.backend.clock.now(), durations.recordRetention),
   };
-  return commit(delivery, { ...locateRow(delivery), when, kind: 'update', set, remove });
+  return commitQuietly(delivery, { ...locateRow(delivery), when, kind: 'update', set, remove });
 }
 
 function locateRow({ message }: Delivery) {
@@ -153,6 +153,6 @@ function locateRow({ message }: Delivery) {
 }
 
 /** Errors are ignored, so that a handler that doesn't need DynamoDB keeps working while it is down. */
-async function commit({ backend, context }: Delivery, write: Write): Promise<void> {
+async function commitQuietly({ backend, context }: Delivery, write: Write): Promise<void> {
   await commitWithRetry(backend, [write], context.invocationScope).catch(() => {});
 }

@@ -90,7 +90,7 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
 
   const row = await readFailureRow(delivery, message);
   // If the failures can't be read, `attempt` stays SQS's receive count.
-  if (row === undefined) return decideOutcome(delivery, runMessage);
+  if (row === undefined) return decideOutcome(delivery, attemptMessage);
   const isStored = row.ttl !== undefined;
   const next = applyRow(delivery, row, row.failures + row.crashes + 1);
   if (row.skipReason !== undefined) {
@@ -101,7 +101,7 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
   const start = await startRun(delivery, row);
   switch (start.kind) {
     case 'run':
-      return endRun(next, { ...row, crashes: 0 }, isStored || start.isRecorded, runMessage);
+      return endRun(next, { ...row, crashes: 0 }, isStored || start.isRecorded, attemptMessage);
     case 'wait':
       return decideOutcome(next, async () => start.outcome);
     case 'give-up': {
@@ -149,7 +149,7 @@ async function decideOutcome(delivery: Delivery, run: Run): Promise<Outcome> {
   }
 }
 
-function runMessage(delivery: Delivery): Promise<Outcome> {
+function attemptMessage(delivery: Delivery): Promise<Outcome> {
   return handleMessage(delivery).catch((error) => handleOwnError(delivery, error));
 }
 

@@ -16,7 +16,7 @@ import type { Backend } from '../core/ports/backend.ts';
 import { copyArgument } from '../core/values/copy-argument.ts';
 import type { JobClient } from '../jobs/client/client.ts';
 import type { Job, JobDefinition } from '../jobs/define/define-job.ts';
-import { createTables, type Tables } from '../jobs/tables/reader.ts';
+import { createTableReader, type Tables } from '../jobs/tables/reader.ts';
 import { carryPermissions, type Permissions, requireUse } from '../jobs/tables/uses.ts';
 import type { Writes } from '../jobs/tables/writes.ts';
 
@@ -79,7 +79,7 @@ export function bindCode<Item, Used>(
   permissions: Permissions,
 ): Pick<MessageHandler, 'handle'> | Pick<BatchHandler, 'handleBatch'> {
   const jobs = createJobClient(backend, permissions);
-  const tables = createTables(backend, permissions);
+  const tables = createTableReader(backend, permissions);
   async function run(parent: HandlerContext, call: (context: QueueContext<Used>) => unknown) {
     const answers = new AnswerTracker();
     const requests = new Requests();

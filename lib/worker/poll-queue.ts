@@ -6,7 +6,7 @@ import type { TelemetryEvents } from '../core/telemetry/telemetry-event.ts';
 import { addDuration, multiply } from '../core/time.ts';
 import { HeldMessage } from './held-message.ts';
 import { maxMessagesPerRequest, RequestBatcher } from './request-batcher.ts';
-import { runGroup } from './run-group.ts';
+import { runHeldGroup } from './run-group.ts';
 import type { Slots } from './slots.ts';
 import type { WorkerQueue, WorkerState } from './worker.ts';
 
@@ -31,11 +31,11 @@ export async function pollQueue(
   const poller = createPoller(worker, queue);
   for (let isFirst = true; !worker.draining.aborted; isFirst = false) {
     const free = await slots.waitForFree();
-    const groups = splitIntoGroups(
+    const groups = splitRecordsByGroup(
       poller,
       await receive(poller, chooseLimit(poller, free), isFirst),
     );
-    for (const group of groups.slice(0, free)) void slots.occupy(runGroup(poller, group));
+    for (const group of groups.slice(0, free)) void slots.occupy(runHeldGroup(poller, group));
     if (groups.length > free) await startWhenFree(poller, slots, groups.slice(free));
   }
 }
@@ -64,7 +64,7 @@ async function startWhenFree(
   try {
     while (waiting.length > 0) {
       await slots.waitForFree();
-      void slots.occupy(runGroup(poller, waiting.shift() ?? []));
+      void slots.occupy(runHeldGroup(poller, waiting.shift() ?? []));
     }
   } finally {
     for (const message of waiting.flat()) void message.stopExtending();
@@ -80,12 +80,12 @@ function createPoller(worker: WorkerState, queue: WorkerQueue): Poller {
     passesWholeGroups: false,
     deletions: new RequestBatcher({
       send: (receiptHandles) => queue.receiver.delete(receiptHandles),
-      onError: (error) => reportError(poller, 'delete', error),
+      onError: (error) => reportFailedRequest(poller, 'delete', error),
       waitBeforeRetry,
     }),
     visibilityChanges: new RequestBatcher({
       send: (changes) => queue.receiver.changeVisibility(changes),
-      onError: (error) => reportError(poller, 'change-visibility', error),
+      onError: (error) => reportFailedRequest(poller, 'change-visibility', error),
       waitBeforeRetry,
     }),
   };
@@ -118,7 +118,7 @@ async function receive(
     } catch (error) {
       // A missing right ends the start. Later on, it must not end the work that is running.
       if (isFirst && isFailure(error) && error.action === 'give-up') throw error;
-      reportError(poller, 'receive', error);
+      reportFailedRequest(poller, 'receive', error);
       await clock.sleep(times.pollInterval, draining);
     }
   }
@@ -126,7 +126,7 @@ async function receive(
 }
 
 /** On a standard queue, all messages at their first receive count as one group, so that `handleBatch` gets them together. */
-function splitIntoGroups(
+function splitRecordsByGroup(
   { passesWholeGroups }: Poller,
   messages: readonly HeldMessage[],
 ): (readonly HeldMessage[])[] {
@@ -140,7 +140,7 @@ function splitIntoGroups(
   return [...groups.values()];
 }
 
-function reportError(
+function reportFailedRequest(
   { clock, observe, receiver }: Poller,
   request: TelemetryEvents['queue-request-failed']['request'],
   error: unknown,

@@ -74,7 +74,7 @@ export async function runWorkerProcess(
     observe: true,
   });
   const { queues, signal, observe } = settings;
-  checkQueues(queues);
+  checkWorkerQueues(queues);
   const backend = onAws(observe && { observe: ignoreObserverErrors(observe) });
   const handlers = Object.entries(queues).map(([url, code]) => ({
     url,
@@ -105,7 +105,7 @@ export async function runWorkerProcess(
   }
 }
 
-function checkQueues(queues: WorkerSettings['queues']): void {
+function checkWorkerQueues(queues: WorkerSettings['queues']): void {
   const entries = Object.entries(queues ?? {});
   if (entries.length === 0)
     throw settingFailure('startWorker got no queue. Pass { queues: { [queueUrl]: handler } }');

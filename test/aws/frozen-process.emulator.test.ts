@@ -7,7 +7,7 @@ import { systemClock } from '../../lib/core/invocation/system-clock.ts';
 import { addDuration } from '../../lib/core/time.ts';
 import { createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { createJobId } from '../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { unpackRow } from '../support/job-rows.ts';
 import { followUpJob, readCommandRecord } from './support/command-record.ts';
@@ -134,7 +134,7 @@ describe('a real process that is frozen beyond its deadline', () => {
     const { store, bucket, sender, visibility, random, observe } = resources.backend;
     const clock = { ...systemClock, now: () => addDuration(systemClock.now(), minutes(1)) };
     const backend = { store, bucket, sender, visibility, random, observe, clock };
-    const handler = createHandler(successorJob, backend);
+    const handler = createHandlerOn(successorJob, backend);
     while ((await handler(event, context)).batchItemFailures.length > 0) await sleep(1_000);
     await followUpJob(backend, id);
     await handler(createSqsEvent(await readCommandRecord(backend, { id })), context);

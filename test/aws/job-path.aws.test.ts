@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Backend, createJobs, defineJob, minutes } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { getFile } from '../support/job-file.ts';
 import { stopClock } from './support/clocks.ts';
@@ -43,7 +43,7 @@ describe('a job on AWS', () => {
     const record = await readCommandRecord(resources.backend, job);
     proxy.clear();
 
-    const response = await createHandler(countJob, backend)(createSqsEvent(record), context);
+    const response = await createHandlerOn(countJob, backend)(createSqsEvent(record), context);
 
     expect(submitOperations).toEqual(['PutItem', 'SendMessageBatch']);
     expect(proxy.requests.map(({ operation }) => operation)).toEqual([
@@ -86,7 +86,10 @@ describe('a job on AWS', () => {
         });
       }
 
-      const response = await createHandler(countJob, lossyBackend)(createSqsEvent(record), context);
+      const response = await createHandlerOn(countJob, lossyBackend)(
+        createSqsEvent(record),
+        context,
+      );
 
       expect(response).toEqual({ batchItemFailures: [] });
       const row = await backend.store.read('jobs', { pk: `job#${job.id}`, sk: 'job' });
@@ -119,7 +122,7 @@ describe('a job on AWS', () => {
     let finished = 0;
     const responses = await Promise.all(
       Array.from({ length: 50 }, async () => {
-        const response = await createHandler(slowJob, resources.backend)(
+        const response = await createHandlerOn(slowJob, resources.backend)(
           createSqsEvent(record),
           context,
         );
@@ -138,7 +141,7 @@ describe('a job on AWS', () => {
 
   it('offers its result at a presigned URL', async () => {
     const job = await submit(backend, 'address');
-    await createHandler(countJob, backend)(
+    await createHandlerOn(countJob, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, job)),
       context,
     );

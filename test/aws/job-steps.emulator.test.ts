@@ -3,7 +3,7 @@ import type { Store } from '../../lib/backend.ts';
 import { overrideBackend } from '../../lib/core/ports/backend.ts';
 import { createJobs, type Duration, hours } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { orderJob } from '../support/order-job.ts';
 import { stopClock } from './support/clocks.ts';
@@ -49,7 +49,7 @@ async function runOrder(stack: JobStack, isApproved: boolean, crashPoint: number
   async function deliverCommand(hour: number): Promise<void> {
     // The alarms of a stopped clock never fire, so a crashed worker stays silent.
     const invoke = async (offset: Duration) =>
-      createHandler(order, stopClock(overrideBackend(aws, { store: crash.store }), offset))(
+      createHandlerOn(order, stopClock(overrideBackend(aws, { store: crash.store }), offset))(
         createSqsEvent(await readCommandRecord(aws, { id })),
         context,
       );

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import { candidateKey } from '../../lib/jobs/attempt/result-objects.ts';
 import { type JobRow, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createSqsEvent } from '../support/backend.ts';
 import { readCommandRecord } from './support/command-record.ts';
 import { context, mebibyte, mebibytes, multipartSize } from './support/fixtures.ts';
@@ -50,7 +50,7 @@ describe('a job that uploads its result', () => {
     });
     const key = `${performance.now()}`;
     const submission = await createJobs(resources.backend).submit(job, { key, input: {} });
-    await createHandler(job, backend)(
+    await createHandlerOn(job, backend)(
       createSqsEvent(await readCommandRecord(resources.backend, submission)),
       context,
     );

@@ -10,7 +10,7 @@ import {
   type SqsHandler,
   streamHandler,
 } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -108,7 +108,7 @@ it('runs the schema of a notification and retry.classify in the async context of
   await runRelay(backend);
 
   const event = createSqsEvent(createRecord('A1', { body: backend.sent[0]?.entry.body ?? '' }));
-  await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
+  await advanceUntilSettled(backend, createHandlerOn(job, backend)(event, createContext(backend)));
 
   expect(list().filter((entry) => entry.startsWith('wait'))).toEqual(['wait=wait', 'wait=wait']);
   expect(list()).toContain('step=step');

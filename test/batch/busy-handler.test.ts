@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../lib/core/invocation/system-clock.ts';
 import { createJobs, defineJob, fifoHandler, seconds, streamHandler } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createRecord, createTestBackend } from '../support/backend.ts';
 import { withMargin } from '../support/margin.ts';
 import { createQueueHandler } from '../support/queues.ts';
@@ -51,7 +51,7 @@ describe('a handler that blocks the event loop for 5 seconds per message', () =>
     for (const key of keys) await createJobs(backend).submit(render, { key, input: null });
     const Records = backend.sentEarly.map(({ body }, i) => createRecord(`${keys[i]}1`, { body }));
 
-    await createHandler(render, withMargin(backend, seconds(6)))(
+    await createHandlerOn(render, withMargin(backend, seconds(6)))(
       { Records },
       contextWithTimeLeft(15_000),
     );

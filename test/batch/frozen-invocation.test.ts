@@ -13,7 +13,7 @@ import {
 } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../lib/jobs/outbox/relay.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -76,7 +76,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
         await request.catch((error: unknown) => refusals.push(errorCode(error)));
     });
     const [record] = await submitCommands(base, job, 'A1');
-    const response = await createHandler(job, backend)(
+    const response = await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -130,7 +130,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
       },
     });
 
-    const response = await createHandler(job, { ...backend, store })(
+    const response = await createHandlerOn(job, { ...backend, store })(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -154,7 +154,7 @@ describe('an invocation that resumes after its timeout, before its timers fire',
     );
     const [record] = await submitCommands(base, job, 'A1');
 
-    await createHandler(job, backend)(
+    await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base, minutes(10)),
     );
@@ -192,7 +192,7 @@ describe('an attempt that ends while it uploads the large input of its next job'
     );
     const [record] = await submitCommands(base, job, 'A1');
 
-    await createHandler(job, backend)(
+    await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );
@@ -229,7 +229,7 @@ describe('an invocation that has responded', () => {
 
     const response = await advanceUntilSettled(
       backend,
-      createHandler(job, { ...backend, store })(
+      createHandlerOn(job, { ...backend, store })(
         createSqsEvent(record ?? createRecord('A1')),
         createContext(backend),
       ),
@@ -257,7 +257,7 @@ describe('an invocation that has responded', () => {
     });
     const [record] = await submitCommands(backend, job, 'A1');
 
-    const response = await createHandler(job, backend)(
+    const response = await createHandlerOn(job, backend)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(backend),
     );
@@ -311,7 +311,7 @@ describe('a sweep that resumes after its timeout', () => {
       await attempt.writeFile('b', 'x', textMetadata);
     });
     const [record] = await submitCommands(base, job, 'A1');
-    await createHandler(job, base)(
+    await createHandlerOn(job, base)(
       createSqsEvent(record ?? createRecord('A1')),
       createContext(base),
     );

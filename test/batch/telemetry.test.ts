@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { createJobs, defineJob, hours, permanent } from '../../lib/index.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -39,7 +39,7 @@ describe('an observer', () => {
       const command = createSqsEvent(
         createRecord('A1', { body: backend.sent[0]?.entry.body ?? '' }),
       );
-      const jobResponse = await createHandler(job, backend)(command, createContext(backend));
+      const jobResponse = await createHandlerOn(job, backend)(command, createContext(backend));
       await runRelay(backend);
       backend.clock.step((backend.clock.now() + hours(1)) as never);
       const sweepReport = await sweepHandler(backend)({}, createContext(backend));

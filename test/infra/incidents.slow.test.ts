@@ -7,7 +7,7 @@ import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from '
 import { withMetrics } from '../../lib/aws/embedded-metrics.ts';
 import { type Backend, overrideBackend } from '../../lib/core/ports/backend.ts';
 import { type Duration, milliseconds, minutes } from '../../lib/core/time.ts';
-import { readJobs } from '../../lib/local/start-local.ts';
+import { readLocalJobs } from '../../lib/local/start-local.ts';
 import { readOverview } from '../../lib/tools/operations/overview.ts';
 import { formatText } from '../../lib/tools/operations/text.ts';
 import {
@@ -253,7 +253,7 @@ async function readAlerts({ source, local }: Shop, firing: readonly string[]): P
 /** An alarm also clears if nobody repairs anything, so this shows that the repair has worked. */
 function listUnfinishedWork({ parts }: Shop): readonly string[] {
   const isOld = (time: number) => time < parts.clock.now() - minutes(5);
-  const jobs = readJobs(parts).filter(
+  const jobs = readLocalJobs(parts).filter(
     ({ status, submittedAt, published, lastEvent }) =>
       isOld(submittedAt) && (!['succeeded', 'cancelled'].includes(status) || published < lastEvent),
   );

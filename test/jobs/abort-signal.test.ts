@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Attempt, createJobs, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -42,7 +42,10 @@ async function recordAbortReasons(
   await submitCommands(backend, job, 'A1');
   await advanceUntilSettled(
     backend,
-    createHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), createContext(backend)),
+    createHandlerOn(job, backend)(
+      createSqsEvent(findCommand(backend, 'A1')),
+      createContext(backend),
+    ),
   );
   return { reasons, abortEvents };
 }

@@ -4,7 +4,7 @@ import type { Store } from '../../lib/backend.ts';
 import { createJobs, defineJob, minutes, permanent, seconds } from '../../lib/index.ts';
 import { wrapRun } from '../../lib/jobs/define/define-job.ts';
 import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createTestBackend, type TestBackend } from '../support/backend.ts';
 import { prepareSubmission } from '../support/submissions.ts';
 import { advanceClock, deliverLastCommand } from './helpers.ts';
@@ -488,15 +488,15 @@ describe('defining a job', () => {
     const job = defineJob({ ...settings, name: 'x' });
     const fake = { name: 'x', timeout: job.timeout } as typeof job;
 
-    expect(() => createHandler(fake, createTestBackend())).toThrow(
+    expect(() => createHandlerOn(fake, createTestBackend())).toThrow(
       expect.objectContaining({ code: 'definition-invalid' }),
     );
     for (const none of [[], undefined, [undefined]])
-      expect(() => createHandler(none as never, createTestBackend())).toThrow(
+      expect(() => createHandlerOn(none as never, createTestBackend())).toThrow(
         expect.objectContaining({ code: 'definition-invalid' }),
       );
     expect(() =>
-      createHandler([job, defineJob({ ...settings, name: 'x' })], createTestBackend()),
+      createHandlerOn([job, defineJob({ ...settings, name: 'x' })], createTestBackend()),
     ).toThrow(expect.objectContaining({ code: 'job-name-twice' }));
   });
 });

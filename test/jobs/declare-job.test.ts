@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { declareJob, defineJob, minutes } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
 
 const ping = declareJob({
@@ -61,7 +61,7 @@ describe('a declared job', () => {
     const other = defineJob({ name: 'other', input: z.null(), run });
 
     await expect(startLocal({ jobs: [ping as never] })).rejects.toThrow('only the declaration');
-    expect(() => createHandler([other, ping as never], createTestBackend())).toThrow(
+    expect(() => createHandlerOn([other, ping as never], createTestBackend())).toThrow(
       'is only declared',
     );
   });

@@ -2,7 +2,7 @@ import type { SQSBatchResponse } from 'aws-lambda';
 import type { Bucket } from '../../lib/backend.ts';
 import { addDuration, elapsed, type Instant } from '../../lib/core/time.ts';
 import type { Duration, Job } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -40,7 +40,7 @@ export async function deliverLastCommand(backend: TestBackend, job: Job, timeout
   await runRelay(backend);
   const command = backend.sent.findLast(({ target }) => target === `commands-${job.name}`);
   const record = createRecord('A1', { body: command?.entry.body ?? '' });
-  return createHandler(job, backend)(createSqsEvent(record), createContext(backend, timeout));
+  return createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend, timeout));
 }
 
 export async function listKeys(bucket: Bucket, prefix = 'results/'): Promise<string[]> {

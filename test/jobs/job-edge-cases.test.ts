@@ -10,7 +10,7 @@ import {
   seconds,
   transient,
 } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -38,7 +38,7 @@ const deliver = (
   job: CountJob,
   ...records: readonly SQSRecord[]
 ) =>
-  createHandler(job, backend)(createSqsEvent(...records), createContext(backend)).then(
+  createHandlerOn(job, backend)(createSqsEvent(...records), createContext(backend)).then(
     getFailedIds,
   );
 
@@ -139,7 +139,7 @@ describe('a lease', () => {
       );
       const records = await submitCommands(backend, job, 'A1');
 
-      await createHandler(job, backend)(
+      await createHandlerOn(job, backend)(
         createSqsEvent(...records),
         createContext(backend, timeLeft),
       );

@@ -12,7 +12,7 @@ import {
   transient,
 } from '../../lib/index.ts';
 import type { Usable } from '../../lib/jobs/tables/uses.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -38,7 +38,7 @@ async function getLastCommand(backend: TestBackend, id = 'A1') {
 }
 
 const deliver = (backend: TestBackend, job: CountJob, record: ReturnType<typeof createRecord>) =>
-  createHandler(job, backend)(createSqsEvent(record), createContext(backend));
+  createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend));
 
 describe('a worker', () => {
   it('needs one write each to submit, claim and complete a job, and no read', async () => {
@@ -63,7 +63,7 @@ describe('a worker', () => {
 
     await createJobs(countingBackend).submit(job, { key: 'a', input: { n: 1 } });
     const record = await getLastCommand(backend);
-    const response = await createHandler(job, countingBackend)(
+    const response = await createHandlerOn(job, countingBackend)(
       createSqsEvent(record),
       createContext(backend),
     );
@@ -103,7 +103,7 @@ describe('a worker', () => {
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
 
-    const handler = createHandler(job, lazy);
+    const handler = createHandlerOn(job, lazy);
     const atStart = [...touched];
     const response = await handler(createSqsEvent(record), createContext(backend));
 
@@ -117,7 +117,7 @@ describe('a worker', () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
     const record = await submitJob(backend, job);
-    const first = createHandler(
+    const first = createHandlerOn(
       countJob(async () => {
         const response = await deliver(backend, job, record);
         expect(getFailedIds(response)).toEqual(['A1']);
@@ -149,7 +149,7 @@ describe('a worker', () => {
     const record = await submitJob(backend, countJob(completeWithInput));
     const other = defineJob({ name: 'other', input: v.object({}), run: async () => {} });
 
-    const response = await createHandler(other, backend)(
+    const response = await createHandlerOn(other, backend)(
       createSqsEvent(record),
       createContext(backend),
     );
@@ -224,7 +224,7 @@ describe('a worker', () => {
       const job = countJob(completeWithInput);
       const good = await submitJob(backend, job);
 
-      const response = await createHandler(job, backend)(
+      const response = await createHandlerOn(job, backend)(
         createSqsEvent(createRecord('B1', { body }), good),
         createContext(backend),
       );
@@ -685,7 +685,7 @@ describe('a worker that has lost its job', () => {
       },
       { retry: { classify: (error) => void errors.push(error) } },
     );
-    const handler = createHandler(job, backend);
+    const handler = createHandlerOn(job, backend);
 
     await handler(createSqsEvent(await submitJob(backend, job)), createContext(backend));
 

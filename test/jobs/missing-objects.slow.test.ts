@@ -11,7 +11,7 @@ import {
 } from '../../lib/index.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { subscribeHandler } from '../support/consumers.ts';
 import { getFile } from '../support/job-file.ts';
 import type { HandlerFactory } from '../support/queues.ts';
@@ -94,7 +94,7 @@ describe('an object that S3 does not find yet', () => {
         const result = await getFile(createJobs(backend), job, 'a');
         if (result) for await (const chunk of result.open()) chunks.push(chunk);
       }
-      return createHandler(defineConsumer({ name: 'reader', events: job, handle }), backend);
+      return createHandlerOn(defineConsumer({ name: 'reader', events: job, handle }), backend);
     };
     await using local = await startLocal({
       jobs: [job],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Write } from '../../lib/core/ports/store.ts';
 import { type Attempt, seconds } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -21,7 +21,7 @@ async function runAndReadNote(
     note = backend.job('count', 'A1')['progress'];
   });
   const event = createSqsEvent(...(await submitCommands(backend, job, 'A1')));
-  await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
+  await advanceUntilSettled(backend, createHandlerOn(job, backend)(event, createContext(backend)));
   expect(backend.job('count', 'A1')).toMatchObject({ status: 'succeeded' });
   return note;
 }

@@ -4,7 +4,7 @@ import type { Store } from '../../lib/backend.ts';
 import type { Write } from '../../lib/core/ports/store.ts';
 import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
 import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -36,7 +36,7 @@ const order = { put: own, item: { ...orderKey, state: 'exported' }, when: 'absen
 /** Submits and runs job `A1`, and returns the ids of the messages that SQS would redeliver. */
 async function runJob(backend: TestBackend, job: CountJob, store: Store = backend.store) {
   const [record] = await submitCommands(backend, job, 'A1');
-  const handler = createHandler(job, { ...backend, store });
+  const handler = createHandlerOn(job, { ...backend, store });
   const response = await advanceUntilSettled(
     backend,
     handler(createSqsEvent(record ?? findCommand(backend, 'A1')), createContext(backend)),
@@ -200,7 +200,7 @@ describe('a command', () => {
       eventSourceARN: 'arn:aws:sqs:eu-west-1:000000000000:queue',
     }));
 
-    const response = await createHandler(job, backend)(
+    const response = await createHandlerOn(job, backend)(
       createSqsEvent(...records),
       createContext(backend),
     );
@@ -274,7 +274,7 @@ describe('a lease', () => {
     });
     await submitCommands(backend, job as never, 'A1');
 
-    await createHandler(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
+    await createHandlerOn(job, backend)(createSqsEvent(findCommand(backend, 'A1')), {} as never);
 
     const view = await createJobs(backend).get(job, 'A1');
     expect(view).toMatchObject({ output: backend.clock.now() + minutes(15) + seconds(1 + 7) });

@@ -4,7 +4,7 @@ import type { Row, Write } from '../../lib/core/ports/store.ts';
 import { createJobs, minutes, type TelemetryEvent } from '../../lib/index.ts';
 import { buildRefusalWrite } from '../../lib/jobs/row/history.ts';
 import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -137,7 +137,7 @@ async function runSupersededJob(backend: TestBackend, commit: Store['commit'], n
   });
   await submitCommands(backend, job, 'A1');
   const store = Object.assign(Object.create(backend.store) as Store, { commit });
-  const handler = createHandler(job, { ...backend, store });
+  const handler = createHandlerOn(job, { ...backend, store });
   const started = backend.clock.now();
   const response = await advanceUntilSettled(
     backend,

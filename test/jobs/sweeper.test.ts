@@ -12,7 +12,7 @@ import {
 } from '../../lib/index.ts';
 import { encodeChunks } from '../../lib/jobs/attempt/result-objects.ts';
 import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
@@ -28,7 +28,7 @@ describe('the cost of a sweep', () => {
     const job = countJob(completeWithInput);
     const names = Array.from({ length: 40 }, (_, i) => `${String.fromCodePoint(65 + i)}1`);
     for (const record of await submitCommands(backend, job, ...names))
-      await createHandler(job, backend)(createSqsEvent(record), createContext(backend));
+      await createHandlerOn(job, backend)(createSqsEvent(record), createContext(backend));
     await runRelay(backend);
     advanceClock(backend, days(2));
     const touched: string[] = [];

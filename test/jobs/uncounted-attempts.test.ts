@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { defineJob, seconds } from '../../lib/index.ts';
 import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
 import {
   advanceUntilSettled,
@@ -29,7 +29,10 @@ describe.each([
       { retry: { maxAttempts: 1 }, timeout },
     );
     const event = createSqsEvent(...(await submitCommands(backend, job, ...names)));
-    await advanceUntilSettled(backend, createHandler(job, backend)(event, createContext(backend)));
+    await advanceUntilSettled(
+      backend,
+      createHandlerOn(job, backend)(event, createContext(backend)),
+    );
     return names.map((name) => backend.job('count', name));
   }
 
@@ -102,7 +105,7 @@ describe('the command of a job', () => {
       const key = jobRowKey(createJobId('count', 'A1'));
       await backend.store.commit([{ kind: 'update', table: 'jobs', key, when: [], set }]);
 
-      const response = await createHandler(job, backend)(event, createContext(backend));
+      const response = await createHandlerOn(job, backend)(event, createContext(backend));
 
       expect(getFailedIds(response)).toEqual([]);
       expect(backend.sent.at(-1)).toMatchObject({

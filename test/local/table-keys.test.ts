@@ -10,7 +10,7 @@ import {
 } from '../../lib/index.ts';
 import { createMemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { keysContract } from '../support/contract/keys.contract.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
@@ -68,7 +68,7 @@ describe('a table with its own keys', () => {
       table: shop,
       change: () => ({ kind: 'remove', key: { PK: 'a', SK: 'b' } }),
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );
@@ -135,7 +135,7 @@ describe('a table with its own keys', () => {
       });
 
     expect(() =>
-      createHandler(
+      createHandlerOn(
         defineConsumer({ name: 'c', events: copyJob, projections: [define()] }),
         createBackend(),
       ),

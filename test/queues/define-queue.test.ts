@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { defineQueue, minutes, permanent, seconds } from '../../lib/index.ts';
 import { startLocal } from '../../lib/local/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
 
 const basics = { name: 'orders', schema: z.string(), async handle() {} };
@@ -66,7 +66,7 @@ describe('a defined queue', () => {
   it('shares its handler with no other definition', () => {
     const both = [defineQueue(basics), defineQueue({ ...basics, name: 'other' })];
 
-    expect(() => createHandler(both as never, createTestBackend())).toThrow(
+    expect(() => createHandlerOn(both as never, createTestBackend())).toThrow(
       'only jobs can share a handler',
     );
   });

@@ -3,7 +3,7 @@ import type { BatchSettings } from '../../lib/batch/options.ts';
 import type { FunctionLimits } from '../../lib/core/resources/queue-limits.ts';
 import { milliseconds } from '../../lib/core/time.ts';
 import { type Backend, hours, minutes, type RetrySettings, seconds } from '../../lib/index.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import type { Inbox } from '../../lib/queues/options.ts';
 import { createTestBackend } from '../support/backend.ts';
 import type { AttemptSettings } from '../support/count-job.ts';
@@ -146,7 +146,10 @@ describe('creating the handler of a job', () => {
       functionLimits: { ...functionLimits, ...overrides },
     };
     return () =>
-      createHandler([countJob(completeWithInput, { ...limits, ...(retry && { retry }) })], backend);
+      createHandlerOn(
+        [countJob(completeWithInput, { ...limits, ...(retry && { retry }) })],
+        backend,
+      );
   };
 
   it.each<[string, Parameters<typeof prepareHandler>, RegExp]>([

@@ -6,7 +6,7 @@ import {
   type SqsHandler,
 } from '../../lib/index.ts';
 import type { Usable } from '../../lib/jobs/tables/uses.ts';
-import { createHandler } from '../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { resolveDefinition } from '../../lib/queues/definition.ts';
 
 export type HandlerFactory = (backend: Backend) => SqsHandler;
@@ -16,7 +16,10 @@ export function createQueueHandler<Body, const Used extends Usable = never>(
   settings: QueueSettings<Body, Used>,
   backend: Backend,
 ): SqsHandler {
-  return createHandler(defineQueue<Body, unknown, Used>({ name: 'orders', ...settings }), backend);
+  return createHandlerOn(
+    defineQueue<Body, unknown, Used>({ name: 'orders', ...settings }),
+    backend,
+  );
 }
 
 /**

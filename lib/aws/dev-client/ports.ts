@@ -29,7 +29,7 @@ export function openDevPorts(url: string, deadLetters?: string): DevPorts {
   const dev = new DevConnection(url);
   return {
     store: createStore(dev),
-    bucket: createBucket(dev),
+    bucket: createDevBucket(dev),
     sender: createSender(dev, deadLetters),
     visibility: createVisibility(dev),
     readDeployedJobs: () => dev.call('dev/readDeployedJobs'),
@@ -50,7 +50,7 @@ function createStore(dev: DevConnection): DevPorts['store'] {
   };
 }
 
-function createBucket(dev: DevConnection): DevPorts['bucket'] {
+function createDevBucket(dev: DevConnection): DevPorts['bucket'] {
   return {
     // The object will be in memory anyway, so it is collected first and sent in one request.
     async create(key, source, { scope, ...metadata }) {

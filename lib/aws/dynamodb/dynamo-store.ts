@@ -111,7 +111,8 @@ export class DynamoStore implements Store {
           ? { ...result, wasResent: true }
           : result;
       } catch (error) {
-        if (findContention(error) === undefined || sends === maxSends) return giveUp(commit, error);
+        if (findContention(error) === undefined || sends === maxSends)
+          return giveUpCommit(commit, error);
       }
       await systemClock.sleep(pickResendDelay(sends, this.#random));
     }
@@ -195,7 +196,7 @@ function bindToCommit<Command extends HasMiddleware>(command: Command, commit: C
 }
 
 /** Ends a commit after its last error. It throws only if nothing was written, or if the invocation is over. */
-function giveUp({ writes, isInDoubt }: Commit, error: unknown): CommitResult {
+function giveUpCommit({ writes, isInDoubt }: Commit, error: unknown): CommitResult {
   if (isFailure(error)) throw error;
   if (isInDoubt || isUnconfirmed(error)) return { kind: 'unconfirmed' };
   const contention = findContention(error);

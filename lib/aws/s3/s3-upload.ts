@@ -94,7 +94,7 @@ async function* prepend(first: Part, others: AsyncIterable<Part>): AsyncGenerato
 
 async function putObject(upload: Upload, bytes: Uint8Array): Promise<UploadResult> {
   const { sdk, client, object, scope } = upload;
-  const sent = { size: bytes.byteLength, checksum: sha256(bytes) };
+  const sent = { size: bytes.byteLength, checksum: computeChecksum(bytes) };
   const input = { ...object, Body: bytes, ChecksumSHA256: sent.checksum, IfNoneMatch: '*' };
   for (let sends = 1; ; sends++) {
     try {
@@ -120,7 +120,7 @@ async function uploadInParts(upload: Upload, parts: AsyncIterable<Part>): Promis
   let size = 0;
   try {
     for await (const { bytes } of parts) {
-      const part = { PartNumber: Parts.length + 1, ChecksumSHA256: sha256(bytes) };
+      const part = { PartNumber: Parts.length + 1, ChecksumSHA256: computeChecksum(bytes) };
       const command = new sdk.UploadPartCommand({ ...multipart, ...part, Body: bytes });
       const { ETag } = await client.send(bindToInvocation(command, scope));
       Parts.push({ ...part, ETag });
@@ -155,9 +155,9 @@ function interpretWriteError(error: unknown, sent: UploadDigest): UploadResult {
 /** Computes S3's composite checksum: the checksum of the parts' checksums, followed by the number of parts. */
 function combineChecksums(parts: readonly S3Sdk.CompletedPart[]): string {
   const digests = parts.map(({ ChecksumSHA256 = '' }) => Buffer.from(ChecksumSHA256, 'base64'));
-  return `${sha256(Buffer.concat(digests))}-${parts.length}`;
+  return `${computeChecksum(Buffer.concat(digests))}-${parts.length}`;
 }
 
-function sha256(bytes: Uint8Array): string {
+function computeChecksum(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('base64');
 }

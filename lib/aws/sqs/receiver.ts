@@ -52,7 +52,7 @@ export async function openReceiver(
   clock: ReceiverClock = systemClock,
 ): Promise<Receiver> {
   const attributes = await readQueueAttributes(sqs, url)
-    .catch(explainError('GetQueueAttributes', url))
+    .catch(explainReceiverError('GetQueueAttributes', url))
     .catch((cause) => {
       if (isFailure(cause)) throw cause;
       const message = `could not look up the queue at ${url} (${cause}). Check the network, the credentials and AWS_REGION`;
@@ -98,11 +98,13 @@ class SqsReceiver implements Receiver {
       MessageAttributeNames: ['All'],
     });
     const earliestEnd = addDuration(this.#clock.now(), min(request.waitTime, shortestEmptyReceive));
-    const response = await this.#sqs.send(command).catch(explainError('ReceiveMessage', this.#url));
+    const response = await this.#sqs
+      .send(command)
+      .catch(explainReceiverError('ReceiveMessage', this.#url));
     const messages = response.Messages ?? [];
     const pause = elapsed(this.#clock.now(), earliestEnd);
     if (messages.length === 0 && pause > 0) await this.#clock.sleep(pause);
-    return messages.map((message) => toLambdaRecord(message, this.arn));
+    return messages.map((message) => toSqsRecord(message, this.arn));
   }
 
   async delete(receiptHandles: readonly string[]): Promise<readonly EntryResult[]> {
@@ -112,7 +114,7 @@ class SqsReceiver implements Receiver {
     }));
     const response = await this.#sqs
       .send(new DeleteMessageBatchCommand({ QueueUrl: this.#url, Entries }))
-      .catch(explainError('DeleteMessage', this.#url));
+      .catch(explainReceiverError('DeleteMessage', this.#url));
     return Entries.map(({ Id }) => findResult(response, Id));
   }
 
@@ -124,14 +126,14 @@ class SqsReceiver implements Receiver {
     }));
     const response = await this.#sqs
       .send(new ChangeMessageVisibilityBatchCommand({ QueueUrl: this.#url, Entries }))
-      .catch(explainError('ChangeMessageVisibility', this.#url));
+      .catch(explainReceiverError('ChangeMessageVisibility', this.#url));
     return Entries.map(({ Id }) => findResult(response, Id));
   }
 }
 
 const toSeconds = (duration: Duration): number => Math.ceil(duration / 1_000);
 
-function explainError(action: string, url: string): (cause: unknown) => never {
+function explainReceiverError(action: string, url: string): (cause: unknown) => never {
   return (cause) => {
     const name = getErrorName(cause);
     if (/NonExistentQueue|QueueDoesNotExist/.test(name))
@@ -166,7 +168,7 @@ function findResult({ Successful = [], Failed = [] }: BatchResponse, id: string)
   return Failed.some(({ Id, SenderFault }) => Id === id && SenderFault) ? 'lost' : 'outage';
 }
 
-export function toLambdaRecord(message: Message, queueArn: string): SQSRecord {
+export function toSqsRecord(message: Message, queueArn: string): SQSRecord {
   return {
     messageId: message.MessageId ?? '',
     receiptHandle: message.ReceiptHandle ?? '',

@@ -70,7 +70,7 @@ export async function sendInBatches(
   async function isolateInvalidMessage(batch: Batch, error: unknown): Promise<void> {
     for (const message of batch) {
       if (batch.length > 1) await sendBatch([message]);
-      else results.set(message, { kind: 'refused', reason: formatError(error) });
+      else results.set(message, { kind: 'refused', reason: formatSendError(error) });
     }
   }
 
@@ -78,7 +78,7 @@ export async function sendInBatches(
   try {
     for (const batch of splitBySize(transport, validMessages)) await sendBatch(batch);
   } catch (error) {
-    unsentResult = { kind: 'outage', reason: formatError(error) };
+    unsentResult = { kind: 'outage', reason: formatSendError(error) };
   }
   return messages.map((message) => results.get(message) ?? unsentResult);
 }
@@ -119,7 +119,7 @@ function isContentError(error: unknown): boolean {
   return status === 413 || contentErrors.test(name.replace('AWS.SimpleQueueService.', ''));
 }
 
-function formatError(error: unknown): string {
+function formatSendError(error: unknown): string {
   return error instanceof Error ? `${error.name}: ${error.message}` : 'no response';
 }
 

@@ -48,12 +48,16 @@ export function outageDelay(
   message: Pick<Message<unknown>, 'record'>,
   failure?: Failure,
 ): Duration {
-  const longest = measureWait(message, clock.now()) < hours(1) ? minutes(1) : minutes(5);
+  const longest =
+    measureSinceFirstReceive(message, clock.now()) < hours(1) ? minutes(1) : minutes(5);
   return max(randomDelay(longest, random), failure?.retryAfter ?? zero);
 }
 
 /** Returns the time since the first receive. That needs no stored state, and leaves out the time spent in a backlog. */
-function measureWait({ record }: Pick<Message<unknown>, 'record'>, now: Instant): Duration {
+function measureSinceFirstReceive(
+  { record }: Pick<Message<unknown>, 'record'>,
+  now: Instant,
+): Duration {
   const receivedAt = Number(record.attributes?.ApproximateFirstReceiveTimestamp) as Instant;
   return Number.isFinite(receivedAt) ? elapsed(receivedAt, now) : zero;
 }
@@ -74,7 +78,9 @@ export function findUncountedDelay(
 
   const now = backend.clock.now();
   const waited =
-    unavailableSince === undefined ? measureWait(message, now) : elapsed(unavailableSince, now);
+    unavailableSince === undefined
+      ? measureSinceFirstReceive(message, now)
+      : elapsed(unavailableSince, now);
   return waited < retry.maxUnavailable ? outageDelay(backend, message, failure) : undefined;
 }
 

@@ -105,7 +105,7 @@ export function streamHandler<Source extends keyof StreamTypes, Body>(
   checkSettingNames<object>('streamHandler', settings, settingNames);
   checkHandleFunction(settings);
   checkBodyParser(settings);
-  checkSource(settings);
+  checkSourceSetting(settings);
   const observe = settings.observe ?? consoleObserver;
   const policy = resolveBatchPolicy(settings, { observe });
   const parseEvent = eventParsers[settings.source as Source];
@@ -116,7 +116,7 @@ export function streamHandler<Source extends keyof StreamTypes, Body>(
     const unacknowledged = await runBatch(policy, lambdaContext, {
       messages: records,
       orderKey: (record) => record.orderKey,
-      describe: describeRecord,
+      describe: describeStreamRecord,
       async process(record, context) {
         const handled = await sharedCall.join(record, context);
         return handled
@@ -132,7 +132,7 @@ export function streamHandler<Source extends keyof StreamTypes, Body>(
   });
 }
 
-function checkSource(settings: BodyParser<unknown> & { readonly source: string }): void {
+function checkSourceSetting(settings: BodyParser<unknown> & { readonly source: string }): void {
   const { source, schema, unwrap } = settings;
   if (!Object.hasOwn(eventParsers, source))
     throw settingFailure(
@@ -144,7 +144,7 @@ function checkSource(settings: BodyParser<unknown> & { readonly source: string }
     );
 }
 
-function describeRecord({ source, message: { id, key = '' } }: StreamRecord): MessageInfo {
+function describeStreamRecord({ source, message: { id, key = '' } }: StreamRecord): MessageInfo {
   const record = { eventSourceARN: source };
   return { id, groupId: key, sequenceNumber: undefined, attempt: undefined, record };
 }
@@ -168,7 +168,7 @@ function createSharedCall<Source extends keyof StreamTypes, Body>(
       const { failure } = classifyError(error);
       const at = findClock(context.context).now();
       observe({
-        ...describeMessage(describeRecord(first)),
+        ...describeMessage(describeStreamRecord(first)),
         kind: 'batch-split',
         at,
         size,

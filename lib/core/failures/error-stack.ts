@@ -14,14 +14,14 @@ const maxFrames = 20;
 export function formatStack({ cause }: Failure): string | undefined {
   try {
     const errors = listErrors(cause).filter(({ stack }) => typeof stack === 'string');
-    return errors.slice(0, maxErrors).map(formatError).join('\nCaused by: ') || undefined;
+    return errors.slice(0, maxErrors).map(formatFrames).join('\nCaused by: ') || undefined;
   } catch {
     // Even reading a property can throw, and the failure must still be logged.
     return undefined;
   }
 }
 
-function formatError({ name, code, message, stack }: ErrorFields): string {
+function formatFrames({ name, code, message, stack }: ErrorFields): string {
   const hasCode = code !== undefined && /^[\w.-]{1,64}$/.test(String(code));
   // A stack begins with the message, whose lines may look like frames.
   const text = String(stack).replace(`: ${message}\n`, '\n');

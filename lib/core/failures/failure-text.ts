@@ -56,7 +56,7 @@ function readFacts({ facts }: Failure): FailureFacts {
 function toStorableFacts(facts: FailureFacts): FailureFacts {
   if (typeof facts !== 'object' || Array.isArray(facts)) return toStorableFacts({ value: facts });
   // The fields of an instance, such as the error of an HTTP client, may hold secrets.
-  if (!isPlainData(facts)) return { notStored: findProblem(facts) };
+  if (!isPlainData(facts)) return { notStored: findFactProblem(facts) };
   return Object.fromEntries(
     Object.keys(facts)
       .map((name) => [toWellFormed(name) || '""', toStorableFact(facts, name)])
@@ -71,14 +71,14 @@ function toStorableFact(facts: FailureFacts, name: string): Json | undefined {
   // The field is copied without being read, because a getter may throw.
   const field = Object.getOwnPropertyDescriptor(facts, name) ?? {};
   if (typeof field.value === 'bigint') return String(field.value);
-  const problem = findProblem(Object.defineProperty({}, name, field));
+  const problem = findFactProblem(Object.defineProperty({}, name, field));
   if (problem !== undefined) return problem;
   const json = JSON.stringify(facts[name]);
   // JSON that DynamoDB's own types can't hold, such as 1e-200, is kept as text.
-  return findProblem(facts[name], factFormat) === undefined ? JSON.parse(json) : json;
+  return findFactProblem(facts[name], factFormat) === undefined ? JSON.parse(json) : json;
 }
 
-function findProblem(facts: unknown, format?: ValueFormat): string | undefined {
+function findFactProblem(facts: unknown, format?: ValueFormat): string | undefined {
   try {
     checkValue(facts, {
       code: 'not-json',

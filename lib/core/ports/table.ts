@@ -1,7 +1,7 @@
 import { fatal } from '../failures/failure.ts';
 import { tables } from '../resources/resources.ts';
 import { compareUtf8 } from '../values/compare-utf8.ts';
-import { compareDecimals, formatNumber, isNumeric } from '../values/dynamodb-number.ts';
+import { compareDecimals, formatStoredNumber, isNumeric } from '../values/dynamodb-number.ts';
 import { countBytes, isBytes } from '../values/json.ts';
 
 /** What a store must know of one of the user's tables. */
@@ -157,5 +157,5 @@ export function listKeyValues(key: PrimaryKey): readonly string[] {
 
 export function formatKeyValue(value: unknown): string {
   if (isBytes(value)) return Buffer.from(value).toString('base64');
-  return isNumeric(value) ? formatNumber(value) : String(value);
+  return isNumeric(value) ? formatStoredNumber(value) : String(value);
 }

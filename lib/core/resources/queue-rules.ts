@@ -42,7 +42,11 @@ export function findQueueProblems(queue: QueueShape, reader: QueueReader): Queue
   const problems =
     reader.kind === 'fifo-handler'
       ? [checkTimeForReceives(queue)]
-      : [checkRetention(queue, reader), checkReceiveCount(queue, reader), checkMessageSize(queue)];
+      : [
+          checkQueueRetention(queue, reader),
+          checkReceiveCount(queue, reader),
+          checkMessageSize(queue),
+        ];
   const delay = reader.kind === 'job' ? checkDelay(queue) : undefined;
   return [checkVisibility(queue, reader), ...problems, delay].filter((each) => each !== undefined);
 }
@@ -56,7 +60,7 @@ export function findDeadLetterProblems(
     reader.kind === 'fifo-handler'
       ? [checkDeadLetterRetention(deadLetters, queue.retentionSeconds ?? 0)]
       : [
-          checkDeadLetterRetention(deadLetters, findRetention(reader)),
+          checkDeadLetterRetention(deadLetters, findNeededRetention(reader)),
           checkMessageSize(deadLetters),
         ];
   return problems.filter((each) => each !== undefined);
@@ -86,17 +90,18 @@ function checkTimeForReceives(queue: QueueShape): QueueProblem | undefined {
   return { code: 'queue-receive-count', text, needed };
 }
 
-function checkRetention(
+function checkQueueRetention(
   { retentionSeconds = Infinity }: QueueShape,
   reader: QueueReader,
 ): QueueProblem | undefined {
-  const needed = findRetention(reader);
+  const needed = findNeededRetention(reader);
   if (retentionSeconds >= needed) return undefined;
   const text = `deletes messages after ${retentionSeconds} s, but its handler may let them wait for ${needed} s`;
   return { code: 'queue-retention-short', text, needed };
 }
 
-const findRetention = ({ retention = sqsMaximum.retention }: QueueReader) => retention / 1_000;
+const findNeededRetention = ({ retention = sqsMaximum.retention }: QueueReader) =>
+  retention / 1_000;
 
 /** A function is told the number when it is deployed. A worker reads it from its queue, and takes any that is high enough. */
 function checkReceiveCount(

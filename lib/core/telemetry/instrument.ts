@@ -17,17 +17,17 @@ export function instrument<T>(
     result ??= run(trace);
     return result;
   };
-  ignoreErrors(() => observe.instrument?.(describeWork(), runOnce));
+  callSafely(() => observe.instrument?.(describeWork(), runOnce));
   return runOnce();
 }
 
 /** Wraps an observer, so that neither its errors nor its rejected promises can change the outcome of a message. */
 export function ignoreObserverErrors(observe: Observer): Observer {
-  const emit = (event: TelemetryEvent): void => ignoreErrors(() => observe(event));
+  const emit = (event: TelemetryEvent): void => callSafely(() => observe(event));
   return Object.assign(emit, { instrument: observe.instrument });
 }
 
-function ignoreErrors(callObserver: () => unknown): void {
+function callSafely(callObserver: () => unknown): void {
   try {
     const result = callObserver();
     if (result instanceof Promise) result.catch(() => {});

@@ -1,6 +1,6 @@
 import { fatal } from '../failures/failure.ts';
 import {
-  formatNumber,
+  formatStoredNumber,
   isNumeric,
   isStorableNumber,
   type LongDecimal,
@@ -58,7 +58,7 @@ function marshallValue(value: RowValue, depth: number): AttributeValue {
   if (value === null) return { NULL: true };
   if (typeof value === 'string') return { S: value };
   if (typeof value === 'boolean') return { BOOL: value };
-  if (isNumeric(value)) return { N: formatNumber(value) };
+  if (isNumeric(value)) return { N: formatStoredNumber(value) };
   if (isBytes(value)) return { B: Buffer.from(value).toString('base64') };
   if (isList(value))
     return { L: Array.from(value, (item) => marshallValue(item ?? null, depth + 1)) };

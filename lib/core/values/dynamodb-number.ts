@@ -46,7 +46,7 @@ export function isNumeric(value: unknown): value is Numeric {
 }
 
 /** Formats a number as DynamoDB does: an integer has all its digits and no exponent. */
-export function formatNumber(value: Numeric): string {
+export function formatStoredNumber(value: Numeric): string {
   const text = String(value);
   if (Number.isSafeInteger(value)) return text;
   if (isStorableNumber(text)) return String(parseBigInt(text) ?? text);

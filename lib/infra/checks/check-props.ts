@@ -21,8 +21,8 @@ import type {
   SharedProps,
 } from '../props.ts';
 import {
+  checkFifoProps,
   checkFunctionValues,
-  checkQueueType,
   checkResourceValues,
   checkSharedValues,
 } from './check-values.ts';
@@ -88,7 +88,7 @@ const relayNames: SettingNames<RelayProps> = { parallelizationFactor: true };
  * @throws Failure `setting-unknown`, `setting-invalid` or `setting-reserved`
  */
 export function checkLanekeeperProps(props: LanekeeperProps): void {
-  checkSettings('', props, lanekeeperNames);
+  checkPropNames('', props, lanekeeperNames);
   if (props.config !== undefined && typeof props.config !== 'string')
     throw settingFailure(
       `config must be the path of the config, such as 'lanekeeper.config.ts', got ${typeof props.config}. The app must not import it`,
@@ -96,7 +96,7 @@ export function checkLanekeeperProps(props: LanekeeperProps): void {
   checkSharedValues(props);
   refuseSize('functionDefaults.', props.functionDefaults ?? {}, 'each job, queue or consumer');
   checkFunction('functionDefaults.', props.functionDefaults ?? {}, functionOptionNames);
-  checkSettings('relay.', props.relay ?? {}, relayNames);
+  checkPropNames('relay.', props.relay ?? {}, relayNames);
 }
 
 /**
@@ -188,7 +188,7 @@ function checkWorker(
       `${path.slice(0, -1)} has no effect, because postgres has runOn: 'container'. Remove it`,
     );
   checkFunction(path, settings, runOn === 'container' ? existingQueueNames : namesByKind[kind]);
-  checkQueueType({ ...settings, fifo: worker.fifo });
+  checkFifoProps({ ...settings, fifo: worker.fifo });
 }
 
 function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void {
@@ -210,24 +210,24 @@ function refuseSize(path: string, settings: object, owner: string): void {
 export function checkQueueFunctionProps(props: QueueFunctionProps): void {
   checkFunction('', props, queueFunctionNames);
   checkSharedValues(props);
-  checkQueueType(props);
+  checkFifoProps(props);
 }
 
-export function checkAttributes(attributes: LanekeeperAttributes): void {
+export function checkLanekeeperAttributes(attributes: LanekeeperAttributes): void {
   const names: SettingNames<LanekeeperAttributes> = { jobsTable: true, bucket: true, queues: true };
-  checkSettings('', attributes, names);
+  checkPropNames('', attributes, names);
   const { jobsTable, bucket, queues } = attributes;
   if (jobsTable && bucket && queues) return;
   throw settingFailure('Lanekeeper.fromAttributes needs jobsTable, bucket and queues');
 }
 
-function checkSettings(path: string, props: object, names: object): void {
+function checkPropNames(path: string, props: object, names: object): void {
   checkSettingNames('the construct', props, names, path);
   checkResourceValues(path, props);
 }
 
 function checkFunction(path: string, props: Partial<QueueFunctionProps>, names: object): void {
-  checkSettings(path, props, names);
+  checkPropNames(path, props, names);
   checkFunctionValues(path, props);
   const { environment = {} } = props;
   const variable = Object.values(environmentVariables).find((name) => name in environment);

@@ -63,7 +63,7 @@ export function checkSharedValues(props: SharedProps): void {
   }
 }
 
-export function checkQueueType({
+export function checkFifoProps({
   fifo = true,
   contentBasedDeduplication,
 }: Partial<QueueFunctionProps>): void {

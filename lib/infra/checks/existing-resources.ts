@@ -126,10 +126,10 @@ function listConsumerQueues({ functions = {} }: LanekeeperProps, { workers }: Pl
 }
 
 function listExistingQueues(props: ExistingQueueProps): sqs.IQueue[] {
-  return [props.queue ?? [], findDeadLetterQueue(props) ?? []].flat();
+  return [props.queue ?? [], findExistingDeadLetters(props) ?? []].flat();
 }
 
-export function findDeadLetterQueue({
+export function findExistingDeadLetters({
   queue,
   deadLetterQueue,
 }: ExistingQueueProps): sqs.IQueue | undefined {

@@ -13,13 +13,13 @@ interface DescribedTable extends TableShape {
 }
 
 export function listJobsTableRules(jobsTable: IConstruct | undefined): readonly Rule[] {
-  const table = jobsTable && describeTable(jobsTable);
+  const table = jobsTable && readTableShape(jobsTable);
   if (table === undefined) return [];
   const timeToLiveProblem = findTimeToLiveProblem(table.timeToLiveAttribute);
   return [
     ...findJobsTableProblems(table).map((problem) => ({
       holds: false,
-      message: `jobsTable ${problem.text}. ${describeFix(problem)}`,
+      message: `jobsTable ${problem.text}. ${describeTableFix(problem)}`,
     })),
     {
       holds: timeToLiveProblem === undefined,
@@ -29,7 +29,7 @@ export function listJobsTableRules(jobsTable: IConstruct | undefined): readonly 
 }
 
 /** Returns `undefined` for an imported table, whose settings CDK doesn't know. */
-export function describeTable({ node }: Pick<IConstruct, 'node'>): DescribedTable | undefined {
+export function readTableShape({ node }: Pick<IConstruct, 'node'>): DescribedTable | undefined {
   const resource = node.defaultChild;
   if (!(resource instanceof dynamodb.CfnTable || resource instanceof dynamodb.CfnGlobalTable))
     return undefined;
@@ -54,7 +54,7 @@ function capitalizeKeys(_: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [capitalize(key), field]));
 }
 
-function describeFix(problem: TableProblem): string {
+function describeTableFix(problem: TableProblem): string {
   if (!('index' in problem))
     return problem.code === 'stream-off'
       ? 'Set its stream to NEW_IMAGE or NEW_AND_OLD_IMAGES'

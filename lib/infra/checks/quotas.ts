@@ -70,7 +70,7 @@ function checkTemplate(file: Buffer, stackPath: string): void {
 export function addRoleSizeCheck(role: iam.IRole, stack: Stack): void {
   addCheckOnce(role, () => {
     const toJson = (value: unknown) => JSON.stringify(stack.resolve(value) ?? []);
-    const documents = listResources(stack).flatMap((policy) =>
+    const documents = listStackResources(stack).flatMap((policy) =>
       policy instanceof iam.CfnPolicy && toJson(policy.roles).includes(toJson(role.roleName))
         ? stack.resolve(policy.policyDocument)
         : [],
@@ -96,7 +96,7 @@ function addCheckOnce(scope: Construct, validate: () => string[]): void {
 
 /** CDK would refuse the stack too, but without a way out. */
 function checkResourceCount(stack: Stack): string[] {
-  const { length } = listResources(stack);
+  const { length } = listStackResources(stack);
   if (length <= maxResources) return [];
   return [
     `the stack has ${length} resources, but CloudFormation allows ${maxResources}. Give small jobs a sharedQueue, or move your other resources to another stack`,
@@ -118,7 +118,7 @@ function checkEnvironmentSize(handler: lambda.Function): string[] {
   ];
 }
 
-function listResources(stack: Stack): CfnResource[] {
+function listStackResources(stack: Stack): CfnResource[] {
   const resources = stack.node.findAll().filter(CfnResource.isCfnResource);
   return resources.filter((resource) => resource.stack === stack);
 }

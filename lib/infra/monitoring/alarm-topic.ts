@@ -20,7 +20,7 @@ import { addRules, isKnown, listLocationRules } from '../checks/existing-resourc
  * @throws Failure `settings-conflict` if no policy can make that work
  */
 export function grantAlarmTopic(scope: Construct, topic: sns.ITopic): void {
-  checkTopic(scope, topic);
+  checkAlarmTopic(scope, topic);
   const anyAlarm = Stack.of(scope).formatArn({
     service: 'cloudwatch',
     resource: 'alarm',
@@ -45,7 +45,7 @@ export function grantAlarmTopic(scope: Construct, topic: sns.ITopic): void {
   );
 }
 
-function checkTopic(scope: Construct, topic: sns.ITopic): void {
+function checkAlarmTopic(scope: Construct, topic: sns.ITopic): void {
   const managedAlias = findAwsManagedAlias(topic.masterKey);
   assertRules([
     {

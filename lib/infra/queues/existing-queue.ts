@@ -11,7 +11,7 @@ import {
 } from '../../core/resources/queue-rules.ts';
 import {
   addRules,
-  findDeadLetterQueue,
+  findExistingDeadLetters,
   listLocationRules,
   mayBeFifo,
 } from '../checks/existing-resources.ts';
@@ -33,7 +33,7 @@ export function useExistingQueue(
   queue: sqs.IQueue,
   props: QueuePairProps,
 ): Pick<QueueOwner, 'queue' | 'deadLetters'> {
-  const deadLetters = findDeadLetterQueue(props);
+  const deadLetters = findExistingDeadLetters(props);
   if (deadLetters !== undefined) return { queue, deadLetters };
   throw fatal(
     'settings-conflict',
@@ -58,7 +58,7 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
       message: `queue and deadLetterQueue are both ${owner.queue.node.path}. Pass two different queues`,
     },
     ...listQueueRules(owner, 'queue', queue, fifo),
-    ...listQueueRules(owner, 'deadLetterQueue', findDeadLetterQueue(props), fifo),
+    ...listQueueRules(owner, 'deadLetterQueue', findExistingDeadLetters(props), fifo),
     ...(queue instanceof sqs.Queue ? [buildRedriveRule(owner, queue)] : []),
     {
       holds: queue === undefined || contentBasedDeduplication === undefined,
@@ -78,8 +78,8 @@ function listQueueRules(
   const reader = { ...owner.limits, kind: owner.kind };
   const problems =
     setting === 'queue'
-      ? findQueueProblems(describeQueue(queue), reader)
-      : findDeadLetterProblems(describeQueue(queue), describeQueue(owner.queue), reader);
+      ? findQueueProblems(readQueueShape(queue), reader)
+      : findDeadLetterProblems(readQueueShape(queue), readQueueShape(owner.queue), reader);
   return [
     {
       holds: !fifo || mayBeFifo(queue, queue.queueName),
@@ -91,14 +91,14 @@ function listQueueRules(
     },
     ...problems.map(({ code, text, needed }) => ({
       holds: false,
-      message: `${setting} ${text}. ${describeFix(code, needed)}`,
+      message: `${setting} ${text}. ${describeQueueFix(code, needed)}`,
     })),
     ...listLocationRules(owner, setting, { resource: queue, arn: queue.queueArn }),
   ];
 }
 
 /** CDK knows neither the settings of an imported queue nor the value of a token. The defaults are those of SQS. */
-function describeQueue(queue: sqs.IQueue): QueueShape {
+function readQueueShape(queue: sqs.IQueue): QueueShape {
   if (!(queue instanceof sqs.Queue)) return {};
   const resource = queue.node.defaultChild as sqs.CfnQueue;
   const ifKnown = (value: number | undefined) => (Token.isUnresolved(value) ? undefined : value);
@@ -111,7 +111,7 @@ function describeQueue(queue: sqs.IQueue): QueueShape {
   };
 }
 
-function describeFix(code: QueueProblem['code'], needed: number): string {
+function describeQueueFix(code: QueueProblem['code'], needed: number): string {
   return {
     'queue-visibility-short': "Raise its visibilityTimeout, or shorten the function's timeout",
     'queue-retention-short': `Raise its retentionPeriod to ${needed % 86_400 === 0 ? `Duration.days(${needed / 86_400})` : `Duration.seconds(${needed})`}`,

@@ -44,11 +44,14 @@ export function scheduleWakeUps(worker: HandlerQueue, interval: Interval): void 
 export function describeOutsideTargets({
   targets = {},
 }: LanekeeperProps): Readonly<Record<string, OutsideTarget>> {
-  const entries = Object.entries(targets).map(([name, target]) => [name, describe(name, target)]);
+  const entries = Object.entries(targets).map(([name, target]) => [
+    name,
+    describeOutsideTarget(name, target),
+  ]);
   return Object.fromEntries(entries);
 }
 
-function describe(
+function describeOutsideTarget(
   name: string,
   target: NonNullable<LanekeeperProps['targets']>[string],
 ): OutsideTarget {

@@ -5,7 +5,7 @@ import type { Rule } from '../../core/resources/queue-limits.ts';
 import { formatKeys } from '../../core/resources/table-rules.ts';
 import type { TableDescription } from '../../plan/config/project.ts';
 import { addRules, listLocationRules } from '../checks/existing-resources.ts';
-import { describeTable } from '../checks/existing-table.ts';
+import { readTableShape } from '../checks/existing-table.ts';
 import type { HandlerTable, LanekeeperProps } from '../props.ts';
 import { getTableProps } from './storage.ts';
 
@@ -46,7 +46,7 @@ function listDefinitionRules(
   definition: TableDescription,
   config: string,
 ): Rule[] {
-  const actual = describeTable(table);
+  const actual = readTableShape(table);
   if (actual === undefined) return [];
   const { name, timeToLiveAttribute, hasExpiringRows } = definition;
   const expectedKeys = listKeyAttributes(definition)

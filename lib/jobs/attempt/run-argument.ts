@@ -8,7 +8,7 @@ import { getPermissions } from '../define/get-definition.ts';
 import type { Engine } from '../engine.ts';
 import type { Steps } from '../steps/api.ts';
 import type { StepRunner } from '../steps/step-runner.ts';
-import { createTables, type Tables } from '../tables/reader.ts';
+import { createTableReader, type Tables } from '../tables/reader.ts';
 import { carryPermissions } from '../tables/uses.ts';
 import type { AttemptState } from './attempt.ts';
 import { createAttemptClient } from './attempt-client.ts';
@@ -63,7 +63,7 @@ export function createRunArgument(
       return steps.commit(name, prepare, rest) as Promise<void>;
     },
     jobs: createAttemptClient(attempt, steps, definition, engine),
-    tables: watchTables(createTables(backend, permissions), steps),
+    tables: watchTables(createTableReader(backend, permissions), steps),
     sleep: steps.sleep.bind(steps) as Steps['sleep'],
     waitFor: steps.waitFor.bind(steps) as Steps['waitFor'],
     ...createChildSteps(attempt, steps, definition),

@@ -79,13 +79,13 @@ export async function* listJobs(
     if (seen.has(id) || id.slice(0, -33) !== names.name) continue;
     seen.add(id);
     if (page.push(id) < pageSize) continue;
-    yield* await readMatches(backend, page, filter);
+    yield* await readMatchingJobs(backend, page, filter);
     page = [];
   }
-  yield* await readMatches(backend, page, filter);
+  yield* await readMatchingJobs(backend, page, filter);
 }
 
-async function readMatches(
+async function readMatchingJobs(
   backend: Pick<Backend, 'store' | 'clock' | 'observe'>,
   ids: readonly JobId[],
   { status }: JobFilter,

@@ -18,10 +18,10 @@ export function describeJobs(
   const definitions = jobs.map(getDefinition);
   for (const job of definitions)
     for (const other of definitions) requireAgreement(job, other, format);
-  return Object.fromEntries(definitions.map((job) => [job.name, describeJob(job)]));
+  return Object.fromEntries(definitions.map((job) => [job.name, describeDeployedJob(job)]));
 }
 
-function describeJob({ retention, limit, schedules }: JobDefinition): DeployedJob {
+function describeDeployedJob({ retention, limit, schedules }: JobDefinition): DeployedJob {
   const scheduleNames = Object.keys(schedules);
   return {
     retention,

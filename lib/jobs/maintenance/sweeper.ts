@@ -173,7 +173,7 @@ async function deleteOrphans(sweep: Sweep, job: JobRow): Promise<boolean> {
   const errors: unknown[] = [];
   let found = 0;
   let isFinished = true;
-  for await (const { key, mayDelete } of listObjects(sweep, job)) {
+  for await (const { key, mayDelete } of listUnneededObjects(sweep, job)) {
     isFinished = found < maxOrphansPerJob && !sweep.isOutOfTime();
     if (!isFinished) break;
     if (!mayDelete) {
@@ -195,7 +195,7 @@ async function deleteOrphans(sweep: Sweep, job: JobRow): Promise<boolean> {
 }
 
 /** Lists a job's uploads except those that it needs. If an operator erased its data, it lists the inputs too. */
-async function* listObjects({ bucket }: Sweep, job: JobRow) {
+async function* listUnneededObjects({ bucket }: Sweep, job: JobRow) {
   const neededKeys = new Set(listNeededKeys(job));
   for await (const key of bucket.list(getIncarnationPrefix(job)))
     if (!neededKeys.has(key) && parseCandidateKey(key))

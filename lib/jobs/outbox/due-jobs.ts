@@ -166,7 +166,7 @@ async function visitJob(shard: Shard, indexRow: Row): Promise<void> {
   const row = await shard.store.read(tables.jobs, jobRowKey(parseJobId(indexRow)));
   if (row?.['dueKey'] !== shard.dueKey || Number(row['dueAt']) > shard.until) return;
   const job = parseJobRowOrReport(shard, row);
-  if (job !== undefined) countJob(shard.findings, job);
+  if (job !== undefined) addToFindings(shard.findings, job);
   if (job !== undefined && (await followUp(shard, job))) return;
 
   // The follow-up didn't finish, so we postpone the job. Otherwise it would be the first of its shard in every run.
@@ -176,7 +176,7 @@ async function visitJob(shard: Shard, indexRow: Row): Promise<void> {
   if (job && elapsed(job.changedAt, now) >= stuckAfter) await handleStuckJob(shard, job);
 }
 
-function countJob(findings: Findings, job: JobRow): void {
+function addToFindings(findings: Findings, job: JobRow): void {
   findings.jobs += 1;
   if (job.needsRelay && hasEnded(job)) findings.missedByRelay += 1;
   if (job.status === 'queued') findings.resentCommands += 1;

@@ -87,13 +87,13 @@ async function readChangedJobs(
       Number(dynamodb?.NewImage?.['version']?.N),
     ]),
   );
-  const jobs = await Promise.all([...versions.keys()].map((id) => readJob(engine, id)));
+  const jobs = await Promise.all([...versions.keys()].map((id) => readChangedJob(engine, id)));
   return jobs.filter(
     (job): job is JobRow => !!job?.needsRelay && job.version === versions.get(job.id),
   );
 }
 
-async function readJob(engine: Engine, id: JobId): Promise<JobRow | undefined> {
+async function readChangedJob(engine: Engine, id: JobId): Promise<JobRow | undefined> {
   try {
     const row = await engine.store.read(tables.jobs, jobRowKey(id));
     return row && parseJobRowOrReport(engine, row);

@@ -114,8 +114,8 @@ export async function replayEvents(
   const problem = findInvalidArgument(filter, settings);
   if (problem !== undefined) throw fatal('replay-invalid', problem);
 
-  const since = parseTime('since', filter.since) ?? 0;
-  const until = parseTime('until', filter.until) ?? Infinity;
+  const since = parseReplayTime('since', filter.since) ?? 0;
+  const until = parseReplayTime('until', filter.until) ?? Infinity;
   if (since >= until)
     throw fatal(
       'replay-invalid',
@@ -155,7 +155,7 @@ const isListOfNames = (names: readonly string[]): boolean =>
 
 const isoTimeWithZone = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
-function parseTime(name: string, text: string | undefined): number | undefined {
+function parseReplayTime(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const time =
     typeof text === 'string' && isoTimeWithZone.test(text) ? parseIsoTime(text) : undefined;

@@ -47,7 +47,10 @@ type SortKeyRange<Key> = {
 };
 
 /** Creates the reader. It needs the backend's store only once it reads. Without `permissions`, it reads every table. */
-export function createTables(backend: Pick<Backend, 'store'>, permissions?: Permissions): Tables {
+export function createTableReader(
+  backend: Pick<Backend, 'store'>,
+  permissions?: Permissions,
+): Tables {
   function checkCall(call: string, table: unknown, rest: readonly unknown[]): void {
     checkNoMoreArguments(call, rest);
     if (!isTable(table))

@@ -74,7 +74,7 @@ function createSweeperRule(parts: LocalParts): Rule {
           partition === 'clean' ? dueAt : never,
         ),
       ),
-    invoke: () => invoke(parts.sweeper),
+    invoke: () => invokeIfFree(parts.sweeper),
   };
 }
 
@@ -98,7 +98,7 @@ function createTimerRule(parts: LocalParts): Rule {
     invoke() {
       if (parts.faults.isDown('timer')) return;
       lastRun = clock.now();
-      invoke(parts.timer);
+      invokeIfFree(parts.timer);
     },
   };
 }
@@ -127,7 +127,7 @@ function createScheduleRule(parts: LocalParts): Rule {
       return Math.min(...times) - interval + 1;
     },
     invoke() {
-      if (!parts.faults.isDown('timer')) invoke(parts.scheduler);
+      if (!parts.faults.isDown('timer')) invokeIfFree(parts.scheduler);
     },
   };
 }
@@ -156,6 +156,6 @@ function listFirstDueRows({ store }: LocalParts): readonly DueRow[] {
 }
 
 /** If the invocation is throttled or fails, the next one does its work. */
-function invoke<Event>(lambda: LambdaFunction<Event>, event = {} as Event): void {
+function invokeIfFree<Event>(lambda: LambdaFunction<Event>, event = {} as Event): void {
   if (lambda.freeWorkers() > 0) lambda.invoke(event).catch(() => {});
 }

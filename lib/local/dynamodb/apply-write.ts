@@ -5,7 +5,7 @@ import { compareKeyValues } from '../../core/ports/table.ts';
 import { checkNestingDepth, type RowValue } from '../../core/values/dynamodb-json.ts';
 import {
   addDecimals,
-  formatNumber,
+  formatStoredNumber,
   isNumeric,
   isStorableNumber,
   type Numeric,
@@ -83,8 +83,8 @@ function applyUpdate(write: Extract<Write, { kind: 'update' }>, row?: Row): Row 
       addToField(field, row?.[field], amount),
     ),
     ...mapValues(copyRow(append as Row), (items, field) => [
-      ...requireList(field, row?.[field]),
-      ...requireList(field, items),
+      ...requireListField(field, row?.[field]),
+      ...requireListField(field, items),
     ]),
   };
   // An UpdateItem that only removes fields does not create a missing row.
@@ -102,7 +102,7 @@ function addToField(field: string, value: FieldValue, amount: number): Numeric {
   throw fatal('write-invalid', `"${field}" would exceed DynamoDB's limit of 38 digits`);
 }
 
-function requireList(field: string, value: FieldValue): readonly RowValue[] {
+function requireListField(field: string, value: FieldValue): readonly RowValue[] {
   if (value === undefined) return [];
   if (Array.isArray(value)) return value;
   throw wrongTypeFailure(field, 'a list', value);
@@ -127,7 +127,8 @@ function copyValue(value: RowValue, depth: number): RowValue {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
   // Adding 0 turns -0 into 0.
   if (typeof value === 'number' && Number.isSafeInteger(value)) return value + 0;
-  if (isNumeric(value)) return (depth === 1 ? parseNumber : parseJsonNumber)(formatNumber(value));
+  if (isNumeric(value))
+    return (depth === 1 ? parseNumber : parseJsonNumber)(formatStoredNumber(value));
   if (isBytes(value)) return new Uint8Array(value);
   const copyItem = (item: FieldValue) => copyValue(item ?? null, depth + 1);
   return Array.isArray(value) ? Array.from(value, copyItem) : mapValues(value as Row, copyItem);

@@ -1,9 +1,9 @@
 import { fatal } from '../../core/failures/failure.ts';
 import type { FaultTarget, KnownNames } from './faults.ts';
 
-export function checkTarget(target: FaultTarget, names: KnownNames | undefined): void {
+export function checkFaultTarget(target: FaultTarget, names: KnownNames | undefined): void {
   if (names !== undefined && target.functionName !== undefined)
-    checkName('function', target.functionName, names.functions);
+    checkKnownName('function', target.functionName, names.functions);
   for (const field of ['worker', 'nth', 'step']) {
     const value = Object(target)[field] ?? 1;
     if (!Number.isInteger(value) || value < 1)
@@ -12,7 +12,7 @@ export function checkTarget(target: FaultTarget, names: KnownNames | undefined):
 }
 
 /** A fault with a misspelled name would never trigger, and its test would pass without it. */
-export function checkName(parameter: string, name: string, names: readonly string[]): void {
+export function checkKnownName(parameter: string, name: string, names: readonly string[]): void {
   if (names.includes(name)) return;
   throw fatal(
     'fault-invalid',

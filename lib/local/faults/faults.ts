@@ -1,7 +1,7 @@
 import { fatal } from '../../core/failures/failure.ts';
 import type { Clock } from '../../core/ports/clock.ts';
 import { addDuration, type Duration, type Instant, zero } from '../../core/time.ts';
-import { checkName, checkTarget } from './check-fault.ts';
+import { checkFaultTarget, checkKnownName } from './check-fault.ts';
 import type { FaultGate } from './fault-gate.ts';
 import { canArriveLate, conflictPoints, type FaultPoint, faultPoints } from './fault-points.ts';
 
@@ -181,27 +181,30 @@ export class FaultInjector implements Faults {
   }
 
   loseResponse(point: FaultPoint): void {
-    checkName('point', point, faultPoints);
+    checkKnownName('point', point, faultPoints);
     this.#addCallFault('loseResponse', point);
   }
 
   conflict(point: FaultPoint): void {
-    checkName('point for a conflict', point, conflictPoints);
+    checkKnownName('point for a conflict', point, conflictPoints);
     this.#addCallFault('conflict', point);
   }
 
   splitTransaction(point: FaultPoint, duration: Duration): void {
-    checkName('point for a transaction', point, conflictPoints);
+    checkKnownName('point for a transaction', point, conflictPoints);
     this.#addCallFault('splitTransaction', point, duration);
   }
 
   deliverTwice(queue: string): void {
-    if (this.#listNames) checkName('queue', queue, this.#listNames().queues);
+    if (this.#listNames) checkKnownName('queue', queue, this.#listNames().queues);
     this.#addCallFault('deliverTwice', queue);
   }
 
   outage(service: Service, duration: Duration): void {
-    checkName('service', service, [...services, ...(this.#listNames?.().commandTargets ?? [])]);
+    checkKnownName('service', service, [
+      ...services,
+      ...(this.#listNames?.().commandTargets ?? []),
+    ]);
     const requestedEnd = addDuration(this.#clock.now(), duration);
     const end = Math.max(requestedEnd, this.#outageEnds.get(service) ?? 0) as Instant;
     this.#outageEnds.set(service, end);
@@ -210,7 +213,7 @@ export class FaultInjector implements Faults {
   }
 
   slow(point: FaultPoint, delay: Duration): void {
-    checkName('point', point, faultPoints);
+    checkKnownName('point', point, faultPoints);
     this.#addCallFault('slow', point, delay);
   }
 
@@ -291,7 +294,7 @@ function createWorkerFault(
   target: FaultTarget,
   names?: KnownNames,
 ): WorkerFault {
-  checkTarget(target, names);
+  checkFaultTarget(target, names);
   const hasPoint = 'at' in target;
   if (hasPoint && !(faultPoints.includes(target.at) && ['before', 'after'].includes(target.when)))
     throw fatal(
@@ -303,7 +306,7 @@ function createWorkerFault(
 }
 
 function checkCanArriveLate(point: FaultPoint): void {
-  checkName('point', point, faultPoints);
+  checkKnownName('point', point, faultPoints);
   if (canArriveLate(point)) return;
   throw fatal(
     'fault-invalid',

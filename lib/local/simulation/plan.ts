@@ -94,7 +94,7 @@ export interface RandomDelay {
 const harmlessDelayMs = 300;
 
 /** Values are repeated to make them more likely. Changing the order of the draws changes the plan of every seed. */
-export function createPlan<Action>(scenario: Scenario<Action>, seed: number): Plan<Action> {
+export function planRun<Action>(scenario: Scenario<Action>, seed: number): Plan<Action> {
   const random = createRandom(seed);
   function pickDelay(probabilities: readonly number[], limits: readonly number[]): RandomDelay {
     const cap = scenario.faults.includes('slow') ? Number.POSITIVE_INFINITY : harmlessDelayMs;

@@ -5,7 +5,7 @@ import { isJobRow, type JobRow, parseJobRow } from '../../jobs/row/job-row.ts';
 import { evaluateCondition } from '../dynamodb/apply-write.ts';
 
 /** Returns `undefined` for any row that is not a job. */
-export function toJob(row: Row | undefined): JobRow | undefined {
+export function toRecordedJob(row: Row | undefined): JobRow | undefined {
   return row !== undefined && isJobRow(row) ? parseJobRow(row) : undefined;
 }
 

@@ -15,11 +15,11 @@ import type { JobRow } from '../../jobs/row/job-row.ts';
 import { listDefinitions, listTables } from '../../plan/config/check-config.ts';
 import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
 import { findScheduleDueTime } from '../compute/rules.ts';
-import { readJobs, startEnvironment } from '../start-local.ts';
+import { readLocalJobs, startEnvironment } from '../start-local.ts';
 import { findCallingSandbox } from '../time/test-clock.ts';
 import { compareTraces } from './format-trace.ts';
 import type { Inspector, Scenario, ScenarioInstance, SimulatedEnvironment } from './plan.ts';
-import { createPlan, createRandom, type Plan, type RandomDelay } from './plan.ts';
+import { createRandom, type Plan, planRun, type RandomDelay } from './plan.ts';
 import { formatFault, getFaultEnd, scheduleFault } from './planned-fault.ts';
 import { Trace, type TraceLine } from './trace.ts';
 
@@ -51,7 +51,7 @@ export async function runSeed<Action>(
   scenario: Scenario<Action>,
   seed: number,
 ): Promise<SimulationRun & { readonly plan: Plan<Action> }> {
-  const plan = createPlan(scenario, seed);
+  const plan = planRun(scenario, seed);
   return { plan, ...(await runPlanTwice(scenario, plan)) };
 }
 
@@ -175,7 +175,7 @@ async function executePlan<Action>(
 
   // The second sweep comes a day later, so it needs time even though the environment is idle.
   if (plan.waitsForLastSweep)
-    await advanceWhile(run, hours(6), () => readJobs(parts).some(isSweepPending));
+    await advanceWhile(run, hours(6), () => readLocalJobs(parts).some(isSweepPending));
   await finishPendingWork(run);
 
   const violation = await run.inspector?.checkEnd(plan.waitsForLastSweep);
@@ -205,10 +205,10 @@ async function stopSchedules(run: RunContext): Promise<void> {
 async function finishPendingWork(run: RunContext): Promise<void> {
   const { parts, local, trace } = run;
   for (;;) {
-    await runUntilIdle(run);
+    await drainAfterFaults(run);
     const violation = run.inspector?.checkIdle();
     if (violation !== undefined) throw new Error(violation);
-    const waits = readJobs(parts).flatMap(({ wakeAt }) =>
+    const waits = readLocalJobs(parts).flatMap(({ wakeAt }) =>
       wakeAt === undefined ? [] : elapsed(local.clock.now(), wakeAt),
     );
     if (waits.length === 0) return;
@@ -218,7 +218,7 @@ async function finishPendingWork(run: RunContext): Promise<void> {
   }
 }
 
-async function runUntilIdle({ local, trace }: RunContext): Promise<void> {
+async function drainAfterFaults({ local, trace }: RunContext): Promise<void> {
   for (let waited = 0; ; waited += hours(1)) {
     const result = await local.runUntilIdle({ timeout: hours(1) });
     if (result.kind === 'idle') return;
@@ -240,14 +240,14 @@ async function readEndState({ store, bucket, settings }: LocalParts): Promise<En
   ))
     for (const row of store.rawRows(table.name)) {
       const key = listKeyAttributes(table).map(({ name }) => row[name]);
-      state.set(`the row ${key.join(' ')} of table ${table.name}`, toJson(row));
+      state.set(`the row ${key.join(' ')} of table ${table.name}`, toPlainJson(row));
     }
   for await (const key of bucket.list(''))
-    state.set(`the object ${key}`, toJson(await bucket.head(key)));
+    state.set(`the object ${key}`, toPlainJson(await bucket.head(key)));
   return state;
 }
 
-function toJson(value: unknown): string {
+function toPlainJson(value: unknown): string {
   return JSON.stringify(value, (_, field) => (typeof field === 'bigint' ? String(field) : field));
 }
 

@@ -10,7 +10,12 @@ import { isUserRecordField } from '../../jobs/steps/records.ts';
 import { findCommitPoints } from '../faults/fault-points.ts';
 import type { TriggeredFault } from '../faults/faults.ts';
 import type { Effect, EffectOf } from '../recorder.ts';
-import { findFailedConditions, isProgressWrite, isRenewalWrite, toJob } from './recorded-writes.ts';
+import {
+  findFailedConditions,
+  isProgressWrite,
+  isRenewalWrite,
+  toRecordedJob,
+} from './recorded-writes.ts';
 
 export interface TraceLine {
   readonly time: Instant;
@@ -44,7 +49,8 @@ export class Trace {
   }
 
   addEffect(effect: Effect): void {
-    const jobs = effect.kind === 'commit' ? effect.newRows.flatMap((row) => toJob(row) ?? []) : [];
+    const jobs =
+      effect.kind === 'commit' ? effect.newRows.flatMap((row) => toRecordedJob(row) ?? []) : [];
     for (const job of jobs) this.#jobLabels.set(job.id, `${job.name} ${job.key}`);
     this.add({ time: effect.time, actor: effect.actor, ...describeEffect(effect) });
   }
@@ -117,7 +123,7 @@ function describeCommit(commit: EffectOf<'commit'>): Description {
   );
   const write = commit.writes[index];
   if (write === undefined) return { target: 'store', text: 'writes nothing' };
-  const job = toJob(commit.newRows[index] ?? commit.oldRows[index]);
+  const job = toRecordedJob(commit.newRows[index] ?? commit.oldRows[index]);
   const [point] = findCommitPoints(commit.writes);
   const others = commit.writes.length === 1 ? '' : ` with ${commit.writes.length - 1} more`;
   return {
@@ -158,7 +164,7 @@ function formatResult(
 }
 
 function formatRow(row: Row | undefined): string {
-  const job = toJob(row);
+  const job = toRecordedJob(row);
   if (job === undefined) return '';
   return `: ${job.status}${formatCause(job)}, generation ${job.generation}, version ${job.version}`;
 }

@@ -55,7 +55,7 @@ export function createMemorySender(
           return { kind: 'refused', reason: 'the message is invalid' };
         if (failsPartially && index % 2 === 0)
           return { kind: 'outage', reason: 'the service is overloaded' };
-        return sendMessage(name, target, message);
+        return sendToMemoryQueue(name, target, message);
       });
     },
   };
@@ -67,7 +67,7 @@ function getServiceName(name: string, target: SendTarget): string {
   return isJobQueue ? target.name.replace(/\.fifo$/, '') : name;
 }
 
-function sendMessage(name: string, target: SendTarget, message: OutgoingMessage): SendResult {
+function sendToMemoryQueue(name: string, target: SendTarget, message: OutgoingMessage): SendResult {
   const isFifo = target instanceof MemoryTopic || target.isFifo;
   const reason = findTimingProblem(message, name, isFifo ? 'fifo' : 'standard-queue');
   if (reason !== undefined) return { kind: 'refused', reason };

@@ -112,7 +112,7 @@ export class TimeDriver {
         poolTime = measureThreadPool();
         quietSince = Math.min(hostTimers.now(), start + maxWait.withOpenResource);
       }
-      const resources = listResources().length - this.#timersOfJest;
+      const resources = listActiveResources().length - this.#timersOfJest;
       if (hostTimers.now() - quietSince <= this.#chooseMaxWait(resources)) continue;
       // Waiting for these resources did not help, so they are ignored from now on.
       this.#unrelatedResources = Math.max(this.#unrelatedResources, resources);
@@ -141,11 +141,11 @@ function measureThreadPool(): number {
 }
 
 function countFilesAndSockets(): number {
-  return listResources().filter((kind) => kind !== 'Timeout').length;
+  return listActiveResources().filter((kind) => kind !== 'Timeout').length;
 }
 
 /** Leaves out the servers that listen, because a handler can only wait for one of their connections. */
-function listResources(): readonly string[] {
+function listActiveResources(): readonly string[] {
   return process.getActiveResourcesInfo().filter((kind) => kind !== 'TCPServerWrap');
 }
 
@@ -156,7 +156,7 @@ function listResources(): readonly string[] {
 function countTimersOfJest(): number {
   // biome-ignore lint/style/noProcessEnv: this is no setting. Jest sets it in every test.
   if (process.env['JEST_WORKER_ID'] === undefined) return 0;
-  return Math.min(2, listResources().length - countFilesAndSockets());
+  return Math.min(2, listActiveResources().length - countFilesAndSockets());
 }
 
 /** Whether the process is waiting for the file system or a DNS lookup. Such requests always end by themselves. */

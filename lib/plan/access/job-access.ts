@@ -78,8 +78,8 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
   return [
     ...allowJobRows(rows),
     allowListing(jobs),
-    ...allowObjects(listObjects('inputs', jobs), ['read', 'put']),
-    ...allowObjects(listObjects('results', jobs), ['read']),
+    ...allowObjects(listObjectPatterns('inputs', jobs), ['read', 'put']),
+    ...allowObjects(listObjectPatterns('results', jobs), ['read']),
   ];
 }
 
@@ -135,9 +135,9 @@ export function allowWork(reach: WorkerReach, allJobs: Jobs, owner: string): Sta
   return [
     ...allowJobRows(rows),
     allowListing(called),
-    ...allowObjects(listObjects('inputs', called), ['read', 'put']),
-    ...allowObjects(listObjects('results', ownJobs), ['read', 'write']),
-    ...allowObjects(listObjects('results', usedJobs), ['read']),
+    ...allowObjects(listObjectPatterns('inputs', called), ['read', 'put']),
+    ...allowObjects(listObjectPatterns('results', ownJobs), ['read', 'write']),
+    ...allowObjects(listObjectPatterns('results', usedJobs), ['read']),
     allowTable(tables.messages, ['put'], histories),
   ];
 }
@@ -159,7 +159,7 @@ export function listLineRows(line: 'group' | 'limit', jobs: Jobs): readonly stri
   return [...new Set(jobs.flatMap((job) => (job[line] ? `${line}#${job[line]}#*` : [])))];
 }
 
-export function listObjects(folder: 'inputs' | 'results', jobs: Jobs): readonly string[] {
+export function listObjectPatterns(folder: 'inputs' | 'results', jobs: Jobs): readonly string[] {
   return jobs.map(({ name }) => `${folder}/${getJobIdPattern(name)}/*`);
 }
 

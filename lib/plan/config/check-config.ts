@@ -30,12 +30,12 @@ export function checkConfig(config: Config, format: FormatName = formatName): vo
   const { jobs = [] } = config;
   const definitions = listDefinitions(config);
   checkNames(definitions, format);
-  for (const job of jobs) checkQueueName(job, definitions, format);
+  for (const job of jobs) checkJobQueueName(job, definitions, format);
   checkCase(definitions);
   for (const sharers of groupByQueue(jobs).values()) checkRunOn(sharers, format);
   for (const definition of definitions) checkUsedJobs(definition, jobs, format);
-  checkTables(definitions, format);
-  checkPostgres(config, format);
+  checkTableDefinitions(definitions, format);
+  checkPostgresSetting(config, format);
   // These two throw if jobs disagree about a group or a limit, or if a schedule is invalid.
   describeJobs(jobs, format);
   listSchedules(jobs);
@@ -112,7 +112,7 @@ function checkNames(definitions: readonly Listed[], format: FormatName): void {
   }
 }
 
-function checkQueueName(job: Job, definitions: readonly Listed[], format: FormatName): void {
+function checkJobQueueName(job: Job, definitions: readonly Listed[], format: FormatName): void {
   const queueName = getQueueName(job);
   if (queueName === busConsumerName)
     throw configFailure(
@@ -162,7 +162,7 @@ function checkUsedJobs(definition: Listed, jobs: readonly Job[], format: FormatN
       );
 }
 
-function checkPostgres(config: Config, format: FormatName): void {
+function checkPostgresSetting(config: Config, format: FormatName): void {
   const { postgres } = config;
   if (postgres !== undefined && postgres?.kind !== 'postgres')
     throw configFailure(`postgres must be the result of createPostgres, got ${typeof postgres}`);
@@ -190,7 +190,7 @@ function checkUsedPostgres(
   );
 }
 
-function checkTables(definitions: readonly Listed[], format: FormatName): void {
+function checkTableDefinitions(definitions: readonly Listed[], format: FormatName): void {
   const firstUses = new Map<string, { readonly keys: string; readonly definition: Listed }>();
   for (const definition of definitions) {
     for (const table of listTablesOf(definition)) {
@@ -199,7 +199,7 @@ function checkTables(definitions: readonly Listed[], format: FormatName): void {
         throw configFailure(
           `${format(definition)} uses the table "${table.name}". Give it a name that starts with a letter, and has only letters, digits, dashes and underscores`,
         );
-      const keys = formatKeys(table);
+      const keys = formatDefinedKeys(table);
       const first = firstUses.get(table.name) ?? { keys, definition };
       firstUses.set(table.name, first);
       if (first.keys !== keys)
@@ -210,7 +210,7 @@ function checkTables(definitions: readonly Listed[], format: FormatName): void {
   }
 }
 
-function formatKeys(table: ResolvedTable): string {
+function formatDefinedKeys(table: ResolvedTable): string {
   const keys = listKeyAttributes(table).map(({ name, type }) => `${name}: ${type}`);
   return `the keys { ${keys.join(', ')} } and the timeToLiveAttribute ${table.timeToLiveAttribute}`;
 }

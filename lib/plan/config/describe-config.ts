@@ -73,7 +73,7 @@ export function describeConfig(config: Config, format = formatName): ConfigDescr
   const definitions = listDefinitions(config);
   if (definitions.length === 0 && config.postgres === undefined)
     throw configFailure('the config needs at least one job, queue or consumer');
-  for (const definition of definitions) checkUsedJobs(definition, config.jobs ?? [], format);
+  for (const definition of definitions) checkUsedJobsMatch(definition, config.jobs ?? [], format);
   return describeDefinitions(config);
 }
 
@@ -138,7 +138,7 @@ function describePostgres({ postgres, queues = [] }: Config): PostgresDescriptio
  * A caller computes the group and the limit from the job that it imports, but gets the permissions for the listed one.
  * This is not part of `checkConfig`, because a test may list a stand-in for a used job.
  */
-function checkUsedJobs(user: Listed, jobs: readonly Job[], format: FormatName): void {
+function checkUsedJobsMatch(user: Listed, jobs: readonly Job[], format: FormatName): void {
   for (const used of getUses(user).filter((each) => each.kind === 'job')) {
     const listed = jobs.find(({ name }) => name === used.name);
     if (listed === undefined || listed === used) continue;

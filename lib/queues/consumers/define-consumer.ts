@@ -60,7 +60,7 @@ export function defineConsumer(settings: AnySettings): Consumer {
   checkSettingNames<object>('defineConsumer', settings, settingNames);
   const projections = resolveProjections(settings.projections ?? []);
   const definition = resolveDefinition('consumer', settings);
-  checkCode(settings);
+  checkConsumerCode(settings);
   checkDeliverySettings(settings);
   const resolved = { name: settings.name, source: createEventSource(settings.events), projections };
   return Object.freeze<Consumer>({
@@ -116,7 +116,7 @@ function resolveProjections(projections: readonly Projection<never>[]) {
   );
 }
 
-function checkCode(settings: AnySettings): void {
+function checkConsumerCode(settings: AnySettings): void {
   const { name, handle, handleBatch, projections, uses } = settings;
   if (((handle ?? handleBatch) === undefined) === (projections === undefined))
     throw settingFailure(

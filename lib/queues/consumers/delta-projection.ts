@@ -26,7 +26,7 @@ import {
 } from '../../jobs/tables/prepare-writes.ts';
 import type { Usable } from '../../jobs/tables/uses.ts';
 import type { Write as UserWrite } from '../../jobs/tables/writes.ts';
-import { type EventFrom, type EventSelection, getJobName } from './event-source.ts';
+import { type EventFrom, type EventSelection, parseEventJobName } from './event-source.ts';
 import {
   type BaseDefinition,
   computeChange,
@@ -174,7 +174,7 @@ export async function applyDelta(
 function movesCursor({ source }: DeltaDefinition, { type }: Envelope): boolean {
   // A command is the message that makes a worker run the job. Commands are numbered separately from events.
   const isCommand = type.endsWith('.run');
-  return source.selects(type) || (source.selectsJob(getJobName(type)) && !isCommand);
+  return source.selects(type) || (source.selectsJob(parseEventJobName(type)) && !isCommand);
 }
 
 /** Moves the cursor and adds to the sum in one transaction. It needs no read, because a refusal returns the cursor. */

@@ -5,7 +5,7 @@ import type { Backend } from '../../core/ports/backend.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import { busConsumerName, targets } from '../../core/resources/resources.ts';
 import { tryParseJson } from '../../core/values/json.ts';
-import { createHandler } from '../create-handler.ts';
+import { createHandlerOn } from '../create-handler.ts';
 import { defineQueue } from '../define-queue.ts';
 
 /**
@@ -27,5 +27,5 @@ export function eventBusHandler(backend: Backend): SqsHandler {
       throw outageError(`the event bus is unavailable: ${result?.reason}`);
     },
   });
-  return createHandler(forwarder, backend);
+  return createHandlerOn(forwarder, backend);
 }

@@ -54,7 +54,7 @@ export interface EventSource {
 /** @throws Failure `setting-invalid` or `job-not-defined` */
 export function createEventSource(selection: EventSelection): EventSource {
   const schemas = mapSchemasByType(selection);
-  const jobNames = new Set([...schemas.keys()].map(getJobName));
+  const jobNames = new Set([...schemas.keys()].map(parseEventJobName));
   return {
     selects: (type) => schemas.has(type),
     selectsJob: (jobName) => jobNames.has(jobName),
@@ -100,7 +100,7 @@ function checkSchema(type: string, schema: DataSchema): void {
 }
 
 /** Returns `export` for the type `export.succeeded`. A job's name never contains a dot. */
-export function getJobName(type: string): string {
+export function parseEventJobName(type: string): string {
   return type.slice(0, type.indexOf('.'));
 }
 

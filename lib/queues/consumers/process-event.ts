@@ -74,14 +74,15 @@ async function projectEvent(
     return { kind: 'redeliver', outcome: { kind: 'failed', failure, delay } };
   }
   // The event is retried as long as that may help one of the projections.
-  if (errors.length > 0) throw errors.find(isOutage) ?? errors.find(isRetryable) ?? errors[0];
+  if (errors.length > 0) throw errors.find(isOutageError) ?? errors.find(isRetryable) ?? errors[0];
 
   // This check comes late, because a delta projection must see unknown events too, or it would take them for missing.
   if (isUnknownEvent(consumer, envelope)) {
     emitSkippedEvent(consumer, 'event-ignored', envelope);
     return { kind: 'skipped', outcome: { kind: 'done' } };
   }
-  if (isDuplicate(results)) return { kind: 'skipped', outcome: { kind: 'done', duplicate: true } };
+  if (isDuplicateForAll(results))
+    return { kind: 'skipped', outcome: { kind: 'done', duplicate: true } };
   return plainDone;
 }
 
@@ -118,7 +119,7 @@ export function applyProjection(
     : applyDelta(context, projection, envelope);
 }
 
-function isOutage(error: unknown): boolean {
+function isOutageError(error: unknown): boolean {
   return classifyError(error).kind === 'outage';
 }
 
@@ -130,7 +131,7 @@ function isUnknownEvent(consumer: ConsumerPolicy, { type }: Envelope): boolean {
   return ![consumer, ...consumer.projections].some(({ source }) => source.selects(type));
 }
 
-function isDuplicate(results: readonly ProjectionResult[]): boolean {
+function isDuplicateForAll(results: readonly ProjectionResult[]): boolean {
   const kinds = results.map((result) => result.kind);
   return kinds.includes('duplicate') && !kinds.includes('applied');
 }

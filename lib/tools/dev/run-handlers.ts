@@ -17,7 +17,7 @@ import { hasWorker, type PlannedQueue, type Topology } from '../../plan/topology
 import { type Claim, requireOwnDatabase } from '../../postgres/database.ts';
 import { postgresRelayHandler } from '../../postgres/relay.ts';
 import { Waker } from '../../postgres/waker.ts';
-import { createHandler } from '../../queues/create-handler.ts';
+import { createHandlerOn } from '../../queues/create-handler.ts';
 import { Worker, type WorkerQueue } from '../../worker/worker.ts';
 import { callDatabase } from '../operations/postgres.ts';
 import { runSchedule, runSchedules } from './built-in-functions.ts';
@@ -102,7 +102,7 @@ function prepareHandler(
   if (queue.kind === 'postgres' && config.postgres)
     return { handler: postgresRelayHandler(config.postgres, backend) };
   return {
-    handler: reporter.wrap(createHandler(findDefinition(config, queue), backend), queue.kind),
+    handler: reporter.wrap(createHandlerOn(findDefinition(config, queue), backend), queue.kind),
     timeout: queue.kind === 'job' ? add(queue.timeout, seconds(5)) : queue.timeout,
   };
 }

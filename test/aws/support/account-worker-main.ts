@@ -3,7 +3,7 @@
 import { onAws } from '../../../lib/aws/index.ts';
 import { zero } from '../../../lib/core/time.ts';
 import { createJobs, type Observer } from '../../../lib/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { defineAccountJobs, getKind } from './account-jobs.ts';
 import { runAhead } from './clocks.ts';
 import { context } from './fixtures.ts';
@@ -25,7 +25,7 @@ const kinds = defineAccountJobs(
   async (key): Promise<boolean> =>
     (await jobs.get(kinds[getKind(key)], key))?.status === 'succeeded',
 );
-const handler = createHandler(Object.values(kinds), backend);
+const handler = createHandlerOn(Object.values(kinds), backend);
 
 // An unhandled rejection ends the process, which fails the test.
 process.on('message', async (command: WorkerCommand) => {

@@ -3,7 +3,7 @@ import { onAws } from '../../../lib/aws/index.ts';
 import type { Duration, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { stopClock } from './clocks.ts';
 import { context } from './fixtures.ts';
 import { QueueSource } from './queue-source.ts';
@@ -34,7 +34,7 @@ export async function createJobStack(jobs: readonly Job[]) {
     runTimer: (offset: Duration) => timerHandler(stopClock(backend, offset))({}, context),
     /** Gives the commands to a worker until the queue is empty. */
     async runCommands(): Promise<void> {
-      const handler = createHandler(jobs, stopClock(backend));
+      const handler = createHandlerOn(jobs, stopClock(backend));
       for (let Records = await receiveCommands(); Records.length > 0; ) {
         const { batchItemFailures } = await handler({ Records }, context);
         if (batchItemFailures.length > 0) throw new Error('the worker has returned a command');

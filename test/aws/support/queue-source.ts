@@ -2,7 +2,7 @@ import { DeleteMessageBatchCommand, ReceiveMessageCommand, SQSClient } from '@aw
 import type { SQSRecord } from 'aws-lambda';
 import { createClientConfig } from '../../../lib/aws/clients.ts';
 import type { QueueAddress } from '../../../lib/aws/sqs/queues.ts';
-import { toLambdaRecord } from '../../../lib/aws/sqs/receiver.ts';
+import { toSqsRecord } from '../../../lib/aws/sqs/receiver.ts';
 
 /** Receives and deletes messages as an event source mapping does. */
 export class QueueSource {
@@ -27,7 +27,7 @@ export class QueueSource {
       MessageAttributeNames: ['All'],
     });
     const { Messages = [] } = await this.#client.send(command, { abortSignal: signal });
-    return Messages.map((message) => toLambdaRecord(message, this.#queue.arn));
+    return Messages.map((message) => toSqsRecord(message, this.#queue.arn));
   }
 
   async delete(records: readonly SQSRecord[]): Promise<void> {

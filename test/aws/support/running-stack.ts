@@ -11,7 +11,7 @@ import type { Config } from '../../../lib/plan/config/config.ts';
 import { describeConfig, findDefinition } from '../../../lib/plan/config/describe-config.ts';
 import { readDeployedCatalog } from '../../../lib/plan/deployed-catalog.ts';
 import { createTopology, hasWorker, type PlannedQueue } from '../../../lib/plan/topology.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { StreamSource } from '../../../lib/tools/dev/emulator/stream-source.ts';
 import { SqsQueueAdmin } from '../../../lib/tools/operations/aws/queue-admin.ts';
@@ -96,7 +96,7 @@ function createOwnHandler(
   deadLetters: string,
 ) {
   const targets = { ...settings.targets, 'dead-letters': deadLetters };
-  return createHandler(findDefinition(config, queue), onAws({ ...settings, targets }));
+  return createHandlerOn(findDefinition(config, queue), onAws({ ...settings, targets }));
 }
 
 /** A worker that stops waits for its last receive, which would add 5 seconds to every test. */

@@ -4,7 +4,7 @@ import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import * as v from 'valibot';
 import { onAws } from '../../../lib/aws/index.ts';
 import { type Duration, defineJob, seconds } from '../../../lib/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { withMargin } from '../../support/margin.ts';
 import { mebibytes } from './fixtures.ts';
 
@@ -39,7 +39,7 @@ const countJob = defineJob({
 });
 
 const backend = onAws({ ...JSON.parse(process.env['WORKER_SETTINGS'] ?? '{}'), observe() {} });
-const handler = createHandler(countJob, withMargin(backend, seconds(1)));
+const handler = createHandlerOn(countJob, withMargin(backend, seconds(1)));
 
 process.on('message', (command: WorkerCommand) => {
   if (command.kind === 'continue') waitingJobs.shift()?.();

@@ -1,7 +1,7 @@
 import type { Backend, Job } from '../../../lib/index.ts';
 import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
 import type { LocalEnvironment } from '../../../lib/local/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 
 /** Wraps a job so that a test can deploy another definition of it, while its jobs go on. */
 export function createDeployable<J extends Job>(first: J) {
@@ -9,9 +9,9 @@ export function createDeployable<J extends Job>(first: J) {
   const job: J = {
     ...first,
     '~createHandler':
-      (backend: Backend): ReturnType<typeof createHandler> =>
+      (backend: Backend): ReturnType<typeof createHandlerOn> =>
       (event, context) =>
-        createHandler(current, backend)(event, context),
+        createHandlerOn(current, backend)(event, context),
   };
   /** The next invocation of the job's function runs the new definition. */
   function deployWorker(next: Job): void {

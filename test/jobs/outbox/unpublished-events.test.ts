@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { replayEvents } from '../../../lib/backend.ts';
 import { createJobs, days, minutes, permanent } from '../../../lib/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import { countJob, findCommand } from '../../support/count-job.ts';
 import {
@@ -50,7 +50,7 @@ describe('an event that its target rejects', () => {
       await createJobs(backend).retry(failing, 'a');
       await runRelay(backend);
       const event = createSqsEvent(findCommand(backend, 'a'));
-      await createHandler(failing, backend)(event, createContext(backend));
+      await createHandlerOn(failing, backend)(event, createContext(backend));
     }
 
     await runRelay(backend);

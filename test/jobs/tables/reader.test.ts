@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { defineJob, defineTable, minutes } from '../../../lib/index.ts';
-import { createTables } from '../../../lib/jobs/tables/reader.ts';
+import { createTableReader } from '../../../lib/jobs/tables/reader.ts';
 import { createMemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import { startLocal } from '../../../lib/local/index.ts';
 import { createTestBackend } from '../../support/backend.ts';
@@ -64,7 +64,7 @@ describe('a read', () => {
     sortKey: { name: 'n', type: 'number' },
   });
   const store = createMemoryStore(createTestBackend().stream, [entries]);
-  const tables = createTables({ store });
+  const tables = createTableReader({ store });
 
   it('refuses a row that the schema refuses, without showing its values', async () => {
     const key = { id: 'ada', n: 1 };

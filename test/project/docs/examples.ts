@@ -8,7 +8,7 @@ import { exponentialBackoff } from '../../../lib/aws/sqs/exponential-backoff.ts'
 import * as backend from '../../../lib/backend.ts';
 import * as lanekeeper from '../../../lib/index.ts';
 import * as local from '../../../lib/local/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { pages } from './pages.ts';
 
 /** The code blocks that start with `// src/NAME`. Together they are one project, so they can import each other. */
@@ -33,7 +33,11 @@ export function loadExample<Exports>(name: string, options: LoadOptions = {}): E
   if (source === undefined) throw new Error(`no page has an example src/${name}`);
   const packages: Record<string, object> = {
     lanekeeper,
-    'lanekeeper/aws': { createHandler, exponentialBackoff, onAws: () => options.backend },
+    'lanekeeper/aws': {
+      createHandler: createHandlerOn,
+      exponentialBackoff,
+      onAws: () => options.backend,
+    },
     'lanekeeper/backend': backend,
     'lanekeeper/local': local,
     'node:crypto': crypto,

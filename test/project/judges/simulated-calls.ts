@@ -1,7 +1,7 @@
 // Runs seeds of the fault simulation, and records each call to a port with the function that made it.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { createPlan, type Scenario } from '../../../lib/local/simulation/plan.ts';
+import { planRun, type Scenario } from '../../../lib/local/simulation/plan.ts';
 import { runPlan } from '../../../lib/local/simulation/run.ts';
 import type { Action } from '../../proofs/simulation/scenario/actions.ts';
 import { appTable } from '../../proofs/simulation/scenario/app-table.ts';
@@ -48,7 +48,7 @@ export async function recordSimulatedCalls(
   };
 
   for (const seed of seeds) {
-    const { violation } = await runPlan(watched, createPlan(scenario, seed));
+    const { violation } = await runPlan(watched, planRun(scenario, seed));
     if (violation !== undefined) throw new Error(`seed ${seed}: ${violation}`);
   }
   return [...calls.values()];

@@ -7,7 +7,7 @@ import { onAws } from '../../../lib/aws/index.ts';
 import { seconds } from '../../../lib/index.ts';
 import { wrapRun } from '../../../lib/jobs/define/define-job.ts';
 import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { runWorkerProcess } from '../../../lib/worker/start-worker.ts';
 import type { QueueHandler } from '../../../lib/worker/worker.ts';
 import { leaseDuration, type Report, reportDescriptor } from './workers.ts';
@@ -29,7 +29,7 @@ const job = wrapRun(getDefinition(exportJob), async (attempt, run) => {
   await pause();
   return ending;
 });
-const runJob = createHandler(job, onAws());
+const runJob = createHandlerOn(job, onAws());
 
 const handleCommand: QueueHandler = (event, context) => {
   const { body } = event.Records[0] as SQSRecord;

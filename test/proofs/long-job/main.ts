@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { createJobs, minutes, type Observer } from '../../../lib/index.ts';
 import { readJobRow } from '../../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { startWorker } from '../../../lib/worker/index.ts';
 import { setup } from '../../aws/emulator.ts';
 import { stopClock } from '../../aws/support/clocks.ts';
@@ -36,7 +36,7 @@ async function runThroughOutage(): Promise<void> {
   const stop = new AbortController();
   const start = (via: typeof backend) =>
     startWorker({
-      queues: { [url]: createHandler(job, overrideBackend(via, { observe })) },
+      queues: { [url]: createHandlerOn(job, overrideBackend(via, { observe })) },
       signal: stop.signal,
     });
 

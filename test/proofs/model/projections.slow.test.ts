@@ -4,7 +4,7 @@ import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import type { Store } from '../../../lib/core/ports/store.ts';
 import { defineConsumer } from '../../../lib/index.ts';
 import type { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
@@ -33,7 +33,7 @@ const other = createCopyJobRow('b');
 const sixEvents = getEnvelopes(job);
 
 const createConsumer = (backend: TestBackend) =>
-  createHandler(
+  createHandlerOn(
     defineConsumer({
       name: 'c',
       events: copyJob,
@@ -65,7 +65,7 @@ describe('a snapshot that gets six events of two incarnations in every order', (
   it('always shows the newest event so far, despite duplicates', async () => {
     for (const order of permutations(twoIncarnations)) {
       const backend = createTestBackend();
-      const handler = createHandler(
+      const handler = createHandlerOn(
         defineConsumer({ name: 'c', events: copyJob, projections: [statesProjection()] }),
         backend,
       );

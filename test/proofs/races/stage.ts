@@ -17,7 +17,7 @@ import { relayHandler } from '../../../lib/jobs/outbox/relay.ts';
 import { timerHandler } from '../../../lib/jobs/outbox/timer-handler.ts';
 import { isJobRow, type JobRow } from '../../../lib/jobs/row/job-row.ts';
 import { parseJobRowOrThrow } from '../../../lib/jobs/row/malformed-rows.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -110,7 +110,7 @@ export class Stage {
     const observe: Backend['observe'] = ({ kind }) => {
       if (kind === 'job-claimed') this.started.push(command.key);
     };
-    const handler = createHandler(this.#kinds, { ...this.backend(), observe });
+    const handler = createHandlerOn(this.#kinds, { ...this.backend(), observe });
     const batch = createSqsEvent(createRecord('A1', { body: command.body }));
     await handler(batch, createContext(this.#base, minutes(15)));
     await this.work(key);

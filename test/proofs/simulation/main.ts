@@ -1,7 +1,7 @@
 // `npm run simulate` runs scenario/scenario.ts under random faults. docs/contributing/testing.md says when to run it.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { formatDiagram, formatTrace } from '../../../lib/local/simulation/format-trace.ts';
-import { createPlan, type Plan } from '../../../lib/local/simulation/plan.ts';
+import { type Plan, planRun } from '../../../lib/local/simulation/plan.ts';
 import { formatFault } from '../../../lib/local/simulation/planned-fault.ts';
 import { runPlan, runPlanTwice } from '../../../lib/local/simulation/run.ts';
 import { shrinkPlan } from '../../../lib/local/simulation/simulate.ts';
@@ -35,7 +35,7 @@ try {
 /** Returns whether all checks passed. */
 function simulate(flags: Flags): Promise<boolean> {
   const { seed, plan } = flags;
-  if (seed !== undefined) return simulatePlan(`seed-${seed}`, createPlan(scenario, seed), flags);
+  if (seed !== undefined) return simulatePlan(`seed-${seed}`, planRun(scenario, seed), flags);
   if (plan !== undefined)
     return simulatePlan('plan', JSON.parse(readFileSync(plan, 'utf8')), flags);
   return simulateSeeds(flags);
@@ -62,7 +62,7 @@ async function simulateSeeds(flags: Flags): Promise<boolean> {
   );
   for (const { seed, violation } of failures.slice(0, maxFailuresShown)) {
     console.log(`\nseed ${seed} failed: ${violation}`);
-    if (!flags.bail) await shrinkAndSave(`seed-${seed}`, createPlan(scenario, seed), flags);
+    if (!flags.bail) await shrinkAndSave(`seed-${seed}`, planRun(scenario, seed), flags);
   }
   return failures.length === 0 && isCovered;
 }

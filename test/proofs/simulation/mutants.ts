@@ -85,8 +85,8 @@ export const mutants: Mutants = {
   'crash-keeps-slot': [
     {
       file: 'lib/jobs/attempt/ending/crash.ts',
-      find: 'retryLater(job,',
-      replace: 'retryLater({ ...job, slot: undefined },',
+      find: 'waitForRetry(job,',
+      replace: 'waitForRetry({ ...job, slot: undefined },',
     },
   ],
 

@@ -4,7 +4,7 @@ import { days, defineJob, hours, minutes, permanent } from '../../../lib/index.t
 import { listNeededKeys } from '../../../lib/jobs/attempt/result-objects.ts';
 import { assembleParts, type LocalParts } from '../../../lib/local/assemble.ts';
 import type { LocalEnvironment } from '../../../lib/local/index.ts';
-import { readJobs, startEnvironment } from '../../../lib/local/start-local.ts';
+import { readLocalJobs, startEnvironment } from '../../../lib/local/start-local.ts';
 import { checkEndState } from './checkers/check-end.ts';
 import { createRunChecker } from './checkers/run-checker.ts';
 
@@ -69,7 +69,7 @@ function checkWhatIsLeft(
 ) {
   const endTimes = new Map(local.events(report).map(({ job, time }) => [job.id, time]));
   const recentIds = [...endTimes].filter(([, time]) => time >= cutoff).map(([id]) => id);
-  const jobs = readJobs(parts);
+  const jobs = readLocalJobs(parts);
   const objects = parts.bucket.keys('');
 
   assert.equal(endTimes.size, jobCount, 'every job has published its event');

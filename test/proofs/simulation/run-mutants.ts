@@ -1,7 +1,7 @@
 // `npm run simulate -- mutants [name…]` loads lib/ with each bug of mutants.ts in turn. The simulation must catch it.
 import { on } from 'node:events';
 import pLimit from 'p-limit';
-import { createPlan } from '../../../lib/local/simulation/plan.ts';
+import { planRun } from '../../../lib/local/simulation/plan.ts';
 import { runPlan } from '../../../lib/local/simulation/run.ts';
 import { minSeedsForCoverage } from './coverage.ts';
 import { mutants } from './mutants.ts';
@@ -53,7 +53,7 @@ function selectSeeds(mutant: string): readonly number[] {
 
 /** A seed that fails anyway would seem to catch every mutant. */
 async function checkWithoutMutant(seed: number): Promise<void> {
-  const { violation } = await runPlan(scenario, createPlan(scenario, seed));
+  const { violation } = await runPlan(scenario, planRun(scenario, seed));
   if (violation !== undefined)
     throw new Error(`seed ${seed} fails without a mutant, so fix that first: ${violation}`);
 }

@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { formatDiagram } from '../../../lib/local/simulation/format-trace.ts';
-import { createPlan, type Plan } from '../../../lib/local/simulation/plan.ts';
+import { type Plan, planRun } from '../../../lib/local/simulation/plan.ts';
 import { runPlanTwice, runSeed } from '../../../lib/local/simulation/run.ts';
 import type { Action } from './scenario/actions.ts';
 import { scenario } from './scenario/scenario.ts';
@@ -23,7 +23,7 @@ describe('the simulation of jobs, queues and consumers', () => {
   );
 
   it('creates plans that can be saved as JSON', () => {
-    const plan = createPlan(scenario, 7);
+    const plan = planRun(scenario, 7);
 
     expect(JSON.parse(JSON.stringify(plan))).toEqual(plan);
   });

@@ -11,14 +11,14 @@ const resultCounts =
     ? (await import('./instrument.ts')).instrumentResults()
     : new Map<string, number>();
 // Static imports would load lib/ before it can be instrumented.
-const { createPlan } = await import('../../../lib/local/simulation/plan.ts');
+const { planRun } = await import('../../../lib/local/simulation/plan.ts');
 const { runPlan, runPlanTwice } = await import('../../../lib/local/simulation/run.ts');
 const { scenario } = await import('./scenario/scenario.ts');
 
 const run = once ? runPlan : runPlanTwice;
 
 for (const seed of seeds) {
-  const { violation, counts } = await run(scenario, createPlan(scenario, seed));
+  const { violation, counts } = await run(scenario, planRun(scenario, seed));
   const report: SeedReport = { seed, violation, counts: new Map([...counts, ...resultCounts]) };
   parentPort?.postMessage(report);
   resultCounts.clear();

@@ -11,7 +11,7 @@ import {
 } from '../../../lib/index.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import type { OnGap } from '../../../lib/queues/consumers/delta-projection.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
@@ -36,7 +36,7 @@ const events = getEnvelopes(job);
 const [first, second, third] = events as [Envelope, Envelope, Envelope];
 
 const createSumHandler = (backend: TestBackend, onGap: OnGap = 'fill') =>
-  createHandler(
+  createHandlerOn(
     defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection(onGap)] }),
     backend,
   );
@@ -163,7 +163,7 @@ describe('a delta projection', () => {
       }),
       onGap: 'block',
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({ name: 'c', events: schemas, projections: [projection] }),
       backend,
     );
@@ -191,7 +191,7 @@ describe('a delta projection', () => {
       change: ({ data }) => ({ kind: 'add', key: { pk: 'sum', sk: 'row' }, add: data }),
       onGap: 'block',
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: schemas,
@@ -217,7 +217,7 @@ describe('a delta projection', () => {
         return { kind: 'skip' };
       },
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: copyJob,
@@ -242,7 +242,7 @@ describe('a delta projection', () => {
         throw permanent('bug', 'a bug in one projection');
       },
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: copyJob,
@@ -278,7 +278,7 @@ describe('a delta projection', () => {
       change: () => ({ kind: 'add', key, add: { n: 1 } }),
       onGap: 'block',
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );
@@ -303,7 +303,7 @@ describe('a delta projection', () => {
       change: () => change as never,
       onGap: 'block',
     });
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
       backend,
     );

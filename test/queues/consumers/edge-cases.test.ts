@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import { type Backend, defineConsumer, hours, snapshotProjection } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../../support/backend.ts';
 import {
   copyJob,
@@ -29,16 +29,16 @@ async function startWithEvent(createHandler: HandlerFactory) {
 }
 
 it.each<[string, HandlerFactory]>([
-  ['an inbox', (backend) => createHandler(defineConsumer({ ...defaults, handle }), backend)],
+  ['an inbox', (backend) => createHandlerOn(defineConsumer({ ...defaults, handle }), backend)],
   [
     'a snapshot',
     (backend) =>
-      createHandler(defineConsumer({ ...defaults, projections: [statesProjection()] }), backend),
+      createHandlerOn(defineConsumer({ ...defaults, projections: [statesProjection()] }), backend),
   ],
   [
     'a delta',
     (backend) =>
-      createHandler(defineConsumer({ ...defaults, projections: [sumsProjection()] }), backend),
+      createHandlerOn(defineConsumer({ ...defaults, projections: [sumsProjection()] }), backend),
   ],
 ])('reports no duplicate if the response to the commit of %s is lost', async (_, createHandler) => {
   await using local = await startWithEvent(createHandler);
@@ -60,7 +60,7 @@ describe.each([
       (await check()) ? { value } : { issues: [{ message: 'unknown format' }] };
     const events = { 'copy.succeeded': { '~standard': { ...z.unknown()['~standard'], validate } } };
     return (backend: Backend) =>
-      createHandler(defineConsumer({ ...defaults, events, handle }), backend);
+      createHandlerOn(defineConsumer({ ...defaults, events, handle }), backend);
   }
 
   it('waits for the new consumer', async () => {
@@ -90,7 +90,7 @@ it.each([undefined, null, 'text'])(
     const change = () => ({ kind: 'put', key, fields }) as never;
     const projections = [snapshotProjection({ events: copyJob, name: 's', table: 'own', change })];
     await using local = await startWithEvent((backend) =>
-      createHandler(defineConsumer({ ...defaults, projections }), backend),
+      createHandlerOn(defineConsumer({ ...defaults, projections }), backend),
     );
 
     await local.runUntilIdle();
@@ -105,7 +105,7 @@ it.each([undefined, null, 'text'])(
 it('refuses handle beside projections', () => {
   const settings = { ...defaults, handle, projections: [statesProjection()] };
 
-  expect(() => createHandler(defineConsumer(settings as never), createTestBackend())).toThrow(
+  expect(() => createHandlerOn(defineConsumer(settings as never), createTestBackend())).toThrow(
     'exactly one of handle, handleBatch and projections',
   );
 });
@@ -113,7 +113,7 @@ it('refuses handle beside projections', () => {
 it('needs no table for an inbox with projections', async () => {
   const settings = { name: 'c', events: copyJob, projections: [statesProjection()] };
   await using local = await startWithEvent((backend) =>
-    createHandler(defineConsumer(settings), backend),
+    createHandlerOn(defineConsumer(settings), backend),
   );
 
   await local.runUntilIdle();
@@ -126,7 +126,8 @@ it('blocks the group of an event whose gap a malformed row cannot fill, until th
   await using local = await startLocal({
     ...defineQueues(
       {
-        'c.fifo': (backend) => createHandler(defineConsumer({ ...defaults, projections }), backend),
+        'c.fifo': (backend) =>
+          createHandlerOn(defineConsumer({ ...defaults, projections }), backend),
       },
       [own],
     ),

@@ -4,7 +4,7 @@ import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import { tables } from '../../../lib/core/resources/resources.ts';
 import { defineConsumer, minutes } from '../../../lib/index.ts';
 import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
@@ -29,7 +29,7 @@ const wrapInEventBridge = (detail: unknown) =>
 /** Creates a consumer that adds 1 for each event, and records the events that its code receives. */
 function createCounter(backend: TestBackend) {
   const seen: { id: string; trace: string | undefined; replay: boolean }[] = [];
-  const handler = createHandler(
+  const handler = createHandlerOn(
     defineConsumer({
       name: 'counter',
       events: copyJob,
@@ -116,7 +116,7 @@ describe('a consumer with a handle function', () => {
   it('records an event even if there are no writes', async () => {
     const backend = createTestBackend();
     let runs = 0;
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'counter',
         events: copyJob,
@@ -135,7 +135,7 @@ describe('a consumer with a handle function', () => {
 
   it('does not record an event that is deferred with retryLater', async () => {
     const backend = createTestBackend();
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: copyJob,
@@ -246,7 +246,7 @@ describe('events that are selected by schemas', () => {
     z.object({ worth: z.number() }).transform(({ worth }) => ({ rows: worth })),
   ]);
   const createConsumerHandler = (backend: TestBackend, seen: number[]) =>
-    createHandler(
+    createHandlerOn(
       defineConsumer({
         name: 'foreign',
         events: { 'copy.succeeded': rows },
@@ -288,7 +288,7 @@ describe('events that are selected by schemas', () => {
 describe('a consumer with projections', () => {
   it('detects duplicates without an inbox', async () => {
     const backend = createTestBackend();
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: copyJob,
@@ -317,7 +317,7 @@ describe('a consumer with projections', () => {
     const backend = createTestBackend();
     const job = createCopyJobRow('a', { events: 2 });
     await storeJobs(backend, job);
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({
         name: 'c',
         events: copyJob,
@@ -334,7 +334,7 @@ describe('a consumer with projections', () => {
 
   it('reports an unknown event, and moves the cursors past it', async () => {
     const backend = createTestBackend();
-    const handler = createHandler(
+    const handler = createHandlerOn(
       defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection('block')] }),
       backend,
     );
@@ -395,7 +395,7 @@ describe('creating a consumer', () => {
       'setting-invalid',
     ],
   ])('fails for %s', (_, settings, code) => {
-    expect(() => createHandler(defineConsumer(settings as never), createTestBackend())).toThrow(
+    expect(() => createHandlerOn(defineConsumer(settings as never), createTestBackend())).toThrow(
       expect.objectContaining({ code }),
     );
   });
@@ -404,7 +404,7 @@ describe('creating a consumer', () => {
     const store = new MemoryStore({ own: {}, [tables.messages]: {} });
     const backend = { ...createTestBackend(), store };
     const start = (onGap: 'fill' | 'block') => () =>
-      createHandler(
+      createHandlerOn(
         defineConsumer({ name: 'c', events: copyJob, projections: [sumsProjection(onGap)] }),
         backend,
       );

@@ -2,7 +2,7 @@ import { expect, expectTypeOf, it } from 'vitest';
 import * as z from 'zod';
 import { defineConsumer, defineJob, permanent, type SqsHandler } from '../../../lib/index.ts';
 import { startLocal } from '../../../lib/local/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { subscribeHandler } from '../../support/consumers.ts';
 import {
   contextWithoutDeadline,
@@ -40,7 +40,7 @@ it('passes the events of a group to handleBatch, without duplicates and other ty
   const bodies = await publishEvents([1, 0, 2]);
   const backend = new QueueBackend();
   const calls: number[][] = [];
-  const handler = createHandler(
+  const handler = createHandlerOn(
     defineConsumer({
       name: 'index',
       events: { 'count.succeeded': z.number() },

@@ -3,7 +3,7 @@ import type { Envelope } from '../../../lib/core/cloud-event.ts';
 import { durations } from '../../../lib/core/resources/resources.ts';
 import { defineConsumer, snapshotProjection } from '../../../lib/index.ts';
 import type { SnapshotChange } from '../../../lib/queues/consumers/snapshot-projection.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createTestBackend, type TestBackend } from '../../support/backend.ts';
 import {
   copyJob,
@@ -22,7 +22,7 @@ const createConsumerHandler = (
   backend: TestBackend,
   change: (id: string) => SnapshotChange | { readonly kind: 'skip' },
 ) =>
-  createHandler(
+  createHandlerOn(
     defineConsumer({
       name: 'c',
       events: copyJob,

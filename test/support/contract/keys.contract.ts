@@ -10,7 +10,7 @@ import {
   snapshotProjection,
   type Table,
 } from '../../../lib/index.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createContext, createRecord, createSqsEvent, createTestBackend } from '../backend.ts';
 import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes, storeJobs } from '../copy-job.ts';
 import { createQueueHandler } from '../queues.ts';
@@ -182,7 +182,7 @@ export function keysContract(
 
       it("saves a consumer's writes once per event", async () => {
         const backend = createBackend();
-        const handler = createHandler(
+        const handler = createHandlerOn(
           defineConsumer({
             name: `counter-${table.name}`,
             events: copyJob,
@@ -198,7 +198,7 @@ export function keysContract(
 
       it('projects events that arrive in the wrong order', async () => {
         const backend = createBackend();
-        const handler = createHandler(
+        const handler = createHandlerOn(
           defineConsumer({ name: 'c', events: copyJob, projections: defineProjections(9, 10) }),
           backend,
         );
@@ -209,7 +209,7 @@ export function keysContract(
 
       it('projects events that arrive twice without counting twice', async () => {
         const backend = createBackend();
-        const handler = createHandler(
+        const handler = createHandlerOn(
           defineConsumer({ name: 'c', events: copyJob, projections: defineProjections(11, 12) }),
           backend,
         );

@@ -5,7 +5,7 @@ import { addDuration, subtractDuration } from '../../../lib/core/time.ts';
 import { type Backend, createJobs, type JobView, minutes, permanent } from '../../../lib/index.ts';
 import { historyKey } from '../../../lib/jobs/row/history.ts';
 import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
-import { createHandler } from '../../../lib/queues/create-handler.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { followUpJob, readCommandRecord } from '../../aws/support/command-record.ts';
 import { createTestResources } from '../../aws/support/resources.ts';
 import { createSqsEvent } from '../../support/backend.ts';
@@ -51,7 +51,7 @@ export async function createFailedJob(backend: Backend, key: string): Promise<Jo
 export async function createWaitingJob(backend: Backend, key: string): Promise<JobId> {
   const result = await createJobs(backend).submit(order, { key, input: { id: key, total: 1 } });
   const event = createSqsEvent(await readCommandRecord(backend, result));
-  await createHandler(order, backend)(event, context);
+  await createHandlerOn(order, backend)(event, context);
   return result.id;
 }
 
@@ -102,7 +102,7 @@ async function submit(backend: Backend, key: string, n = 1) {
 
 async function runAttempt(backend: Backend, job: JobView<unknown>, run: CountRun): Promise<JobId> {
   const event = createSqsEvent(await readCommandRecord(backend, job));
-  await createHandler(countJob(run), backend)(event, context);
+  await createHandlerOn(countJob(run), backend)(event, context);
   return job.id;
 }
 

@@ -14,7 +14,7 @@ import { addPastAttempt } from '../../row/history.ts';
 import { getLeaseCutoff, type JobRow, type RunningJob, schemaIsKnown } from '../../row/job-row.ts';
 import { buildTransition, extendChange, type Transition } from '../../row/job-writes.ts';
 import { emitCrash } from '../../telemetry.ts';
-import { type Change, end, newOrphans, retryLater } from '../../transitions.ts';
+import { type Change, end, newOrphans, waitForRetry } from '../../transitions.ts';
 
 /**
  * Ends the attempt of a job whose lease has expired, and returns the job's new row.
@@ -56,7 +56,7 @@ function decideAfterCrash(job: RunningJob, now: Instant, random: Random): Change
     return end(job, { name: 'cancelled', data: { reason: job.cancelReason } });
   const crashes = job.crashes + 1;
   if (crashes < jobLimits.crashes) {
-    const retry = retryLater(job, addDuration(now, chooseDelay(job.crashes, random)));
+    const retry = waitForRetry(job, addDuration(now, chooseDelay(job.crashes, random)));
     const failure = transient('crashed', 'the worker crashed or timed out while running this job');
     return extendChange(retry, {
       set: recordFailure(job, 'retrying', createFailureText(failure), now),

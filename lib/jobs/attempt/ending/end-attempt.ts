@@ -81,7 +81,7 @@ export function decideEnding(
     case 'threw':
       return decideByError(run.error, attempt, policy);
     case 'timed-out': {
-      const failure = timeoutFailure(attempt.job);
+      const failure = jobTimeoutFailure(attempt.job);
       if (attempt.context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
       return giveUpSteps(decideAfterFailure(failure, attempt.job, policy.retry), attempt);
     }
@@ -167,7 +167,7 @@ function decideCompletion(
       'file-of-another-attempt',
       `job.complete({ file }) needs a file that job.writeFile(…) returned in this attempt or in a saved step, got ${file?.key ?? file}`,
     );
-  const json = toJson(output);
+  const json = copyOutput(output);
   if (isFailure(json)) return { kind: 'failed', failure: json };
   if (!fitsInEvent(json))
     return failPermanently(
@@ -178,7 +178,7 @@ function decideCompletion(
 }
 
 /** Returns a copy of the output, which the job's code can no longer change, or the reason why it can't be stored. */
-function toJson(output: unknown): Json | undefined | Failure {
+function copyOutput(output: unknown): Json | undefined | Failure {
   if (output === undefined) return undefined;
   const origin = { code: 'output-not-json', subject: "the job's output", name: 'output' };
   try {
@@ -216,7 +216,7 @@ function retryLaterFailure({ reason, after }: RetryLaterAnswer): Failure {
   });
 }
 
-function timeoutFailure({ id }: RunningJob): Failure {
+function jobTimeoutFailure({ id }: RunningJob): Failure {
   return transient(
     'timed-out',
     `job ${id} was still running when its time was up: raise its timeout, or cut the work into steps`,

@@ -17,7 +17,7 @@ import {
   end,
   interrupt,
   newOrphans,
-  retryLater,
+  waitForRetry,
 } from '../../transitions.ts';
 import type { Ending, RetryEnding } from './end-attempt.ts';
 
@@ -35,11 +35,11 @@ interface EndingContext {
 export function buildEnding(job: RunningJob, ending: Ending, context: EndingContext): Transition {
   const fence = [generationIs(job.generation), statusIs('running')];
   const set = context.mayLeaveOrphans ? newOrphans : {};
-  const change = extendChange(describeEnding(job, ending, context), { set, when: fence });
+  const change = extendChange(toChange(job, ending, context), { set, when: fence });
   return buildTransition(job, change, context.now);
 }
 
-function describeEnding(job: RunningJob, ending: Ending, context: EndingContext): Change {
+function toChange(job: RunningJob, ending: Ending, context: EndingContext): Change {
   const { now, trace } = context;
   switch (ending.kind) {
     case 'succeeded': {
@@ -47,23 +47,23 @@ function describeEnding(job: RunningJob, ending: Ending, context: EndingContext)
       return extendChange(end(job, { name: 'succeeded', data: ending.data, trace }), { set });
     }
     case 'failed':
-      return describeFailure(job, ending.failure, context);
+      return failWith(job, ending.failure, context);
     case 'cancelled':
       return end(job, { name: 'cancelled', data: { reason: job.cancelReason }, trace });
     case 'retry': {
       const wakeAt = addDuration(now, context.chooseDelay(ending));
       const ranOutOfTime = ['interruption', 'late-start', 'hand-back'].includes(ending.cause);
-      const change = ranOutOfTime ? interrupt(wakeAt) : retryLater(job, wakeAt);
+      const change = ranOutOfTime ? interrupt(wakeAt) : waitForRetry(job, wakeAt);
       return extendChange(change, countAttempt(job, ending, context));
     }
     case 'waiting':
-      return describeWaiting(job, ending);
+      return saveAndWait(job, ending);
     default:
       return assertNever(ending);
   }
 }
 
-function describeFailure(job: RunningJob, error: Failure, context: EndingContext): Change {
+function failWith(job: RunningJob, error: Failure, context: EndingContext): Change {
   const { now, trace, step } = context;
   const failure = { ...createFailureText(error) };
   const replays = step === undefined && listSavedCalls(job).some(({ hasFailed }) => hasFailed);
@@ -109,7 +109,7 @@ function countAttempt(job: RunningJob, ending: RetryEnding, { now, step }: Endin
   }
 }
 
-function describeWaiting(job: RunningJob, ending: WaitingEnding): Change {
+function saveAndWait(job: RunningJob, ending: WaitingEnding): Change {
   const { reason, records, wakeAt, waitsFor, waitsForChildren } = ending;
   const until = {
     wakeAt,

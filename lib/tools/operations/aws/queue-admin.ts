@@ -9,7 +9,7 @@ import type { SQSRecord } from 'aws-lambda';
 import { type Connection, createClientConfig, importOptional } from '../../../aws/clients.ts';
 import { getErrorName } from '../../../aws/errors.ts';
 import { findDeadLetterArn, readQueueAttributes } from '../../../aws/sqs/queues.ts';
-import { toLambdaRecord } from '../../../aws/sqs/receiver.ts';
+import { toSqsRecord } from '../../../aws/sqs/receiver.ts';
 import { readQueueUrl, resolveQueueUrl } from '../../../aws/sqs/sqs-client.ts';
 import { fatal } from '../../../core/failures/failure.ts';
 import {
@@ -57,7 +57,7 @@ export class SqsQueueAdmin implements QueueAdmin {
       MessageAttributeNames: ['All'],
     });
     const response = await this.#sqs.send(command).catch(explainError('sqs:ReceiveMessage', queue));
-    return (response.Messages ?? []).map((message) => toLambdaRecord(message, queue));
+    return (response.Messages ?? []).map((message) => toSqsRecord(message, queue));
   }
 
   async delete(queue: string, ReceiptHandle: string): Promise<void> {

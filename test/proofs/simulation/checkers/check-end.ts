@@ -4,7 +4,7 @@ import { listNeededKeys, parseCandidateKey } from '../../../../lib/jobs/attempt/
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import { isSweepPending } from '../../../../lib/local/simulation/run.ts';
-import { readJobs } from '../../../../lib/local/start-local.ts';
+import { readLocalJobs } from '../../../../lib/local/start-local.ts';
 import { findBlockedGroups, findLineLeftovers } from './check-lines.ts';
 
 /** Checks the jobs, events and objects once no work is left. Returns a description of each violation. */
@@ -12,7 +12,7 @@ export async function checkEndState(
   parts: LocalParts,
   expectsLastSweep: boolean,
 ): Promise<readonly string[]> {
-  const jobs = readJobs(parts);
+  const jobs = readLocalJobs(parts);
   const published = parts.sqs.events.published().map(({ body }) => parseEnvelope(body));
   const unswept = expectsLastSweep ? jobs.filter(isSweepPending) : [];
   return [

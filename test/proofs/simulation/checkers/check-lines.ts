@@ -6,7 +6,7 @@ import { slotKey } from '../../../../lib/jobs/lines/line.ts';
 import { entryPrefix } from '../../../../lib/jobs/row/entry-keys.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
-import { readJobs } from '../../../../lib/local/start-local.ts';
+import { readLocalJobs } from '../../../../lib/local/start-local.ts';
 import { type Checker, findWrittenJobs, isClaim, isJobWorker, type JobChange } from './checker.ts';
 
 function findDefinition({ settings }: LocalParts, { name }: JobRow) {
@@ -169,7 +169,7 @@ export function findBlockedGroups(jobs: readonly JobRow[]): ReadonlySet<unknown>
 
 /** Describes the slots and entries that exist. Once no work is left, only a group that is held up may have any. */
 export function findLineLeftovers(parts: LocalParts): readonly string[] {
-  const heldGroups = new Set<unknown>(readJobs(parts).map(({ turn }) => turn?.line));
+  const heldGroups = new Set<unknown>(readLocalJobs(parts).map(({ turn }) => turn?.line));
   return [...listLineRows(parts, 'slot#'), ...listLineRows(parts, entryPrefix)]
     .filter(({ pk }) => !heldGroups.has(pk))
     .map(({ pk, sk }) => `the line ${pk} still has the row ${sk}`);

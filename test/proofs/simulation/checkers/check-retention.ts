@@ -4,7 +4,7 @@ import { getDefinition } from '../../../../lib/jobs/define/get-definition.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import { getIncarnationPrefix } from '../../../../lib/jobs/row/row-format.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
-import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
+import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import type { Checker } from './checker.ts';
 
 /** Checks that a job expires only after its end and its retention, and by its time to live only if it has no objects. */
@@ -49,7 +49,7 @@ export function createDeletionChecker({ bucket }: LocalParts): Checker {
   return {
     checkEffect(effect) {
       if (effect.kind !== 'commit') return undefined;
-      const [before, after] = [effect.oldRows[0], effect.newRows[0]].map(toJob);
+      const [before, after] = [effect.oldRows[0], effect.newRows[0]].map(toRecordedJob);
       if (before === undefined) return after && checkNewJob(after);
       return after === undefined && effect.actor !== 'outside'
         ? checkDeletedJob(before)

@@ -15,7 +15,7 @@ import {
   scheduleRowKey,
 } from '../../../../lib/jobs/schedules/schedule-rows.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
-import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
+import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 import { type Checker, hadFault } from './checker.ts';
 
 /** A short wait ends in the timer's next run. The rest is for slow requests. */
@@ -119,7 +119,7 @@ export function createScheduleChecker({ clock }: LocalParts, schedule: Schedule)
       if (effect.kind !== 'commit' || effect.result.kind !== 'committed') return undefined;
       const { oldRows, newRows, time } = effect;
       const newJob = newRows
-        .flatMap((row, index) => (oldRows[index] ? [] : (toJob(row) ?? [])))
+        .flatMap((row, index) => (oldRows[index] ? [] : (toRecordedJob(row) ?? [])))
         .find(isOwnJob);
       const violation = newJob && checkSubmission(newJob, time);
       if (violation || newRows[0]?.['pk'] !== pk || newRows[0]['sk'] !== sk) return violation;

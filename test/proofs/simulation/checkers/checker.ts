@@ -5,7 +5,7 @@ import { type JobRow, jobRowKey } from '../../../../lib/jobs/row/job-row.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Faults } from '../../../../lib/local/faults/faults.ts';
 import type { Effect } from '../../../../lib/local/recorder.ts';
-import { toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
+import { toRecordedJob } from '../../../../lib/local/simulation/recorded-writes.ts';
 
 /** Watches a run for violations of one guarantee. Each method returns a description if it finds one. */
 export interface Checker {
@@ -28,7 +28,7 @@ export type RowRules = Readonly<Record<string, (transition: RowTransition) => bo
 
 /** Includes the changes of a transaction that is decided, but not visible yet. */
 export function readJob({ store }: LocalParts, id: JobId): JobRow | undefined {
-  return toJob(store.decidedRow(tables.jobs, jobRowKey(id)));
+  return toRecordedJob(store.decidedRow(tables.jobs, jobRowKey(id)));
 }
 
 export function formatJobState({ status, generation, version }: JobRow): string {
@@ -55,5 +55,7 @@ export function hadFault({ faults }: LocalParts, ...kinds: readonly (keyof Fault
 export function findWrittenJobs(effect: Effect): readonly JobRow[] {
   if (effect.kind !== 'commit' || effect.result.kind !== 'committed') return [];
   const { oldRows, newRows } = effect;
-  return newRows.flatMap((row, index) => (row === oldRows[index] ? [] : (toJob(row) ?? [])));
+  return newRows.flatMap((row, index) =>
+    row === oldRows[index] ? [] : (toRecordedJob(row) ?? []),
+  );
 }

@@ -2,7 +2,10 @@ import type { Condition, Row } from '../../../../lib/core/ports/store.ts';
 import type { LocalParts } from '../../../../lib/local/assemble.ts';
 import type { Effect } from '../../../../lib/local/recorder.ts';
 import type { Inspector } from '../../../../lib/local/simulation/plan.ts';
-import { findFailedConditions, toJob } from '../../../../lib/local/simulation/recorded-writes.ts';
+import {
+  findFailedConditions,
+  toRecordedJob,
+} from '../../../../lib/local/simulation/recorded-writes.ts';
 import { createChildrenChecker } from './check-children.ts';
 import { checkEndState } from './check-end.ts';
 import * as jobs from './check-jobs.ts';
@@ -89,8 +92,8 @@ function findJobChanges(effect: Effect): readonly JobChange[] {
   if (effect.kind !== 'commit' || effect.result.kind !== 'committed') return [];
   const { actor, oldRows, newRows } = effect;
   return newRows.flatMap((newRow, index) => {
-    const before = toJob(oldRows[index]);
-    const after = toJob(newRow);
+    const before = toRecordedJob(oldRows[index]);
+    const after = toRecordedJob(newRow);
     return before && after && oldRows[index] !== newRow ? [{ actor, before, after }] : [];
   });
 }
