@@ -2,7 +2,7 @@ import type { JobId } from '../../../core/ids.ts';
 import type { Instant } from '../../../core/time.ts';
 import { countBytes } from '../../../core/values/json.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
-import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
+import type { JobRow } from '../../../jobs/row/job-row.ts';
 import {
   formatCount,
   formatDistance,
@@ -180,8 +180,8 @@ function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly
   });
 }
 
-/** The attempt that ends a job isn't counted, so the numbers of a job that has ended would be one too low. */
+/** The attempt that fails a job isn't counted, so its numbers would be one too low. */
 function describeUsedAttempts(job: JobRow) {
   const counts = `failures ${job.failures}, crashes ${job.crashes}, interruptions ${job.interruptions}`;
-  return !hasEnded(job) && say`${counts}`;
+  return job.status !== 'failed' && say`${counts}`;
 }
