@@ -33,7 +33,7 @@ export const keyArn = arn('kms', 'key/11111111-1111-4111-8111-111111111111');
 export const fromSources = { esbuildArgs: { '--conditions': 'lanekeeper-source,module' } };
 
 /** All these stacks have the same handlers, which test/project/stacks deploys and runs. */
-export const getEntry = (name: string): string => `test/project/stacks/functions/${name}.ts`;
+const getEntry = (name: string): string => `test/project/stacks/functions/${name}.ts`;
 
 export function createRunnableLanekeeper(
   stack: Stack,

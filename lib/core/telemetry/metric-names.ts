@@ -15,20 +15,28 @@ export const metricsNamespace = 'lanekeeper';
  * - `events-late`: events and rows of PostgreSQL's outbox that are late or rejected
  * - `engine-late`: signs that the relay or the timer is behind
  */
-export type MetricName = (typeof metricsByName)[number] | (typeof metricsOfDeployment)[number];
+export type MetricName =
+  | 'succeeded'
+  | 'failed'
+  | 'retried'
+  | 'faults'
+  | 'blocked'
+  | 'ran'
+  | 'events-late'
+  | 'engine-late';
 
 /** These have both {@link MetricDimensions}. */
-export const metricsByName = [
+export const metricsByName: readonly MetricName[] = [
   'succeeded',
   'failed',
   'retried',
   'faults',
   'blocked',
   'ran',
-] as const;
+];
 
 /** These have only the dimension `construct`. */
-export const metricsOfDeployment = ['events-late', 'engine-late'] as const;
+export const metricsOfDeployment: readonly MetricName[] = ['events-late', 'engine-late'];
 
 /** The value of `LANEKEEPER_METRICS`. */
 export interface MetricDimensions {

@@ -58,7 +58,7 @@ export function createWorker(
   return { planned, construct };
 }
 
-export function toFunctionProps(planned: PlannedWorker) {
+function toFunctionProps(planned: PlannedWorker) {
   const { entry, timeout, memorySize, allowsRecursion } = planned;
   const label = formatWorker(planned);
   return { entry, timeout: Duration.millis(timeout), memorySize, allowsRecursion, label };

@@ -8,12 +8,12 @@ export interface Mutant {
 
 const advanceLine = 'jobs/lines/advance-line.ts';
 const line = 'jobs/lines/line.ts';
-const followUp = 'jobs/follow-up/follow-up.ts';
+const followUp = 'jobs/outbox/follow-up.ts';
 const childFollowUp = 'jobs/children/follow-up.ts';
 const cancelChildren = 'jobs/children/cancel-children.ts';
-const jobWrites = 'jobs/job-writes.ts';
+const jobWrites = 'jobs/row/job-writes.ts';
 const transitions = 'jobs/transitions.ts';
-const publishEvents = 'jobs/follow-up/publish-events.ts';
+const publishEvents = 'jobs/outbox/publish-events.ts';
 
 const mark = 'return isNew ? buildUpdate(job, fields, unchangedConditions(job))';
 const markWithout = (guard: string) =>

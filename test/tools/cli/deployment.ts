@@ -21,7 +21,7 @@ export async function createCliDeployment() {
   return { backend, settings, lanekeeper };
 }
 
-export const context = {
+const context = {
   awsRequestId: 'request',
   getRemainingTimeInMillis: () => 60_000,
 } as Context;

@@ -153,7 +153,7 @@ export const queues: readonly Assumption[] = [
 ];
 
 /** Sends up to ten messages of one group, and returns the entries that they will write to its log. */
-export async function sendOrders(
+async function sendOrders(
   { clients, resources }: Context,
   group: string,
   behaviours: readonly Behaviour[],
