@@ -46,8 +46,11 @@ function countForJob(event: TelemetryEvent): readonly Count[] | undefined {
   switch (event.kind) {
     case 'job-succeeded':
       return countJob(event.job, 'succeeded');
-    case 'job-failed':
-      return countJob(event.job, 'failed', { isFault: !event.failure.expected });
+    case 'job-failed': {
+      // A child reports its own fault, so its parent fires no second alarm.
+      const { expected, code } = event.failure;
+      return countJob(event.job, 'failed', { isFault: !expected && code !== 'child-failed' });
+    }
     case 'attempt-failed':
     case 'job-crashed':
       if (event.failingFor === undefined) return [];

@@ -59,7 +59,8 @@ describe('two jobs that wait for children in each other’s groups', () => {
     expect(child).toMatchObject({
       failure: { code: 'deadlock', message: expect.stringContaining('transfer "a-b"') },
     });
-    expect(parent).toMatchObject({ failure: { code: 'child-failed', expected: true } });
+    expect(parent).toMatchObject({ failure: { code: 'child-failed' } });
+    expect(parent).not.toMatchObject({ failure: { expected: true } });
     expect(await local.jobs.list(transfer, { status: 'succeeded' }).toArray()).toHaveLength(1);
 
     await local.jobs.retry(credit, String(child?.key));

@@ -53,5 +53,8 @@ function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert
 
 function reportAlarm({ name, since, description }: FiringAlarm): Alert {
   const title = say`The alarm ${name} is firing`;
-  return { kind: 'alarm', title, detail: say`It began at ${time(since)}. ${description}` };
+  // The description sends the reader to `status`, which is where they are.
+  const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
+  const detail = say`It began at ${time(since)}, and nothing else here explains it. After a repair, it takes up to 20 minutes to clear. Otherwise it means: ${meaning}`;
+  return { kind: 'alarm', title, detail };
 }

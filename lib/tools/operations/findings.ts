@@ -6,6 +6,7 @@ import { type LinkTarget, say, type Text } from './text.ts';
 export interface Alert {
   readonly kind:
     | 'failed'
+    | 'child-failed'
     | 'retrying'
     | 'blocked'
     | 'dead-letters'

@@ -34,6 +34,7 @@ export interface Status extends Overview {
 const urgency: readonly Alert['kind'][] = [
   'timer',
   'failed',
+  'child-failed',
   'blocked',
   'waiting',
   'alarm',

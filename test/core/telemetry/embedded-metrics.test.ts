@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { onAws } from '../../../lib/aws/index.ts';
+import { fatal } from '../../../lib/core/failures/failure.ts';
 import { overrideBackend } from '../../../lib/core/ports/backend.ts';
 import { combineObservers } from '../../../lib/core/telemetry/index.ts';
 import type { TelemetryEvent } from '../../../lib/core/telemetry/telemetry-event.ts';
@@ -34,6 +35,7 @@ describe('a monitored function', () => {
   it.each<[TelemetryEvent['kind'], object, string[]]>([
     ['job-succeeded', { job }, ['succeeded shop copy-all 1']],
     ['job-failed', { job, failure: permanent('declined', '') }, ['failed shop copy-all 1']],
+    ['job-failed', { job, failure: fatal('child-failed', '') }, ['failed shop copy-all 1']],
     ['job-crashed', { job, failingFor: minutes(9) }, ['retried shop copy-all 1']],
     [
       'job-crashed',

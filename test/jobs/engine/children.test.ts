@@ -193,7 +193,11 @@ describe('a parent', () => {
     const parent = defineParent(async (job) => (await job.all('all', double, requests)).succeeded);
     await using local = await runParent(parent);
     expect(await local.getParent()).toMatchObject({
-      failure: { code: 'child-failed', facts: { succeeded: 1, failed: 1, code: 'no-luck' } },
+      failure: {
+        code: 'child-failed',
+        expected: true,
+        facts: { succeeded: 1, failed: 1, code: 'no-luck' },
+      },
     });
 
     await local.jobs.retry(double, 'broken-2');

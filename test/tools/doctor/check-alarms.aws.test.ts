@@ -2,9 +2,11 @@ import {
   CloudWatchClient,
   PutMetricAlarmCommand,
   type PutMetricAlarmInput,
+  SetAlarmStateCommand,
 } from '@aws-sdk/client-cloudwatch';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
+import { listFiringAlarms } from '../../../lib/tools/operations/aws/firing-alarms.ts';
 import {
   createAlarmTopic,
   createDeployment,
@@ -57,5 +59,28 @@ describe('the doctor’s check of alarms', () => {
 
   it('finds an alarm that was deleted', async () => {
     expect(await check(uniqueName())).toMatchObject([{ level: 'error', code: 'alarm-missing' }]);
+  });
+});
+
+describe('the alarms that status reads', () => {
+  it('are those of its own construct that fire', async () => {
+    const construct = uniqueName();
+    const states = [
+      [`${construct}/invoice`, 'ALARM'],
+      [`${construct}/payout`, 'OK'],
+      [`${construct}2/invoice`, 'ALARM'],
+    ] as const;
+    for (const [path, StateValue] of states) {
+      await putAlarm(path, { AlarmDescription: 'Work fails.', ActionsEnabled: false });
+      const state = { AlarmName: `${path}/Failing`, StateValue, StateReason: 'a test' };
+      await cloudWatch.send(new SetAlarmStateCommand(state));
+    }
+
+    const alarms = await listFiringAlarms(construct);
+
+    expect(alarms).toMatchObject([
+      { name: `${construct}/invoice/Failing`, description: 'Work fails.' },
+    ]);
+    expect(alarms[0]?.since).toBeGreaterThan(Date.parse('2025-01-01'));
   });
 });

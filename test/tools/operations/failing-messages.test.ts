@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { defineQueue, hours, minutes, seconds, unavailable } from '../../../lib/index.ts';
+import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import { applyQueueAction } from '../../../lib/tools/operations/queues/actions.ts';
 import {
   applyMessageAction,
   readFailingMessages,
@@ -39,6 +42,10 @@ async function startWebhooks({
     runs,
     fix() {
       isBroken = false;
+    },
+    purge() {
+      for (const each of dev.memory.listQueues())
+        for (const { id } of each.messages()) each.remove(id);
     },
     countRows: () => store.all('messages').length,
     list: async () =>
@@ -113,6 +120,31 @@ describe('a message that blocks its group', () => {
     expect(shop.runs).toEqual(['B1']);
     await shop.local.clock.advance(minutes(20));
     expect(shop.runs).toEqual(['B1', 'A2']);
+  });
+
+  it('is skipped in a paused queue once that is resumed', async () => {
+    await using shop = await startWebhooks();
+    await applyQueueAction(shop.source, { kind: 'pause', queue: 'webhooks' });
+
+    expect(await shop.act('skip-message')).toMatch(/^done: .* after you resume its queue/);
+
+    await applyQueueAction(shop.source, { kind: 'resume', queue: 'webhooks' });
+    await shop.local.clock.advance(seconds(1));
+    expect(shop.runs).toEqual(['B1', 'A2']);
+  });
+
+  it('leaves the overview after its queue was purged, although the queue has new messages', async () => {
+    await using shop = await startWebhooks();
+    shop.purge();
+    await shop.local.clock.advance(minutes(31));
+    await shop.queue.send('A1', { group: 'C' });
+    await shop.local.clock.advance(seconds(1));
+
+    const { alerts } = await readOverview(shop.source);
+    const { causes } = await readGroup(shop.source, { name: 'webhooks', key: 'A' });
+
+    expect(alerts.map(({ message }) => message?.group)).toEqual(['C']);
+    expect(formatText(causes[0]?.detail ?? [])).toMatch(/was due \d+ min ago.* message is gone/);
   });
 
   it('is not skipped by an operator who has seen another message', async () => {

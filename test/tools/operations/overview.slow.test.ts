@@ -123,6 +123,35 @@ describe('the overview', () => {
     expect((await readOverview(source)).alerts).toEqual([]);
   });
 
+  it('lists a parent after its child, and until it is retried, unless all failures of its children were expected', async () => {
+    const line = defineJob({
+      name: 'line',
+      input: v.boolean(),
+      retry: { maxAttempts: 1 },
+      run: ({ input }) => Promise.reject(input ? new TypeError() : permanent('sold-out', 'no')),
+    });
+    const order = defineJob({
+      name: 'order',
+      input: v.boolean(),
+      uses: [line],
+      async run(job) {
+        await job.all('lines', line, [{ input: false }, { input: job.input }]);
+      },
+    });
+    const { local, source } = startProject({ jobs: [order, line] });
+    for (const input of [false, true]) await local.jobs.submit(order, { key: `${input}`, input });
+    await local.clock.advance(minutes(1));
+
+    const of = { kind: 'filters', name: 'order' } as const;
+    const { examples } = await previewBulkAction(source, { kind: 'retry', of });
+
+    expect(listAlerts(await readOverview(source))).toEqual([
+      expect.stringMatching(/^1 line job has failed unexpectedly/),
+      expect.stringMatching(/^1 order job has failed unexpectedly.*once its children/),
+    ]);
+    expect(examples).toMatchObject([{ key: 'true' }]);
+  });
+
   it('says which host has been down since when, and when its jobs give up', async () => {
     const response = { status: 503, url: 'https://crm.example/ada', headers: new Headers() };
     const run = () => Promise.reject(httpFailure(response));
@@ -172,7 +201,7 @@ describe('the overview', () => {
     await submit('blocked', 'fail');
     const firing = ['payout/Blocked', 'transfer/Blocked', 'timer/Stopped'].map((id) => ({
       name: `shop/Lanekeeper/${id}`,
-      description: '',
+      description: 'A group waits. "lanekeeper status --stack shop" says more. See the docs',
       since: local.clock.now(),
     }));
 
@@ -183,6 +212,7 @@ describe('the overview', () => {
       expect.stringMatching(/^Group ada of payout/),
       'The alarm shop/Lanekeeper/transfer/Blocked is firing',
     ]);
+    expect(toWords(alerts[2]?.detail)).toMatch(/After a repair.* A group waits. See the docs$/);
   });
 
   it.each([

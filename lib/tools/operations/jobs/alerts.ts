@@ -86,12 +86,14 @@ function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly
     same: say`${least}${share} of them with the same ${code(error)}, ${when} ${ago}.`,
   };
   const shape = count > 1 ? 'same' : 'allDiffer';
+  const isOnlyParents = jobs.value.every((job) => job.errorId === 'child-failed');
+  const advice = error === 'child-failed' && say`Retry a parent once its children have succeeded.`;
   return [
     {
-      kind: 'failed',
+      kind: isOnlyParents ? 'child-failed' : 'failed',
       name,
       title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'has', 'have')} failed unexpectedly`,
-      detail: details[jobs.value.length === 1 ? 'only' : shape],
+      detail: joinSentences(details[jobs.value.length === 1 ? 'only' : shape], advice),
       link: { label: 'Show failures', to: { kind: 'failures', name } },
       command: formatCommand(source, 'jobs list', [name], { status: 'failed', error: errorId }),
     },

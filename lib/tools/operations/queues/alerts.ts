@@ -2,7 +2,8 @@
 
 import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
 import { tables } from '../../../core/resources/resources.ts';
-import { elapsed, type Instant } from '../../../core/time.ts';
+import { thresholds } from '../../../core/telemetry/metric-names.ts';
+import { elapsed, type Instant, seconds } from '../../../core/time.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import { formatCommand } from '../action.ts';
 import { narrowCatalog } from '../catalog.ts';
@@ -21,13 +22,17 @@ export async function checkQueues(source: Source) {
   // Only Lambda knows whether a queue is paused, and it allows an account 15 such requests a second (developer guide,
   // "Lambda quotas"). So we ask only about a queue whose messages wait while none is in flight.
   const isStalled = ({ waiting, inFlight }: QueueDescription) => waiting > 0 && inFlight === 0;
+  const now = source.backend.clock.now();
   const queues = await Promise.all(
     source.catalog.queues.map(async (queue) => {
       const [view, failing] = await Promise.all([
         readView(source, queue, isStalled),
         readFailingOf(source, queue, false),
       ]);
-      return { ...view, failing };
+      return {
+        ...view,
+        failing: mapSection(failing, (all) => all.filter((each) => !isOverdue(each, now))),
+      };
     }),
   );
   const totals = queues
@@ -46,6 +51,10 @@ export async function checkQueues(source: Source) {
   ]);
   return { alerts, totals };
 }
+
+/** The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its own. */
+const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
+  elapsed(nextAttemptAt, now) > thresholds.waitTime;
 
 /** Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal. */
 export async function listFailingMessages(
@@ -162,8 +171,12 @@ function reportBlocker(source: Source, message: FailingMessageView): Alert {
 /** For example "has failed 6 times with RangeError. The next attempt is in 9 min." */
 export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
   const { attempts, error, nextAttemptAt, isSkipped } = message;
-  const when = nextAttemptAt > now ? formatDistance(nextAttemptAt, now) : 'about now';
+  const distance = formatDistance(nextAttemptAt, now);
+  const when = elapsed(now, nextAttemptAt) >= seconds(1) ? distance : 'about now';
   const next = isSkipped ? 'It was skipped, and becomes a dead letter' : 'The next attempt is';
   const times = attempts === 1 ? 'once' : `${attempts} times`;
-  return say`has failed ${times} with ${code(error)}. ${next} ${when}.`;
+  const outlook = isOverdue(message, now)
+    ? `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`
+    : `${next} ${when}`;
+  return say`has failed ${times} with ${code(error)}. ${outlook}.`;
 }

@@ -20,6 +20,7 @@ import { found, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
 import { findQueue, getSqsName } from './find-queue.ts';
+import { readView } from './queues.ts';
 
 /** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
 export interface FailingMessage extends Omit<Failing, 'receiptHandles'> {
@@ -166,13 +167,16 @@ async function saveSkip(
 
 /** Makes the message and those behind it visible, and says when SQS delivers it. */
 async function bringAttemptForward(
-  { backend, queues }: Source,
-  { address }: CatalogQueue,
+  source: Source,
+  queue: CatalogQueue,
   { nextAttemptAt, receiptHandles }: { nextAttemptAt: Instant; receiptHandles: readonly string[] },
 ): Promise<string> {
-  const remaining = elapsed(backend.clock.now(), nextAttemptAt);
-  if (remaining < safetyMargin) return 'at its next attempt, which is about to begin or has begun';
-  const isVisible = await queues.makeVisible(address, receiptHandles);
+  const { reading } = await readView(source, queue);
+  const remaining = elapsed(source.backend.clock.now(), nextAttemptAt);
+  const isDue = remaining < safetyMargin;
+  const isVisible = !isDue && (await source.queues.makeVisible(queue.address, receiptHandles));
+  if (reading.kind === 'read' && reading.value === 'paused') return 'after you resume its queue';
+  if (isDue) return 'at its next attempt, which is about to begin or has begun';
   return isVisible
     ? 'now'
     : `at its next attempt in ${formatAge(remaining)}, because SQS did not let it come sooner`;

@@ -9,6 +9,7 @@ import { MessageButtons } from '../queues/failing-messages.tsx';
 /** Red means that work doesn't continue until somebody acts. */
 const alertLooks: Readonly<Record<Alert['kind'], Look>> = {
   failed: looks.failed,
+  'child-failed': looks.failed,
   retrying: looks.retry,
   blocked: { ...looks.group, tone: 'red' },
   'dead-letters': { Icon: Inbox, tone: 'amber' },
