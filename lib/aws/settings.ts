@@ -42,14 +42,9 @@ export interface AwsSettings {
   readonly observe?: Observer;
 }
 
-/** Options of `checkResources`. The resources have the same defaults as in `onAws`. */
-export interface ResourceCheckSettings
+/** What `lanekeeper doctor` checks. The resources have the same defaults as in `onAws`. */
+export interface DoctorSettings
   extends Pick<AwsSettings, 'tables' | 'bucket' | 'targets' | 'endpoint'> {
-  /** The region of the resources. @default `AWS_REGION`, or the region of the profile */
-  readonly region?: string;
-}
-
-export interface DoctorSettings extends ResourceCheckSettings {
   /** The ids of event source mappings, by name. @default the JSON object in `LANEKEEPER_MAPPINGS`, or none */
   readonly mappings?: NameMap;
   /** @default the alarms are not checked */

@@ -22,7 +22,6 @@ process.exitCode = await withProgress('npm start', { stream: stderr, env }, (pro
   runCommand(['dev', ...process.argv.slice(2)], {
     env,
     cwd: process.cwd(),
-    nodeCommand: [process.execPath, ...process.execArgv],
     print(line) {
       progress.clear();
       console.log(line);

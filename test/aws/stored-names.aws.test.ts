@@ -4,8 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { handler } from '../../lib/aws/functions/settings.ts';
 import { onAws } from '../../lib/aws/index.ts';
 import type { GroupId } from '../../lib/core/ids.ts';
-import { planQueue } from '../../lib/plan/topology.ts';
-import { findResources } from '../../lib/tools/dev/emulator/find-resources.ts';
 import { runDoctor } from '../../lib/tools/doctor/doctor.ts';
 import { deploymentEnv, runCli } from '../support/cli.ts';
 import { createDeployment } from './support/deployment.ts';
@@ -129,18 +127,6 @@ describe('targets that are stored in the bucket', () => {
 
     expect(findings).toEqual((await runDoctor(settings)).findings);
     expect(checked).toContain('3 event source mappings, with their queues and functions');
-  });
-
-  it('give "lanekeeper dev" its queues', async () => {
-    await using proxy = await startProxy();
-    const url = await createFifoQueue();
-    const env = deploymentEnv({ ...settings, targets: await store({ 'commands-mail': url }) });
-
-    const { queues } = await findResources(proxy.url, env, [
-      planQueue({ kind: 'job', name: 'mail' }),
-    ]);
-
-    expect(queues).toMatchObject({ 'commands-mail.fifo': { url } });
   });
 
   it('tell the command line which jobs share a queue', async () => {

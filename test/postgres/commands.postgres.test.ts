@@ -7,10 +7,7 @@ import { onAws } from '../../lib/aws/index.ts';
 import { minutes } from '../../lib/index.ts';
 import { Drain } from '../../lib/postgres/drain.ts';
 import { createPostgres, fromPg, postgresSchema } from '../../lib/postgres/index.ts';
-import {
-  type DatabaseFacts,
-  listDatabaseFindings,
-} from '../../lib/tools/operations/postgres-health.ts';
+import { type DatabaseFacts, listDatabaseFindings } from '../../lib/tools/doctor/check-database.ts';
 import { parseJsonLines, runCli, splitLines } from '../support/cli.ts';
 import { createDatabase } from './support/database.ts';
 import { createShop } from './support/shop-project.ts';

@@ -42,7 +42,6 @@ export async function runCli(
     const code = await runCommand(args, {
       env: process.env,
       cwd: settings.cwd ?? process.cwd(),
-      nodeCommand: [process.execPath],
       print: write('stdout'),
       log: write('stderr'),
       progress: { setDetail() {}, end() {} },

@@ -5,7 +5,7 @@
 // To support another service as a target:
 // 1. Write its Transport next to this file, like `sns.ts`, and add its permanent errors to `contentErrors`.
 // 2. Add it to `Target`, `parseTarget` and `createTransport` below.
-// 3. Add its check to `checkTarget` in `../../tools/doctor/check-resources.ts`.
+// 3. Add its check to `checkTarget` in `../../tools/doctor/check-targets.ts`.
 // 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/infra/access/grants.ts` and its users.
 
 import { assertNever } from '../../core/assert-never.ts';

@@ -51,8 +51,6 @@ export interface Shell {
   /** This is `process.env` itself, so the AWS SDK sees the variables that a command sets. */
   readonly env: Record<string, string | undefined>;
   readonly cwd: string;
-  /** The path of the running Node, followed by its flags. */
-  readonly nodeCommand: readonly string[];
   /** Writes one line of the result to standard output. Control characters are escaped, including line breaks. */
   print(line: string): void;
   /** Writes an error, a cost or a status to standard error, in the same way. */

@@ -1,11 +1,12 @@
 import { type DoctorSettings, resolveTargets } from '../../aws/settings.ts';
 import { isFailure } from '../../core/failures/failure.ts';
 import { targets } from '../../core/resources/resources.ts';
+import { type DatabaseFacts, listDatabaseFindings } from '../doctor/check-database.ts';
 import { runDoctor } from '../doctor/doctor.ts';
-import { countFindings, type DoctorReport, formatReportAsJsonLines } from '../doctor/finding.ts';
+import type { DoctorReport } from '../doctor/finding.ts';
+import { hasPostgres } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import { callDatabase } from '../operations/postgres.ts';
-import { type DatabaseFacts, listDatabaseFindings } from '../operations/postgres-health.ts';
 import { configOption, defineCommand, type OptionValues, type Shell } from './command.ts';
 import {
   configureSdk,
@@ -30,13 +31,22 @@ With --config and no deployment, it checks only that database.
 The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usage.`,
   async run(shell, options) {
     const reports = await check(shell, options);
-    const report = {
-      findings: reports.flatMap(({ findings }) => findings),
-      checked: reports.flatMap(({ checked }) => checked),
-    };
-    const lines = options.json ? formatReportAsJsonLines(report) : formatReport(report);
-    for (const line of lines) shell.print(line);
-    return countFindings('error', report.findings) === 0 ? 'succeeded' : 'failed';
+    const findings = reports.flatMap((report) => report.findings);
+    const checked = reports.flatMap((report) => report.checked);
+    const errors = findings.filter(({ level }) => level === 'error').length;
+    const warnings = findings.length - errors;
+    const items = [
+      ...findings.map((finding) => ({ kind: 'finding', ...finding })),
+      { kind: 'summary', errors, warnings, checked },
+    ];
+    const lines = [
+      ...findings.map(({ level, code, message }) => `${level.padEnd(7)}  ${code}: ${message}`),
+      ...checked.map((subject) => `checked  ${subject}`),
+      `errors: ${errors}, warnings: ${warnings}`,
+    ];
+    for (const line of options.json ? items.map((item) => JSON.stringify(item)) : lines)
+      shell.print(line);
+    return errors === 0 ? 'succeeded' : 'failed';
   },
 });
 
@@ -60,8 +70,7 @@ async function checkDev(
   const checked = [
     'lanekeeper dev answers. Its resources are in memory, so no setting can be wrong. "lanekeeper status" shows failing work',
   ];
-  const hasDatabase =
-    config !== undefined || catalog.queues.some(({ kind }) => kind === 'postgres');
+  const hasDatabase = config !== undefined || hasPostgres(catalog);
   const database = hasDatabase ? [await checkDatabase(shell, config, 'error')] : [];
   return [{ findings: [], checked }, ...database];
 }
@@ -77,7 +86,7 @@ async function checkDeployment(
     ...(stack === undefined ? {} : await readStack(shell, stack, endpoint)),
   };
   const report = await runDoctor(settings);
-  if (config === undefined && !hasPostgres(settings)) return [report];
+  if (config === undefined && !hasPostgresTarget(settings)) return [report];
   // An operator's machine often can't reach the database, so that is only a warning.
   return [report, await checkDatabase(shell, config, 'warning')];
 }
@@ -90,7 +99,7 @@ function checkOnlyDatabase(shell: Shell, config: string | undefined): Promise<Do
   );
 }
 
-function hasPostgres(settings: DoctorSettings): boolean {
+function hasPostgresTarget(settings: DoctorSettings): boolean {
   try {
     return targets.postgres in resolveTargets(settings);
   } catch {
@@ -118,12 +127,4 @@ async function checkDatabase(
     const level = isSchemaWrong ? 'error' : levelIfUnread;
     return { findings: [{ level, code: 'postgres-unread', message }], checked: [] };
   }
-}
-
-function formatReport({ findings, checked }: DoctorReport): readonly string[] {
-  return [
-    ...findings.map(({ level, code, message }) => `${level.padEnd(7)}  ${code}: ${message}`),
-    ...checked.map((subject) => `checked  ${subject}`),
-    `errors: ${countFindings('error', findings)}, warnings: ${countFindings('warning', findings)}`,
-  ];
 }

@@ -29,7 +29,6 @@ process.exitCode = await withProgress('lanekeeper', { stream: stderr, env }, (pr
   return runCommand(process.argv.slice(2), {
     env,
     cwd: process.cwd(),
-    nodeCommand: [process.execPath, ...process.execArgv],
     print: (line) => writeLine(stdout, line),
     log: (line) => writeLine(stderr, line),
     progress,

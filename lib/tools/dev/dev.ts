@@ -92,7 +92,7 @@ export class DevServer implements AsyncDisposable {
    * Starts watching before it loads the code, so an edit during the start causes a reload after it. If it watches
    * and the code is broken, it waits for an edit that mends it.
    *
-   * @throws Error if the config can't be loaded and `watch` is off, AggregateError with all problems of the resources
+   * @throws Error if the config can't be loaded and `watch` is off, Failure if its resources can't be created
    */
   async start(): Promise<void> {
     const { config, watch, emit, signal } = this.#settings;

@@ -26,13 +26,13 @@ export function formatThrown(thrown: unknown): string {
   const causes = listErrors(thrown)
     .filter((error) => error instanceof Error)
     .filter(({ message }) => !thrown.message.includes(message));
-  const text = [thrown, ...causes.slice(0, maxCauses)].map(formatError).join('\nCaused by: ');
+  const text = [thrown, ...causes.slice(0, maxCauses)].map(formatWithFrames).join('\nCaused by: ');
   const cwd = `${process.cwd()}${sep}`;
   return text.replaceAll(pathToFileURL(cwd).href, '').replaceAll(cwd, '');
 }
 
 /** A Failure explains itself. Any other error needs the frames of the user's code. */
-function formatError(error: Error): string {
+function formatWithFrames(error: Error): string {
   if (isFailure(error)) return `${error.code}: ${error.message}`;
   return String(error.stack ?? error)
     .split('\n')

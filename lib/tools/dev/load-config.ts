@@ -56,7 +56,7 @@ async function importFile(file: URL): Promise<{ readonly default?: unknown }> {
   }
 }
 
-export function findTsx(file: URL | string): string | undefined {
+function findTsx(file: URL): string | undefined {
   try {
     return createRequire(file).resolve('tsx');
   } catch {

@@ -3,13 +3,13 @@ import type { Failure } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Store } from '../../core/ports/store.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
-import { type Duration, elapsed } from '../../core/time.ts';
+import { elapsed } from '../../core/time.ts';
 import { tryParseJson } from '../../core/values/json.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
 import { getDefinition } from '../../jobs/define/get-definition.ts';
 import { type JobRow, readJobRow } from '../../jobs/row/job-row.ts';
 import type { QueueHandler } from '../../worker/worker.ts';
-import { formatAge, formatCount, quoteForShell } from '../operations/format.ts';
+import { formatCount, formatLength, quoteForShell } from '../operations/format.ts';
 import { formatThrown, reportFailure } from './error-text.ts';
 import type { DevEvent, ErrorReport, Outcome } from './events.ts';
 
@@ -170,13 +170,13 @@ function describeEnding(
 ): Description {
   const { key, name, groupId, startedAt = ending.at } = job;
   if (ending.kind === 'job-succeeded') {
-    const time = formatTime(elapsed(startedAt, ending.at));
+    const time = formatLength(elapsed(startedAt, ending.at));
     return { outcome: 'succeeded', text: `${key} succeeded in ${time}` };
   }
   if (ending.kind === 'job-cancelled')
     return { outcome: 'cancelled', text: `${key} was cancelled` };
   if (ending.kind === 'job-waiting') {
-    const delay = formatTime(elapsed(ending.at, ending.wakeAt ?? ending.at));
+    const delay = formatLength(elapsed(ending.at, ending.wakeAt ?? ending.at));
     if (error) return { outcome: 'retrying', text: `${key} will retry in ${delay}${count}`, error };
     const phrase = waitPhrases[ending.reason] ?? `continues in ${delay}`;
     return { outcome: 'waiting', text: `${key} ${phrase}` };
@@ -196,7 +196,10 @@ const formatGroupRetry = (name: string, groupId: string): string =>
 
 function describeMessage(event: MessageEnding, name: string, subject: string): Description {
   if (event.kind === 'message-done')
-    return { outcome: 'succeeded', text: `${subject} succeeded in ${formatTime(event.duration)}` };
+    return {
+      outcome: 'succeeded',
+      text: `${subject} succeeded in ${formatLength(event.duration)}`,
+    };
   if (event.kind === 'message-duplicate')
     return { outcome: 'skipped', text: `${subject} is a duplicate, and was skipped` };
   const error = reportFailure(event.failure);
@@ -239,6 +242,3 @@ function describeWarning(event: TelemetryEvent): string | undefined {
   if (isRepeat || !('failure' in event) || event.failure.code === 'shutdown') return undefined;
   return `${event.kind.replaceAll('-', ' ')}\n${reportFailure(event.failure).text}`;
 }
-
-const formatTime = (time: Duration): string =>
-  time < 1_000 ? `${Math.round(time)} ms` : formatAge(time);

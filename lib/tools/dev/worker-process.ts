@@ -6,7 +6,6 @@ import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { isDeepStrictEqual } from 'node:util';
 import { decodeAnswer, encode } from '../../aws/dev-client/encoding.ts';
 import { unavailable } from '../../core/failures/failure.ts';
 import { onAbort } from '../../core/invocation/on-abort.ts';
@@ -87,9 +86,8 @@ export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
     };
   });
   async function keepRunning(): Promise<void> {
-    const emit = skipRepeatedLoadErrors(settings.emit);
     while (!signal.aborted) {
-      await runWorker({ ...settings, emit }, task, signal, onStart);
+      await runWorker(settings, task, signal, onStart);
       await systemClock.sleep(workerTimes.restartDelay, signal);
     }
   }
@@ -104,15 +102,6 @@ export function superviseWorker(settings: ProcessSettings, task: WorkerTask) {
   };
   const database: Database = { call: (...args) => requestCheck(current, 'call', args) };
   return { firstStart, stop, checks, database };
-}
-
-/** While the code on disk is broken, every restart fails with the same error. */
-function skipRepeatedLoadErrors(emit: ProcessSettings['emit']): ProcessSettings['emit'] {
-  let previous: DevEvent | undefined;
-  return (event) => {
-    if (event.kind !== 'load-failed' || !isDeepStrictEqual(event, previous)) emit(event);
-    if (event.kind !== 'output') previous = event;
-  };
 }
 
 /** Runs one process to its end, which it reports unless the process has stopped as requested. */

@@ -7,20 +7,10 @@ import { systemClock } from '../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../core/resources/resources.ts';
 import { type Resource, resourceFailure } from './finding.ts';
 
-/** These failures are about the setup of the SDK, so they are the same for every resource. */
-export const clientSetupCodes: ReadonlySet<string> = new Set([
-  'endpoint-malformed',
-  'region-missing',
-  'credentials-missing',
-  'credentials-refused',
-]);
-
 // Each service has its own names for the same errors.
 const badCredentials =
   /^(UnrecognizedClient|InvalidClientTokenId|InvalidAccessKeyId|InvalidSignature|SignatureDoesNotMatch|IncompleteSignature|ExpiredToken|InvalidToken|InvalidSecurity|MissingAuthenticationToken|TokenRefreshRequired|RequestExpired)/;
 const accessDenied = /^(AccessDenied|AuthorizationError|NotAuthorized|Forbidden|403\b)/;
-const wrongRegion =
-  /^(PermanentRedirect|AuthorizationHeaderMalformed|IllegalLocationConstraint|301\b)/;
 const notFound =
   /^(ResourceNotFound|NoSuchBucket|NotFound|QueueDoesNotExist|AWS\.SimpleQueueService\.NonExistentQueue|InvalidAddress)/;
 
@@ -35,25 +25,21 @@ export function explainAccessError(
   const setupFailure = explainClientSetupError(error);
   if (setupFailure !== undefined) return setupFailure;
 
-  const text = formatError(error);
+  const text = formatSdkError(error);
   if (accessDenied.test(text)) {
     const problem = `can't be checked (${getErrorName(error)}). Allow ${permission} for the user or role that runs this check. Your functions have their own permissions`;
     return resourceFailure(resource, 'access-denied', problem);
-  }
-  if (wrongRegion.test(text)) {
-    const problem = `is in ${findBucketRegion(error) ?? 'another region'}, not in ${region}. Change AWS_REGION, or set ${getVariableName(resource)} to a bucket in ${region}`;
-    return resourceFailure(resource, 'bucket-elsewhere', problem);
   }
   if (notFound.test(text)) {
     const problem = `does not exist in ${region}. Create it, or correct ${getVariableName(resource)}`;
     return resourceFailure(resource, `${resource.kind}-missing`, problem);
   }
-  const problem = `can't be checked (${text}). Verify its name and the endpoint`;
+  const problem = `can't be checked (${text}). Verify its name, the region and the endpoint`;
   return resourceFailure(resource, 'check-failed', problem);
 }
 
 function explainClientSetupError(cause: unknown): Failure | undefined {
-  const text = formatError(cause);
+  const text = formatSdkError(cause);
   if (text.startsWith('TypeError: Invalid URL')) {
     const { input } = cause as { readonly input?: unknown };
     const message = `the endpoint must be a URL such as "http://127.0.0.1:4566", got ${JSON.stringify(input)}. Check AWS_ENDPOINT_URL`;
@@ -79,19 +65,10 @@ function explainClientSetupError(cause: unknown): Failure | undefined {
 }
 
 /** A response without a body, such as that of HeadObject, has no error name. Its HTTP status is used instead. */
-function formatError(error: unknown): string {
+function formatSdkError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { name, status } = parseSdkError(error);
   return `${name === 'Unknown' ? status : name}: ${error.message}`;
-}
-
-/** S3 gives the region of a bucket either in a header or in the body. */
-function findBucketRegion(error: unknown): string | undefined {
-  const { Region, $response } = error as {
-    readonly Region?: string;
-    readonly $response?: { readonly headers?: Readonly<Record<string, string>> };
-  };
-  return $response?.headers?.['x-amz-bucket-region'] ?? Region;
 }
 
 /** Returns the environment variable that configures a resource. */
@@ -138,12 +115,8 @@ export class DiagnosticHttpHandler extends HttpHandler {
       const { protocol, hostname, port } = request;
       const endpoint = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
       const { code, name } = parseSdkError(cause);
-      throw unreachableFailure(endpoint, code || name || String(cause), cause);
+      const message = `can't reach ${endpoint} (${code || name || cause}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network`;
+      throw transient('endpoint-unreachable', message, { cause });
     }
   }
-}
-
-export function unreachableFailure(endpoint: string, reason: string, cause: unknown): Failure {
-  const message = `can't reach ${endpoint} (${reason}). Start the emulator if you use one, or check AWS_ENDPOINT_URL, the region and the network`;
-  return transient('endpoint-unreachable', message, { facts: { endpoint, reason }, cause });
 }

@@ -1,26 +1,31 @@
 // This file imports an optional SDK client, so load it with `importOptional`.
 
 import {
+  type AlarmHistoryItem,
   CloudWatchClient,
+  DescribeAlarmHistoryCommand,
   type MetricAlarm,
   paginateDescribeAlarms,
 } from '@aws-sdk/client-cloudwatch';
 import type { MonitoringSettings } from '../../aws/settings.ts';
-import { checkAlarmDelivery } from './check-alarm-delivery.ts';
+import { isFailure } from '../../core/failures/failure.ts';
+import { tryParseJson } from '../../core/values/json.ts';
+import { listSubscriptions, readTopic } from './check-targets.ts';
 import type { DoctorContext } from './context.ts';
 import {
-  type DoctorReport,
+  collectFindings,
+  createFinding,
   type Finding,
+  formatAwsCommand,
   type Resource,
-  resourceFailure,
-  toFinding,
 } from './finding.ts';
+import { addDelivery, allowsDelivery, type Delivery } from './policies.ts';
 
 /** Checks that the alarms exist and can reach somebody. `lanekeeper status` says which of them fire. */
 export async function checkAlarms(
   doctor: DoctorContext,
   { construct, alarms: ids = [] }: MonitoringSettings,
-): Promise<DoctorReport> {
+): Promise<readonly Finding[]> {
   const stack: Resource = { kind: 'stack', id: construct, names: [] };
   const cloudWatch = new CloudWatchClient(doctor.config);
   const names = ids.map((id) => `${construct}/${id}`);
@@ -28,16 +33,24 @@ export async function checkAlarms(
     listAlarms(cloudWatch, `${construct}/`),
   );
   const alarms = found.filter(({ AlarmName = '' }) => names.includes(AlarmName));
+  const actions = new Set(alarms.flatMap(({ AlarmActions = [] }) => AlarmActions));
+  const deliveryChecks = [
+    ...[...actions]
+      .filter((arn) => arn.split(':')[2] === 'sns')
+      .map((arn) => checkTopic(doctor, arn, alarms)),
+    checkHistory(doctor, cloudWatch, alarms),
+  ];
   const findings = [
     ...names.flatMap((name) => checkAlarm(name, alarms)),
-    ...(await checkAlarmDelivery({ ...doctor, cloudWatch }, alarms)),
+    // What can't be read is only a warning, because the topic often belongs to another team or account.
+    ...(await collectFindings(deliveryChecks, 'warning')),
   ];
   const silent = alarms.filter(({ AlarmActions = [] }) => AlarmActions.length === 0);
   if (silent.length > 0) {
     const problem = `has alarms that send no notification (${silent.length} of ${ids.length}). Set alarmTopic`;
-    findings.push(toFinding('warning', resourceFailure(stack, 'alarms-silent', problem)));
+    findings.push(createFinding(stack, 'alarms-silent', problem, 'warning'));
   }
-  return { findings, checked: [`${ids.length} alarms`] };
+  return findings;
 }
 
 async function listAlarms(client: CloudWatchClient, prefix: string): Promise<MetricAlarm[]> {
@@ -53,9 +66,108 @@ function checkAlarm(name: string, alarms: readonly MetricAlarm[]): Finding[] {
   if (alarm === undefined) {
     const problem =
       'does not exist, and a deployment does not restore it. Create it again with the settings in the stack’s template';
-    return [toFinding('error', resourceFailure(resource, 'alarm-missing', problem))];
+    return [createFinding(resource, 'alarm-missing', problem)];
   }
   if (alarm.ActionsEnabled !== false) return [];
   const problem = `has its actions disabled. Run: aws cloudwatch enable-alarm-actions --alarm-names '${name}'`;
-  return [toFinding('warning', resourceFailure(resource, 'alarm-muted', problem))];
+  return [createFinding(resource, 'alarm-muted', problem, 'warning')];
+}
+
+async function checkTopic(context: DoctorContext, id: string, alarms: readonly MetricAlarm[]) {
+  const topic: Resource = { kind: 'topic', id, names: ['alarmTopic'] };
+  try {
+    const senders = alarms.filter(({ AlarmActions }) => AlarmActions?.includes(id));
+    const findings = checkTopicAttributes(topic, await readTopic(context, topic), senders);
+    // The attributes have a count too, but on LocalStack it is always 0.
+    if ((await listSubscriptions(context, topic)).length > 0) return findings;
+    const problem =
+      'has no confirmed subscription, so nobody hears of an alarm. Subscribe your pager or email address';
+    return [...findings, createFinding(topic, 'alarm-topic-unheard', problem, 'warning')];
+  } catch (error) {
+    if (!isFailure(error) || error.code !== 'topic-missing') throw error;
+    const problem =
+      'does not exist, so every alarm is silent. Create it, or deploy with another topic';
+    return [createFinding(topic, 'alarm-topic-missing', problem)];
+  }
+}
+
+function checkTopicAttributes(
+  topic: Resource,
+  { Policy, KmsMasterKeyId }: Readonly<Record<string, string>>,
+  alarms: readonly MetricAlarm[],
+): Finding[] {
+  const publishFor = (sourceArn: string): Delivery => ({
+    service: 'cloudwatch',
+    action: 'sns:Publish',
+    targetArn: topic.id,
+    sourceArn,
+  });
+  const refusedArn = alarms
+    .map(({ AlarmArn = '' }) => AlarmArn)
+    .find((arn) => !allowsDelivery(Policy, publishFor(arn)));
+  const findings: Finding[] = [];
+
+  if (refusedArn !== undefined) {
+    const command = formatAwsCommand('sns set-topic-attributes', {
+      'topic-arn': topic.id,
+      'attribute-name': 'Policy',
+      'attribute-value': addDelivery(
+        Policy,
+        publishFor(refusedArn.replace(/:alarm:.*/, ':alarm:*')),
+      ),
+    });
+    const problem = `has no policy that lets CloudWatch publish, so alarms are silent. Add a statement: ${command}`;
+    findings.push(createFinding(topic, 'alarm-topic-refuses', problem));
+  }
+  if (KmsMasterKeyId?.endsWith('alias/aws/sns')) {
+    const problem =
+      'is encrypted with the key alias/aws/sns, which CloudWatch may not use, so every alarm is silent. Use a key of your own that allows kms:Decrypt and kms:GenerateDataKey* for cloudwatch.amazonaws.com';
+    findings.push(createFinding(topic, 'alarm-topic-key-unusable', problem));
+  }
+  return findings;
+}
+
+/**
+ * The history shows what the topic's attributes can't, such as a key's policy or a denial. All alarms have the same
+ * topic, so we read only the one whose state changed last. A new alarm notifies when it first becomes OK.
+ */
+async function checkHistory(
+  { access }: DoctorContext,
+  cloudWatch: CloudWatchClient,
+  alarms: readonly MetricAlarm[],
+): Promise<Finding[]> {
+  const [latest] = alarms
+    .filter(
+      ({ AlarmActions = [], StateValue }) =>
+        AlarmActions.length > 0 && StateValue !== 'INSUFFICIENT_DATA',
+    )
+    .toSorted((a, b) => Number(b.StateUpdatedTimestamp) - Number(a.StateUpdatedTimestamp));
+  if (latest === undefined) return [];
+  const alarm: Resource = { kind: 'alarm', id: latest.AlarmName ?? '', names: [] };
+  const command = new DescribeAlarmHistoryCommand({
+    AlarmName: alarm.id,
+    HistoryItemType: 'Action',
+    ScanBy: 'TimestampDescending',
+  });
+  const read = () => cloudWatch.send(command);
+  const { AlarmHistoryItems = [] } = await access(alarm, 'cloudwatch:DescribeAlarmHistory', read);
+  return checkLatestAction(alarm, AlarmHistoryItems);
+}
+
+/** The summary's wording is from AWS's knowledge center, article "cloudwatch-receive-sns-for-alarm-trigger". */
+export function checkLatestAction(
+  alarm: Resource,
+  actions: readonly AlarmHistoryItem[],
+): Finding[] {
+  const [latest] = actions.toSorted((a, b) => Number(b.Timestamp) - Number(a.Timestamp));
+  const { HistorySummary = '', HistoryData = '' } = latest ?? {};
+  if (!HistorySummary.startsWith('Failed')) return [];
+  const reason = Object(tryParseJson(HistoryData)).error ?? HistorySummary;
+  const command = formatAwsCommand('cloudwatch set-alarm-state', {
+    'alarm-name': alarm.id,
+    'state-value': 'ALARM',
+    'state-reason': 'test',
+  });
+  const problem = `could not send its last notification (${reason}). Allow cloudwatch.amazonaws.com in the policies of the topic and its key, then send a test: ${command}`;
+  return [createFinding(alarm, 'alarm-action-failed', problem)];
 }

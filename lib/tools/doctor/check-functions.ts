@@ -1,20 +1,20 @@
 // This file imports an optional SDK client, so load it with `importOptional`.
 
 import {
+  GetAccountSettingsCommand,
   GetFunctionConfigurationCommand,
   GetFunctionRecursionConfigCommand,
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
-import { isNameMap, type NameMap, resolveMappings, resolveTargets } from '../../aws/settings.ts';
-import { environmentVariables, targets } from '../../core/resources/resources.ts';
-import { tryParseJson } from '../../core/values/json.ts';
-import { type DoctorContext, listJobNames, loadAllNames } from './context.ts';
+import type { NameMap } from '../../aws/settings.ts';
+import { targets } from '../../core/resources/resources.ts';
+import type { DoctorContext } from './context.ts';
 import {
+  createFinding,
   type Finding,
   formatAwsCommand,
   type Resource,
   resourceFailure,
-  toFinding,
 } from './finding.ts';
 
 /** @throws Failure `variables-unreadable` if Lambda leaves them out, so that they don't look missing */
@@ -35,34 +35,6 @@ export async function readFunction(
     return { timeout: Timeout, variables: Environment?.Variables ?? {} };
   const problem = `has variables that can't be decrypted (${Environment.Error.ErrorCode}), so they were not checked. Allow kms:Decrypt on ${KMSKeyArn} for the user or role that runs this check`;
   throw resourceFailure(handler, 'variables-unreadable', problem);
-}
-
-/** The relay and the timer load no definitions, so this checks that their environment lists every job that has a queue. */
-export async function checkDeployedJobs(
-  context: DoctorContext,
-  lambda: LambdaClient,
-  handler: Resource,
-): Promise<readonly Finding[]> {
-  const { variables } = await readFunction(context, lambda, handler);
-  const variable = environmentVariables.jobs;
-  const entries = tryParseJson(variables[variable] ?? '');
-  const listed = isNameMap(entries) ? await loadAllNames(context, entries) : {};
-  const missing = listJobNames(context).filter(
-    (name) => !Object.hasOwn(listed, name) && !isSharedQueue(context, name),
-  );
-  if (missing.length === 0) return [];
-  const problem = `lacks "${missing.join('", "')}" in ${variable}, so such jobs may never be woken, sent again or deleted. Deploy again, or add an entry such as {"${missing[0]}":"defaults"}`;
-  return [toFinding('error', resourceFailure(handler, 'jobs-unlisted', problem))];
-}
-
-/** A `sharedQueue` has a target like a job. But it also has the mapping, and its jobs have the same address. */
-function isSharedQueue({ settings }: DoctorContext, name: string): boolean {
-  const target = targets.commands(name);
-  const { [target]: address, ...others } = resolveTargets(settings);
-  const hasJobs = Object.entries(others).some(
-    ([other, otherAddress]) => other.startsWith(targets.commands('')) && otherAddress === address,
-  );
-  return hasJobs && target in resolveMappings(settings);
 }
 
 /**
@@ -89,10 +61,37 @@ export async function checkRecursion(
     'recursive-loop': 'Allow',
   });
   const problem = `sends messages to its own queue, so Lambda may stop it as a recursive loop. Allow that: ${command}`;
-  return [toFinding('warning', resourceFailure(handler, 'recursion-terminated', problem))];
+  return [createFinding(handler, 'recursion-terminated', problem, 'warning')];
 }
 
 function sendsToItself(queueName: string): boolean {
   const isForWakeUps = queueName === targets.wakeUps || queueName === targets.postgres;
   return isForWakeUps || queueName.startsWith(targets.commands(''));
+}
+
+/**
+ * Warns if full queues would leave no concurrency to the other functions. The default quota is 1,000, but a new account
+ * often has 10 (Lambda developer guide, "Lambda quotas").
+ *
+ * `queueConcurrency` is the sum of the mappings' maximum concurrency.
+ */
+export async function checkConcurrency(
+  { access }: DoctorContext,
+  lambda: LambdaClient,
+  queueConcurrency: number,
+): Promise<readonly Finding[]> {
+  if (queueConcurrency === 0) return [];
+  const resource: Resource = { kind: 'quota', id: 'concurrent executions', names: [] };
+  const { AccountLimit } = await access(resource, 'lambda:GetAccountSettings', () =>
+    lambda.send(new GetAccountSettingsCommand({})),
+  );
+  const quota = AccountLimit?.ConcurrentExecutions ?? Infinity;
+  if (queueConcurrency < quota) return [];
+  const command = formatAwsCommand('service-quotas request-service-quota-increase', {
+    'service-code': 'lambda',
+    'quota-code': 'L-B99A9384',
+    'desired-value': String(queueConcurrency + 1_000),
+  });
+  const message = `the account may run ${quota} invocations at once, and the queues may take ${queueConcurrency}. So a backlog can throttle all other functions, such as the relay. Lower maxConcurrency, or raise the quota: ${command}`;
+  return [{ level: 'warning', code: 'concurrency-quota-low', message }];
 }

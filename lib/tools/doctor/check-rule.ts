@@ -6,13 +6,7 @@ import {
   ListRuleNamesByTargetCommand,
 } from '@aws-sdk/client-eventbridge';
 import type { DoctorContext } from './context.ts';
-import {
-  type Finding,
-  formatAwsCommand,
-  type Resource,
-  resourceFailure,
-  toFinding,
-} from './finding.ts';
+import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
 
 const consequence = 'so long waits never end, and what the relay misses is not repeated';
 
@@ -28,7 +22,7 @@ export async function checkTimerRule(
   );
   if (RuleNames.length === 0) {
     const problem = `is started by no rule, ${consequence}. Create an EventBridge rule with the schedule rate(1 minute) for it`;
-    return [toFinding('error', resourceFailure(timer, 'rule-missing', problem))];
+    return [createFinding(timer, 'rule-missing', problem)];
   }
   const findings: Finding[] = [];
   for (const Name of RuleNames) {
@@ -39,7 +33,7 @@ export async function checkTimerRule(
     if (State !== 'DISABLED') return [];
     const command = formatAwsCommand('events enable-rule', { name: Name });
     const problem = `is disabled and doesn't start the timer, ${consequence}. Enable it: ${command}`;
-    findings.push(toFinding('error', resourceFailure(rule, 'rule-disabled', problem)));
+    findings.push(createFinding(rule, 'rule-disabled', problem));
   }
   return findings;
 }

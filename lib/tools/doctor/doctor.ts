@@ -1,120 +1,106 @@
-import { importOptional } from '../../aws/clients.ts';
+import { createClientConfig, importOptional } from '../../aws/clients.ts';
 import type { Emulator } from '../../aws/emulators.ts';
-import {
-  type DoctorSettings,
-  resolveBucket,
-  resolveMappings,
-  resolveTables,
-  resolveTargets,
-} from '../../aws/settings.ts';
-import { clientSetupCodes } from './access-errors.ts';
-import { checkClock } from './check-clock.ts';
-import { checkEncryption } from './check-encryption.ts';
-import { checkLifecycle } from './check-lifecycle.ts';
-import { checkResources } from './check-resources.ts';
-import { checkTimeToLive } from './check-time-to-live.ts';
-import { createDoctorContext, type DoctorContext, loadAllNames } from './context.ts';
-import { catchAsFindings, type DoctorReport, type Finding, toFinding } from './finding.ts';
+import type { DoctorSettings, MonitoringSettings } from '../../aws/settings.ts';
+import { containerMapping, durations } from '../../core/resources/resources.ts';
+import { formatDuration } from '../../core/time.ts';
+import { type ClockReading, DiagnosticHttpHandler } from './access-errors.ts';
+import { checkBucket } from './check-bucket.ts';
+import { checkTables } from './check-tables.ts';
+import { checkTargets } from './check-targets.ts';
+import { createDoctorContext, type DoctorContext } from './context.ts';
+import { collectFindings, type DoctorReport, type Finding, toFinding } from './finding.ts';
 
-/** After one of these findings, no other check can run. */
-const fatalCodes: ReadonlySet<string> = new Set([
-  ...clientSetupCodes,
-  'endpoint-unreachable',
-  'setting-missing',
-  'setting-malformed',
-]);
+/** Such a finding is about the setup of the SDK, so every other check would only repeat it. */
+const setupCode = /^(endpoint|region|credentials)-/;
 
 /** An emulator's CloudFormation ignores the properties that would prevent these findings. */
 const emulatorCodes: Readonly<Record<Emulator, readonly string[]>> = {
   localstack: ['recursion-terminated'],
-  ministack: ['recursion-terminated', 'time-to-live-off', 'topic-unencrypted'],
+  ministack: ['recursion-terminated', 'time-to-live-off'],
 };
 
 /**
  * Checks a deployment without changing it: its resources, its event source mappings, its alarms and the
  * clock of this machine. What the user's work is doing is left to `lanekeeper status`.
  *
- * docs/reference/resources.md lists the permissions that it needs.
+ * docs/reference/operator-policy.md lists the permissions that it needs.
  */
-export async function runDoctor(options: DoctorSettings = {}): Promise<DoctorReport> {
-  const findings = (await checkResources(options)).map((failure) => toFinding('error', failure));
-  if (findings.some(({ code }) => fatalCodes.has(code))) return { findings, checked: [] };
-
-  const settings = await loadSettings(options, findings);
-  const context = createDoctorContext(settings);
+export async function runDoctor(settings: DoctorSettings = {}): Promise<DoctorReport> {
+  const requestHandler = new DiagnosticHttpHandler();
   try {
-    const reports = await Promise.all([
-      checkLifecycle(context),
-      loadAndCheckMappings(context),
-      loadAndCheckAlarms(context),
-      checkEncryption(context),
-      checkTimeToLive(context),
+    const context = await createDoctorContext(
+      settings,
+      createClientConfig(settings, requestHandler),
+    );
+    const ofResources = await collectFindings([
+      checkTables(context),
+      checkBucket(context),
+      checkTargets(context),
     ]);
-    // The clock is checked last, because it uses the responses to the other checks.
-    reports.push(checkClock(context.requestHandler.clockReadings));
-    findings.push(...reports.flatMap((report) => report.findings));
-    const expected = settings.emulator ? emulatorCodes[settings.emulator] : [];
+    const ofSetup = ofResources.find(({ code }) => setupCode.test(code));
+    if (ofSetup !== undefined) return { findings: [ofSetup], checked: [] };
+
+    const { monitoring, emulator } = settings;
+    const findings = [
+      ...ofResources,
+      ...(await collectFindings([
+        loadAndCheckMappings(context),
+        loadAndCheckAlarms(context, monitoring),
+      ])),
+      // The clock is checked last, because it uses the responses to the other checks.
+      ...checkClock(requestHandler.clockReadings),
+    ];
+    const expected = emulator ? emulatorCodes[emulator] : [];
     return {
       findings: findings.filter(({ code }) => !expected.includes(code)),
-      checked: [...listResources(settings), ...reports.flatMap((report) => report.checked)],
+      checked: listChecked(context, monitoring),
     };
-  } finally {
-    context.requestHandler.destroy();
-  }
-}
-
-/** Reads the names that are stored in the bucket, and adds a finding for a list that can't be read. */
-async function loadSettings(
-  settings: DoctorSettings,
-  findings: Finding[],
-): Promise<DoctorSettings> {
-  const context = createDoctorContext(settings);
-  const loaded = { ...settings, targets: {}, mappings: {} };
-  try {
-    loaded.targets = await loadAllNames(context, resolveTargets(settings));
-    loaded.mappings = await loadAllNames(context, resolveMappings(settings));
   } catch (error) {
-    findings.push(...catchAsFindings(error));
+    return { findings: [toFinding(error, 'error')], checked: [] };
   } finally {
-    context.requestHandler.destroy();
+    requestHandler.destroy();
   }
-  return loaded;
 }
 
 /** Lambda's SDK client is optional, so this check is loaded only if there are mappings. */
-async function loadAndCheckMappings(context: DoctorContext): Promise<DoctorReport> {
-  try {
-    if (Object.keys(resolveMappings(context.settings)).length === 0)
-      return { findings: [], checked: ['no event source mappings, because none are configured'] };
-    const { checkMappings } = await importOptional(
-      '@aws-sdk/client-lambda',
-      () => import('./check-mappings.ts'),
-    );
-    return await checkMappings(context);
-  } catch (error) {
-    return { findings: catchAsFindings(error), checked: [] };
-  }
+async function loadAndCheckMappings(context: DoctorContext): Promise<readonly Finding[]> {
+  if (Object.keys(context.mappings).length === 0) return [];
+  const load = () => import('./check-mappings.ts');
+  return (await importOptional('@aws-sdk/client-lambda', load)).checkMappings(context);
 }
 
-async function loadAndCheckAlarms(context: DoctorContext): Promise<DoctorReport> {
-  const { monitoring } = context.settings;
-  if (monitoring?.alarms === undefined) return { findings: [], checked: [] };
-  try {
-    const { checkAlarms } = await importOptional(
-      '@aws-sdk/client-cloudwatch',
-      () => import('./check-alarms.ts'),
-    );
-    return await checkAlarms(context, monitoring);
-  } catch (error) {
-    return { findings: catchAsFindings(error), checked: [] };
-  }
+async function loadAndCheckAlarms(context: DoctorContext, monitoring?: MonitoringSettings) {
+  if (monitoring?.alarms === undefined) return [];
+  const load = () => import('./check-alarms.ts');
+  return (await importOptional('@aws-sdk/client-cloudwatch', load)).checkAlarms(
+    context,
+    monitoring,
+  );
 }
 
-function listResources(settings: DoctorSettings): readonly string[] {
+/** Checks that the skew between this machine's clock and AWS's is within the limit that leases allow for. */
+export function checkClock(readings: readonly ClockReading[]): readonly Finding[] {
+  // Each reading gives a lower bound for the skew. The header is rounded down to a second, so it can be 1 s early.
+  const ahead = Math.max(...readings.map(({ sentAt, serverTime }) => sentAt - serverTime - 1_000));
+  const behind = Math.max(...readings.map(({ receivedAt, serverTime }) => serverTime - receivedAt));
+  const skew = Math.max(ahead, behind);
+  if (skew <= durations.clockSkew) return [];
+  const direction = ahead >= behind ? 'ahead of' : 'behind';
+  const message = `this machine's clock is at least ${(skew / 1_000).toFixed(1)} s ${direction} that of AWS, but the limit is ${formatDuration(durations.clockSkew)}. Synchronize it with NTP`;
+  return [{ level: 'error', code: 'clock-skewed', message }];
+}
+
+function listChecked(context: DoctorContext, monitoring?: MonitoringSettings): readonly string[] {
   const resources = {
-    tables: Object.values(resolveTables(settings)).join(', '),
-    bucket: resolveBucket(settings),
-    targets: Object.keys(resolveTargets(settings)).join(', '),
+    tables: Object.values(context.tables).join(', '),
+    bucket: context.bucket,
+    targets: Object.keys(context.targets).join(', '),
   };
-  return Object.entries(resources).flatMap(([kind, names]) => (names ? `${kind}: ${names}` : []));
+  const mappings = Object.values(context.mappings).filter((id) => id !== containerMapping);
+  return [
+    ...Object.entries(resources).flatMap(([kind, names]) => (names ? `${kind}: ${names}` : [])),
+    `${mappings.length} event source mappings, with their queues and functions`,
+    ...(monitoring?.alarms ? [`${monitoring.alarms.length} alarms`] : []),
+    "this machine's clock",
+  ];
 }

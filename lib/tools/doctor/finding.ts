@@ -1,5 +1,6 @@
 import type { Target } from '../../aws/targets/targets.ts';
 import { type Failure, fatal, isFailure } from '../../core/failures/failure.ts';
+import { quoteForShell } from '../operations/format.ts';
 
 export interface DoctorReport {
   readonly findings: readonly Finding[];
@@ -32,12 +33,35 @@ export interface Resource {
   readonly names: readonly string[];
 }
 
-/** Creates a Failure whose message starts with the resource. `problem` continues it, as in "has no stream". */
-export function resourceFailure(resource: Resource, code: string, problem: string): Failure {
-  const { kind, id, names } = resource;
+/** `problem` continues a sentence that starts with the resource, as in "has no stream". */
+export function createFinding(
+  { kind, id, names }: Resource,
+  code: string,
+  problem: string,
+  level: Finding['level'] = 'error',
+): Finding {
   const alias = names.length === 0 ? '' : ` (configured as "${names.join('", "')}")`;
-  const facts = { resource: kind, id, names: names.join(', ') };
-  return fatal(code, `the ${kind} "${id}"${alias} ${problem}`, { facts });
+  return { level, code, message: `the ${kind} "${id}"${alias} ${problem}` };
+}
+
+/** Says why a resource could not be checked. */
+export function resourceFailure(resource: Resource, code: string, problem: string): Failure {
+  return fatal(code, createFinding(resource, code, problem).message);
+}
+
+/** Waits for all checks. A Failure that one of them throws becomes a finding of this level. */
+export async function collectFindings(
+  checks: readonly Promise<readonly Finding[]>[],
+  level: Finding['level'] = 'error',
+): Promise<readonly Finding[]> {
+  const results = checks.map((check) => check.catch((error) => [toFinding(error, level)]));
+  return (await Promise.all(results)).flat();
+}
+
+/** Throws an error again that is no Failure, because that is a bug. */
+export function toFinding(error: unknown, level: Finding['level']): Finding {
+  if (isFailure(error)) return { level, code: error.code, message: error.message };
+  throw error;
 }
 
 /** Formats a call of the AWS CLI for a POSIX shell. Objects become JSON. */
@@ -45,50 +69,9 @@ export function formatAwsCommand(
   operation: string,
   flags: Readonly<Record<string, string | object>>,
 ): string {
-  const quote = (text: string) =>
-    /^[\w:/.-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
   const args = Object.entries(flags).map(
     ([name, value]) =>
-      `--${name} ${quote(typeof value === 'string' ? value : JSON.stringify(value))}`,
+      `--${name} ${quoteForShell(typeof value === 'string' ? value : JSON.stringify(value))}`,
   );
   return `aws ${operation} ${args.join(' ')}`;
-}
-
-export function toFinding(level: Finding['level'], { code, message }: Failure): Finding {
-  return { level, code, message };
-}
-
-/** Turns a Failure that a check has thrown into the check's result. Rethrows any other error. */
-export function catchAsFailures(error: unknown): readonly Failure[] {
-  if (isFailure(error)) return [error];
-  throw error;
-}
-
-export function catchAsFindings(error: unknown): readonly Finding[] {
-  return catchAsFailures(error).map((failure) => toFinding('error', failure));
-}
-
-/** Leaves out a missing table, because `checkResources` has already reported it. */
-export function reportTableError(error: unknown): DoctorReport {
-  const findings = catchAsFindings(error).filter(({ code }) => code !== 'table-missing');
-  return { findings, checked: [] };
-}
-
-export function catchAsWarnings(error: unknown): readonly Finding[] {
-  return catchAsFailures(error).map((failure) => toFinding('warning', failure));
-}
-
-/** Formats one line per finding and a summary. */
-export function formatReportAsJsonLines({ findings, checked }: DoctorReport): readonly string[] {
-  const kinds = { error: 'doctor-finding', warning: 'doctor-warning' };
-  const errors = countFindings('error', findings);
-  const warnings = countFindings('warning', findings);
-  return [
-    ...findings.map((finding) => JSON.stringify({ kind: kinds[finding.level], ...finding })),
-    JSON.stringify({ kind: 'doctor-ran', errors, warnings, checked }),
-  ];
-}
-
-export function countFindings(level: Finding['level'], findings: readonly Finding[]): number {
-  return findings.filter((finding) => finding.level === level).length;
 }

@@ -12,13 +12,7 @@ import {
   type QueueReader,
   queueAttributes,
 } from '../../core/resources/queue-rules.ts';
-import {
-  type Finding,
-  formatAwsCommand,
-  type Resource,
-  resourceFailure,
-  toFinding,
-} from './finding.ts';
+import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
 import { addDelivery, allowsDelivery, type Delivery } from './policies.ts';
 
 interface Problem {
@@ -137,7 +131,7 @@ function report(queue: Resource, problems: readonly Problem[]): readonly Finding
       'queue-url': formatQueueUrl(queue.id),
       attributes: fix,
     });
-    return toFinding('error', resourceFailure(queue, code, `${text}: ${command}`));
+    return createFinding(queue, code, `${text}: ${command}`);
   });
 }
 

@@ -11,6 +11,13 @@ export function formatAge(age: Duration): string {
   return `${Math.floor(age / seconds(1))} s`;
 }
 
+/** For example `412 ms`, `2.1 s` or `16 min`. */
+export function formatLength(milliseconds: number): string {
+  if (milliseconds < 1_000) return `${Math.max(0, Math.round(milliseconds))} ms`;
+  if (milliseconds < 10_000) return `${Math.floor(milliseconds / 100) / 10} s`;
+  return formatAge(milliseconds as Duration);
+}
+
 /** For example `in 4 min` or `26 h ago`. Both times are in milliseconds. */
 export function formatDistance(time: number, now: number): string {
   const distance = formatAge(Math.abs(time - now) as Duration);

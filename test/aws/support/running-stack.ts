@@ -116,10 +116,9 @@ function withShortPolls(receiver: Receiver): Receiver {
 
 async function runRelay(backend: Backend, stream: StreamSource, signal: AbortSignal) {
   const relay = relayHandler(backend);
-  const readShard = async ({ id }: { id: string }) => {
+  const readShard = async (id: string) => {
     for (let iterator = await stream.getIterator(id); iterator && !signal.aborted; ) {
       const page = await stream.read(iterator);
-      if (page === 'expired') throw new Error('the iterator of the stream has expired');
       const Records = page.records.filter(needsRelay);
       await (Records.length > 0 ? relay({ Records }, context) : sleep(pollInterval));
       iterator = page.next;

@@ -8,7 +8,7 @@ const maxEmptyPages = 5;
 /** Reads all records of a stream, shard by shard. */
 export async function readAllRecords(source: StreamSource): Promise<DynamoDBRecord[]> {
   const records: DynamoDBRecord[] = [];
-  for (const { id } of await source.listShards())
+  for (const id of await source.listShards())
     for await (const record of readShard(source, id)) records.push(record);
   return records;
 }
@@ -18,7 +18,6 @@ async function* readShard(source: StreamSource, shardId: string) {
   let emptyPages = 0;
   while (iterator !== undefined && emptyPages < maxEmptyPages) {
     const page = await source.read(iterator);
-    if (page === 'expired') throw new Error('the iterator expired');
     yield* page.records;
     emptyPages = page.records.length === 0 ? emptyPages + 1 : 0;
     if (emptyPages > 0) await sleep(50);

@@ -84,7 +84,7 @@ async function deploy() {
   const endpoint = process.env['AWS_ENDPOINT_URL'] ?? '';
   // Only its queue is used.
   const audit = defineConsumer({ name: 'audit', events: exportJob, async handle() {} });
-  const services = createEmulatorServices({ endpoint, prefix: `kill-${process.pid}`, env: {} });
+  const services = createEmulatorServices({ endpoint, prefix: `kill-${process.pid}` });
   const deployment = await services.deploy(
     createTopology(describeConfig({ jobs: [exportJob], consumers: [audit] })),
   );

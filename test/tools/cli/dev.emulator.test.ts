@@ -1,13 +1,8 @@
 import { execSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { formatRunHint } from '../../../lib/tools/cli/project/dev.ts';
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
 import {
-  deploymentEnv,
   emulatorEndpoint,
   runCli,
   spawnCli,
@@ -69,39 +64,6 @@ describe('lanekeeper dev refuses to start', () => {
     expect(stderr).toMatch(/^endpoint-unreachable: .*127\.0\.0\.1.*\n$/);
     expect(code).toBe(1);
   });
-
-  it('with unsuitable resources, and prints one line for each problem', async () => {
-    const name = `cli-${process.pid}-by-hand`;
-    const { QueueUrl = '' } = await new SQSClient({}).send(
-      new CreateQueueCommand({ QueueName: name }),
-    );
-    await createTableWithoutStream(name);
-    const cwd = createFolder(configWithIdleQueues('own'));
-    const env = deploymentEnv({
-      tables: { jobs: name, messages: 'no-messages' },
-      bucket: 'no-bucket',
-      targets: { 'queue-own': QueueUrl },
-    });
-
-    const { code, stdout, stderr } = await runCli(['dev', '--endpoint', emulatorEndpoint], {
-      cwd,
-      env,
-    });
-
-    const codes = splitLines(stderr).map((line) => line.split(':')[0]);
-    expect(codes.toSorted()).toEqual([
-      'bucket-missing',
-      'index-missing',
-      'index-missing',
-      'index-missing',
-      'index-missing',
-      'queue-not-fifo',
-      'stream-off',
-      'table-missing',
-    ]);
-    expect(stderr).toContain(`"${name}"`);
-    expect([code, stdout]).toEqual([1, '']);
-  });
 });
 
 describe('lanekeeper dev --endpoint', () => {
@@ -162,8 +124,10 @@ describe('lanekeeper dev --endpoint', () => {
     await using cli = spawnDev(cwd, 'script');
     const [, command = ''] = await cli.waitForOutput(/^settings .* processes: (.+)\n/m);
     const readTargets = () => {
-      // This PATH has only the system's Node, which may be older.
-      const output = execSync(command, { cwd, env: { PATH: '/usr/bin:/bin' } });
+      const output = execSync(command.replace('SCRIPT', 'app.ts'), {
+        cwd,
+        env: { PATH: dirname(process.execPath), NODE_OPTIONS: '--conditions=lanekeeper-source' },
+      });
       return Object.keys(JSON.parse(output.toString())).sort();
     };
     expect(readTargets()).toEqual(['commands-first', 'events', 'wake-ups']);
@@ -175,56 +139,3 @@ describe('lanekeeper dev --endpoint', () => {
     expect(await cli.interrupt()).toMatchObject({ code: 0, stderr: '' });
   });
 });
-
-describe('the command for the user’s scripts', () => {
-  it.each([
-    [
-      'has the relative path and the flags of a Node inside the project',
-      ['/home/me/shop/node_modules/node/bin/node', '--conditions=lanekeeper-source'],
-      'lanekeeper.config.ts',
-      'node_modules/node/bin/node --conditions=lanekeeper-source --env-file=.lanekeeper/dev.env app.ts',
-    ],
-    [
-      'has the absolute path of any other Node, and the config’s file extension',
-      ['/usr/bin/node'],
-      'lanekeeper.config.mjs',
-      '/usr/bin/node --env-file=.lanekeeper/dev.env app.mjs',
-    ],
-    [
-      'quotes a path with a space',
-      ['/opt/my node/node'],
-      'lanekeeper.config.js',
-      "'/opt/my node/node' --env-file=.lanekeeper/dev.env app.js",
-    ],
-  ])('%s', (_, nodeCommand, config, command) => {
-    expect(formatRunHint({ nodeCommand, cwd: '/home/me/shop' }, config)).toBe(command);
-  });
-
-  it('imports tsx if the project has it, since Node alone refuses imports in CommonJS', () => {
-    const cwd = mkdtempSync(join(tmpdir(), 'lanekeeper-'));
-    onTestFinished(() => rmSync(cwd, { recursive: true }));
-    mkdirSync(join(cwd, 'node_modules/tsx'), { recursive: true });
-    writeFileSync(join(cwd, 'node_modules/tsx/index.js'), '');
-
-    expect(formatRunHint({ nodeCommand: ['/usr/bin/node'], cwd }, 'lanekeeper.config.ts')).toBe(
-      '/usr/bin/node --import tsx --env-file=.lanekeeper/dev.env app.ts',
-    );
-  });
-});
-
-function createTableWithoutStream(TableName: string) {
-  return new DynamoDBClient({}).send(
-    new CreateTableCommand({
-      TableName,
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: [
-        { AttributeName: 'pk', KeyType: 'HASH' },
-        { AttributeName: 'sk', KeyType: 'RANGE' },
-      ],
-      AttributeDefinitions: [
-        { AttributeName: 'pk', AttributeType: 'S' },
-        { AttributeName: 'sk', AttributeType: 'S' },
-      ],
-    }),
-  );
-}

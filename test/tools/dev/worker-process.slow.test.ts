@@ -6,7 +6,7 @@ import { type Duration, seconds } from '../../../lib/core/time.ts';
 import type { DevEvent } from '../../../lib/tools/dev/events.ts';
 import { readPlan } from '../../../lib/tools/dev/worker-process.ts';
 import { compileCacheEnv } from '../../support/cli.ts';
-import { configWithIdleQueues, startProject, waitUntil } from './project.ts';
+import { configWithIdleQueues } from './project.ts';
 
 /** Reads the plan of a config that runs `code` while it loads. */
 function load(code: string, loadTimeout?: Duration, emit = (_: DevEvent) => {}) {
@@ -54,16 +54,4 @@ describe('a process with the project’s code', () => {
   it('gives up if the config never finishes loading', async () => {
     await expect(load('for (;;);', seconds(2))).rejects.toThrow('the code did not load within 2 s');
   });
-});
-
-it('reports broken code once, however often a crashed worker restarts', async () => {
-  await using project = await startProject(configWithIdleQueues('own'));
-  project.writeConfig(`log('loading'); throw new Error('broken');`);
-
-  process.kill(Number(project.getEvents('worker-started')[0]?.pid), 'SIGKILL');
-
-  await waitUntil(() => project.readLog().length >= 3);
-  expect(project.getEvents('load-failed')).toMatchObject([
-    { reason: expect.stringContaining('broken') },
-  ]);
 });

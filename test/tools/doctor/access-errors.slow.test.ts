@@ -1,14 +1,15 @@
 import type { IncomingMessage } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { checkQueueType, checkResources } from '../../../lib/tools/doctor/check-resources.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import { startServer, startStubEndpoint } from '../../aws/support/stub-endpoint.ts';
+
+const checkResources = async (settings: DoctorSettings = {}) =>
+  (await runDoctor(settings)).findings.filter(({ level }) => level === 'error');
 
 interface ErrorResponse {
   readonly status: number;
   readonly code: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Additional elements for the body of an S3 error. */
-  readonly extraXml?: string;
 }
 
 type Service = 'dynamodb' | 'sqs' | 's3' | 'sns' | 'events';
@@ -17,11 +18,11 @@ type Service = 'dynamodb' | 'sqs' | 's3' | 'sns' | 'events';
 function startFailingEndpoint(responses: Readonly<Record<Service, ErrorResponse>>) {
   return startStubEndpoint((_, request) => {
     const service = detectService(request);
-    const { status, code, headers = {}, extraXml = '' } = responses[service];
+    const { status, code } = responses[service];
     return {
       status,
-      headers: { ...buildHeaders(service, code), ...headers },
-      body: buildBody(service, code, extraXml),
+      headers: buildHeaders(service, code),
+      body: buildBody(service, code),
     };
   });
 }
@@ -40,9 +41,9 @@ function buildHeaders(service: Service, code: string): Record<string, string> {
   return service === 'sqs' ? { ...json, 'x-amzn-query-error': `${code};Sender` } : json;
 }
 
-function buildBody(service: Service, code: string, extraXml: string): string {
+function buildBody(service: Service, code: string): string {
   if (service === 's3')
-    return `<?xml version="1.0" encoding="UTF-8"?><Error><Code>${code}</Code><Message>no</Message>${extraXml}</Error>`;
+    return `<?xml version="1.0" encoding="UTF-8"?><Error><Code>${code}</Code><Message>no</Message></Error>`;
   if (service === 'sns')
     return `<ErrorResponse><Error><Type>Sender</Type><Code>${code}</Code><Message>no</Message></Error></ErrorResponse>`;
   return JSON.stringify({ __type: `com.amazon.coral.service#${code}`, message: 'no' });
@@ -80,7 +81,7 @@ async function checkAgainst(responses: Readonly<Record<Service, ErrorResponse>>)
   return failures.map(({ code, message }) => ({ code, message }));
 }
 
-describe('checkResources, when AWS responds with errors', () => {
+describe('the doctor, when AWS responds with errors', () => {
   beforeEach(() => {
     vi.stubEnv('AWS_REGION', 'eu-central-1');
     vi.stubEnv('AWS_ACCESS_KEY_ID', 'x');
@@ -182,42 +183,6 @@ describe('checkResources, when AWS responds with errors', () => {
     ]);
   });
 
-  it.each<[string, ErrorResponse]>([
-    [
-      'a redirect with the region in its header',
-      {
-        status: 301,
-        code: 'PermanentRedirect',
-        headers: { 'x-amz-bucket-region': 'eu-west-3' },
-      },
-    ],
-    [
-      'a refusal with the region in its body',
-      {
-        status: 400,
-        code: 'AuthorizationHeaderMalformed',
-        extraXml: '<Region>eu-west-3</Region>',
-      },
-    ],
-  ])('reports a bucket in another region: %s', async (_, s3) => {
-    const failures = await checkAgainst({ ...denied, s3 });
-
-    expect(failures[2]).toEqual({
-      code: 'bucket-elsewhere',
-      message:
-        'the bucket "my-results" is in eu-west-3, not in eu-central-1. Change AWS_REGION, or set LANEKEEPER_BUCKET to a bucket in eu-central-1',
-    });
-  });
-
-  it('reports a bucket in another region even if S3 does not name the region', async () => {
-    const failures = await checkAgainst({
-      ...denied,
-      s3: { status: 301, code: 'PermanentRedirect' },
-    });
-
-    expect(failures[2]?.message).toContain('is in another region, not in eu-central-1');
-  });
-
   it('names an endpoint that accepts requests but never responds', async () => {
     await using server = await startServer(() => {});
     const endpoint = server.url;
@@ -229,7 +194,7 @@ describe('checkResources, when AWS responds with errors', () => {
     const failures = await checkResources(settings).finally(() => clearInterval(fastForward));
 
     expect(failures).toMatchObject([
-      { code: 'endpoint-unreachable', facts: { endpoint, reason: 'ETIMEDOUT' } },
+      { code: 'endpoint-unreachable', message: expect.stringContaining(`${endpoint} (ETIMEDOUT)`) },
     ]);
   });
 
@@ -240,20 +205,5 @@ describe('checkResources, when AWS responds with errors', () => {
       code: 'check-failed',
       message: expect.stringMatching(/configured as "commands-count".*KmsDisabled/),
     });
-  });
-});
-
-describe('a target queue', () => {
-  const fifo = 'https://sqs.eu-central-1.amazonaws.com/000000000000/a.fifo';
-
-  it.each([
-    [fifo, { FifoQueue: 'true' }, []],
-    [fifo, { FifoQueue: 'false' }, ['queue-not-fifo']],
-    [fifo, {}, ['queue-not-fifo']],
-    [fifo.replace('.fifo', ''), { FifoQueue: 'true' }, ['queue-not-fifo']],
-  ])('must be FIFO by both its name and its attribute: %s %j', (id, attributes, codes) => {
-    const failures = checkQueueType(attributes, { kind: 'queue', id, names: ['events'] });
-
-    expect(failures.map(({ code }) => code)).toEqual(codes);
   });
 });

@@ -6,18 +6,21 @@ import {
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { ResourceCheckSettings } from '../../../lib/aws/settings.ts';
+import type { DoctorSettings } from '../../../lib/aws/settings.ts';
 import { buildJobsTableInput } from '../../../lib/tools/dev/emulator/create-resources.ts';
-import { checkResources } from '../../../lib/tools/doctor/check-resources.ts';
+import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import { uniqueName } from '../../aws/support/queues.ts';
 import { createTestResources, type TestResources } from '../../aws/support/resources.ts';
 
-const findCodes = async (settings: ResourceCheckSettings) =>
+const checkResources = async (settings: DoctorSettings = {}) =>
+  (await runDoctor(settings)).findings.filter(({ level }) => level === 'error');
+
+const findCodes = async (settings: DoctorSettings) =>
   (await checkResources(settings)).map(({ code }) => code);
 
 const closedPort = 'http://127.0.0.1:1';
 
-describe('checkResources', () => {
+describe('the doctor’s check of tables, the bucket and targets', () => {
   let resources: TestResources;
   beforeAll(async () => {
     resources = await createTestResources();
@@ -51,15 +54,6 @@ describe('checkResources', () => {
     const response = await new SNSClient({}).send(new CreateTopicCommand({ Name, Attributes }));
     return response.TopicArn ?? '';
   }
-
-  it('reports nothing for correct resources', async () => {
-    const targets = {
-      ...resources.settings.targets,
-      topic: await createTopic({ FifoTopic: 'true' }),
-    };
-
-    expect(await checkResources({ ...resources.settings, targets })).toEqual([]);
-  });
 
   it('reports a jobs table without a stream, and says how to fix it', async () => {
     const { name, failures } = await checkJobsTable({
@@ -132,6 +126,7 @@ describe('checkResources', () => {
         { code, message: expect.stringContaining(excerpt) },
         { code: 'index-missing', message: expect.stringContaining('"list"') },
         { code: 'index-missing', message: expect.stringContaining('"group"') },
+        { code: 'index-missing', message: expect.stringContaining('"errors"') },
       ]);
     },
   );
@@ -142,12 +137,6 @@ describe('checkResources', () => {
     });
 
     expect(failures).toEqual([]);
-  });
-
-  it('reports a wake-up queue that is FIFO', async () => {
-    const targets = { 'wake-ups': await createQueue({ FifoQueue: 'true' }) };
-
-    expect(await findCodes({ ...resources.settings, targets })).toEqual(['queue-not-standard']);
   });
 
   it('reports wrong keys, but accepts a user’s table without a sort key', async () => {
@@ -260,20 +249,6 @@ describe('checkResources', () => {
     ]);
   });
 
-  it('lists all unreachable endpoints in one failure, and still runs the other checks', async () => {
-    vi.stubEnv('AWS_ENDPOINT_URL_DYNAMODB', closedPort);
-    vi.stubEnv('AWS_ENDPOINT_URL_S3', 'http://nowhere.invalid');
-
-    const [first, ...others] = await checkResources({
-      ...resources.settings,
-      targets: { events: 'x' },
-    });
-
-    expect(first).toMatchObject({ code: 'endpoint-unreachable' });
-    expect(first?.message).toContain('http://127.0.0.1:1, http://nowhere.invalid');
-    expect(others).toMatchObject([{ code: 'setting-malformed' }]);
-  });
-
   it.each(['127.0.0.1:1', 'somewhere'])(
     'reports a malformed endpoint once: %s',
     async (endpoint) => {
@@ -299,15 +274,5 @@ describe('checkResources', () => {
     vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
 
     expect(await findCodes(resources.settings)).toEqual(['credentials-missing']);
-  });
-
-  it('reads the environment, and reports each missing or malformed variable', async () => {
-    vi.stubEnv('LANEKEEPER_TABLES', JSON.stringify(resources.settings.tables));
-    vi.stubEnv('LANEKEEPER_TARGETS', 'events');
-
-    expect((await checkResources()).map(({ code, facts }) => ({ code, ...facts }))).toEqual([
-      { code: 'setting-missing', variable: 'LANEKEEPER_BUCKET' },
-      { code: 'setting-malformed', variable: 'LANEKEEPER_TARGETS' },
-    ]);
   });
 });

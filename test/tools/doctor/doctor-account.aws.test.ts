@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { DoctorSettings } from '../../../lib/aws/settings.ts';
 import { findDeadLetterArn, readQueueAttributes } from '../../../lib/aws/sqs/queues.ts';
 import { resolveQueueUrl } from '../../../lib/aws/sqs/sqs-client.ts';
-import { checkLatestAction } from '../../../lib/tools/doctor/check-alarm-delivery.ts';
+import { checkLatestAction } from '../../../lib/tools/doctor/check-alarms.ts';
 import { runDoctor } from '../../../lib/tools/doctor/doctor.ts';
 import {
   createAlarmTopic,
@@ -192,7 +192,6 @@ describe('the doctor’s check of a standard queue', () => {
   it('refuses it for a job', async () => {
     expect(await listCodes(await addReader('commands-count', await createPair()))).toEqual([
       'error queue-not-fifo',
-      'error mapping-not-fifo',
     ]);
   });
 });

@@ -69,7 +69,7 @@ describe('the commands that the doctor prints', () => {
     const changes = { tables: { ...settings.tables, jobs }, mappings: {} };
 
     expect(await fixErrors(changes)).toEqual({
-      before: ['stream-off', 'index-missing', 'index-missing', 'index-missing'],
+      before: ['stream-off', ...Array(4).fill('index-missing')],
       after: [],
     });
     const { findings } = await runDoctor({ ...settings, ...changes });

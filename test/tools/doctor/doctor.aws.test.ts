@@ -38,24 +38,6 @@ describe('the doctor', () => {
     mappings: { ...deployment.settings.mappings, [name]: id },
   });
 
-  it('finds nothing in a healthy stack, lists what it checked', async () => {
-    await using proxy = await startProxy();
-
-    const { findings, checked } = await runDoctor({
-      ...deployment.settings,
-      endpoint: proxy.url,
-    });
-
-    expect(findings).toEqual([]);
-    expect(checked).toEqual([
-      `tables: ${Object.values(deployment.settings.tables ?? {}).join(', ')}`,
-      `bucket: ${deployment.settings.bucket}`,
-      'targets: events, commands-count, dead-letters, wake-ups',
-      '3 event source mappings, with their queues and functions',
-      "this machine's clock: within 2 s of that of AWS",
-    ]);
-  });
-
   it('sends no write', async () => {
     await using proxy = await startProxy();
 
@@ -73,15 +55,6 @@ describe('the doctor', () => {
       'event-source-mappings',
       'functions',
     ]);
-  });
-
-  it('skips the mappings if none are configured', async () => {
-    const { settings } = await createTestResources();
-
-    const { findings, checked } = await runDoctor(settings);
-
-    expect(findings).toEqual([]);
-    expect(checked).toContain('no event source mappings, because none are configured');
   });
 
   it('reports a mapping that is disabled or deleted', async () => {
@@ -133,7 +106,7 @@ describe('the doctor', () => {
 
     const { findings } = await runDoctor(deployment.settings);
 
-    expect(findings.map(({ code }) => code)).toEqual(Array(3).fill('variables-unreadable'));
+    expect(findings.map(({ code }) => code)).toEqual(['variables-unreadable']);
     expect(findings[0]?.message).toContain('Allow kms:Decrypt on our-key');
   });
 
@@ -152,40 +125,6 @@ describe('the doctor', () => {
       },
       { code: 'stream-changed' },
     ]);
-  });
-
-  it('reports a command queue without a mapping', async () => {
-    const targets = {
-      ...deployment.settings.targets,
-      'commands-other': await createCommandQueue(),
-    };
-
-    expect(await findCodes({ ...deployment.settings, targets })).toContain('error queue-unread');
-  });
-
-  it('reports a job that the relay and the timer don’t know', async () => {
-    const { targets: known = {} } = deployment.settings;
-    const targets = { ...known, 'commands-other': known['commands-count'] ?? '' };
-
-    const { findings } = await runDoctor({ ...deployment.settings, targets });
-
-    expect(findings).toMatchObject(
-      ['wake-ups', 'relay'].map((name) => ({
-        code: 'jobs-unlisted',
-        message: expect.stringContaining(`"${name}") lacks "other" in LANEKEEPER_JOBS`),
-      })),
-    );
-  });
-
-  it('doesn’t take the name of a shared queue for that of a job', async () => {
-    const { targets: known = {}, mappings: { 'commands-count': id = '', ...others } = {} } =
-      deployment.settings;
-    const targets = { ...known, 'commands-shared': known['commands-count'] ?? '' };
-    const mappings = { ...others, 'commands-shared': id };
-
-    expect(await findCodes({ ...deployment.settings, targets, mappings })).not.toContain(
-      'error jobs-unlisted',
-    );
   });
 
   it('warns if Lambda may stop the function of a job as a recursive loop', async () => {
@@ -256,18 +195,6 @@ describe('the doctor', () => {
         message: expect.stringContaining(` s ${direction} that`),
       },
     ]);
-  });
-
-  it('stops with a single finding if the endpoint is unreachable', async () => {
-    const settings = {
-      ...deployment.settings,
-      endpoint: 'http://127.0.0.1:1',
-    };
-
-    expect(await runDoctor(settings)).toMatchObject({
-      findings: [{ level: 'error', code: 'endpoint-unreachable' }],
-      checked: [],
-    });
   });
 
   it('reports each missing table once', async () => {

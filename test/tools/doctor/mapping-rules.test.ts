@@ -45,8 +45,6 @@ const commonCases: readonly (readonly [string, Change, string, string, string])[
     '. Enable it: aws lambda update-event-source-mapping --uuid id --enabled',
   ],
   ['is being disabled', { State: 'Disabling' }, 'error', 'mapping-disabled', 'is Disabling ('],
-  ['is being enabled', { State: 'Enabling' }, 'warning', 'mapping-changing', 'is Enabling. Check'],
-  ['is being updated', { State: 'Updating' }, 'warning', 'mapping-changing', 'is Updating. Check'],
   [
     'failed its last batch',
     { LastProcessingResult: 'PROBLEM: Function call failed' },
@@ -71,34 +69,6 @@ describe('a mapping of a queue', () => {
       'has the response types [], so Lambda treats failed records as processed. Set them to [ReportBatchItemFailures]',
     ],
     [
-      'reads a standard queue',
-      { EventSourceArn: arn('sqs', 'work') },
-      'error',
-      'mapping-not-fifo',
-      `reads the standard queue ${arn('sqs', 'work')}, which doesn't keep messages in order. Recreate it for a FIFO queue`,
-    ],
-    [
-      'has a batch size above 10',
-      { BatchSize: 11 },
-      'error',
-      'mapping-batch-size',
-      'has a batch size of 11. Set it between 1 and 10, as FIFO queues require',
-    ],
-    [
-      'has a batch size of 0',
-      { BatchSize: 0 },
-      'error',
-      'mapping-batch-size',
-      'of 0. Set it between 1 and 10',
-    ],
-    [
-      'has a batching window',
-      { MaximumBatchingWindowInSeconds: 5 },
-      'error',
-      'mapping-window',
-      'waits 5 s to fill a batch',
-    ],
-    [
       'has a filter',
       withFilters({ body: ['a'] }),
       'error',
@@ -113,10 +83,6 @@ describe('a mapping of a queue', () => {
       /^the mapping "id" \(configured as "consumer-mine"\) \S/,
     );
   });
-
-  it.each([1, 10])('may have a batch size of %i', (BatchSize) => {
-    expect(check({ ...queueMapping, BatchSize })).toEqual([]);
-  });
 });
 
 describe('the mapping of the wake-up queue', () => {
@@ -125,14 +91,6 @@ describe('the mapping of the wake-up queue', () => {
 
   it('needs no partial batch responses', () => {
     expect(checkMappingSettings(mapping, resource, stream)).toEqual([]);
-  });
-
-  it('is reported if it has a batching window', () => {
-    const waiting = { ...mapping, MaximumBatchingWindowInSeconds: 5 };
-
-    expect(checkMappingSettings(waiting, resource, stream)).toMatchObject([
-      { code: 'mapping-window', message: expect.stringContaining('makes short waits end late') },
-    ]);
   });
 });
 
@@ -150,21 +108,6 @@ describe('a mapping of a stream', () => {
       'error',
       'stream-changed',
       `reads ${stream}-old, but the jobs table's stream is ${stream}. Recreate the mapping`,
-    ],
-    [
-      'retries without end',
-      { MaximumRetryAttempts: -1 },
-      'error',
-      'mapping-retries',
-      'retries a failed batch until it expires, while newer records wait. Set MaximumRetryAttempts to 2',
-    ],
-    ['retries too often', { MaximumRetryAttempts: 3 }, 'error', 'mapping-retries', '3 times'],
-    [
-      'has no filter',
-      withFilters(),
-      'warning',
-      'mapping-unfiltered',
-      `is invoked for every change. Set the filter ${relayFilter}`,
     ],
     [
       'has a stricter filter',
@@ -197,15 +140,5 @@ describe('a mapping of a stream', () => {
     const mapping = { kind: 'mapping', id: 'id', names: ['consumer-mine'] } as const;
 
     expect(checkMappingSettings(streamMapping, mapping, undefined)).toEqual([]);
-  });
-
-  it('gets a finding for each of its problems', () => {
-    const findings = check({ EventSourceArn: stream, State: 'Disabled' });
-
-    expect(findings.map(({ code }) => code)).toEqual([
-      'mapping-disabled',
-      'mapping-retries',
-      'mapping-unfiltered',
-    ]);
   });
 });

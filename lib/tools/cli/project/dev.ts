@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { extname, relative, resolve } from 'node:path';
 import { fatal } from '../../../core/failures/failure.ts';
 import { systemClock } from '../../../core/invocation/system-clock.ts';
 import { environmentVariables } from '../../../core/resources/resources.ts';
@@ -8,10 +7,10 @@ import { seconds } from '../../../core/time.ts';
 import { isInstalled } from '../../../plan/own-files.ts';
 import type { DevEvent } from '../../dev/events.ts';
 import { formatJobCounts } from '../../dev/job-counts.ts';
-import { findConfigFile, findTsx } from '../../dev/load-config.ts';
+import { findConfigFile } from '../../dev/load-config.ts';
 import type { Services, Variables } from '../../dev/services.ts';
 import { Terminal } from '../../dev/terminal.ts';
-import { formatCount, quoteForShell } from '../../operations/format.ts';
+import { formatCount } from '../../operations/format.ts';
 import { defineCommand, type OptionValues, parseInteger, type Shell } from '../command.ts';
 import {
   deploymentOptions,
@@ -80,9 +79,8 @@ export const dev = defineCommand({
     const { environment } = running.server.loaded.deployment;
     writeEnvFile(shell, options, environment);
     saveServer(shell.cwd, { url, pid: process.pid });
-    const runHint = formatRunHint(shell, settings.config);
     if (options.json) shell.print(JSON.stringify({ kind: 'ready', url, environment }));
-    else terminal.showStart(formatBanner(running, options, runHint));
+    else terminal.showStart(formatBanner(running, options));
     shell.progress.end();
 
     if (isLive(shell) && !options.json) await updateLastLine(terminal, running, signal);
@@ -140,7 +138,7 @@ async function openEmulator(
     );
   setEmulatorDefaults(env);
   const { createEmulatorServices } = await import('../../dev/emulator/emulator-services.ts');
-  return createEmulatorServices({ endpoint, prefix, env, emit });
+  return createEmulatorServices({ endpoint, prefix, emit });
 }
 
 /** Even on another port, a second `dev` would replace the files through which apps and commands find the first. */
@@ -211,7 +209,7 @@ function writeEnvFile({ cwd, env }: Shell, { endpoint }: DevOptions, environment
   saveVariables(cwd, { ...environment, ...(endpoint !== undefined && forSdk) });
 }
 
-function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: string): string[] {
+function formatBanner(running: RunningDev, { endpoint }: DevOptions): string[] {
   const { plan, deployment } = running.server.loaded;
   const { tables, bucket, targets, queues } = deployment.resources;
   const jobs = plan.jobs.map(({ name }) => name);
@@ -237,22 +235,7 @@ function formatBanner(running: RunningDev, { endpoint }: DevOptions, runHint: st
     ...jobs
       .slice(0, 1)
       .map((name) => `submit    npx lanekeeper jobs submit ${name} KEY --input JSON`),
-    `settings  ${envFile}, for your own processes: ${runHint}`,
+    `settings  for your own processes: node --env-file=${envFile} SCRIPT`,
     `console   ${running.url}`,
   ];
-}
-
-/**
- * Formats a command that runs a script of the user with the saved variables.
- *
- * It names the running Node, because the one on the PATH may be too old to load a file of the config's type.
- */
-export function formatRunHint(shell: Pick<Shell, 'nodeCommand' | 'cwd'>, config: string): string {
-  const [nodePath = 'node', ...flags] = shell.nodeCommand;
-  const relativePath = relative(shell.cwd, nodePath);
-  const node = relativePath.startsWith('..') ? nodePath : relativePath;
-  const script = `app${extname(config)}`;
-  const loader = findTsx(resolve(shell.cwd, script)) === undefined ? [] : ['--import', 'tsx'];
-  const words = [node, ...flags, ...loader, `--env-file=${envFile}`, script];
-  return words.map(quoteForShell).join(' ');
 }

@@ -1,5 +1,4 @@
-import type { Duration } from '../../../core/time.ts';
-import { formatAge, formatNumber } from '../../operations/format.ts';
+import { formatNumber } from '../../operations/format.ts';
 import type { Section } from '../../operations/section.ts';
 
 const clock = {
@@ -22,13 +21,6 @@ export const formatFullTime = (time: number): string => fullTime.format(time);
 /** For example `1,200`, or `100+` if there are more than were read. */
 export function formatSectionCount(count: number, kind: Section<unknown>['kind']): string {
   return `${formatNumber(count)}${kind === 'cut-off' ? '+' : ''}`;
-}
-
-/** For example `412 ms`, `2.1 s` or `16 min`. */
-export function formatLength(milliseconds: number): string {
-  if (milliseconds < 1_000) return `${Math.max(0, Math.round(milliseconds))} ms`;
-  if (milliseconds < 10_000) return `${Math.floor(milliseconds / 100) / 10} s`;
-  return formatAge(milliseconds as Duration);
 }
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -27,6 +27,7 @@ import {
 import type { FunctionLimits } from '../../../core/resources/queue-limits.ts';
 import { jobIndexes, tables } from '../../../core/resources/resources.ts';
 import { formatKeys } from '../../../core/resources/table-rules.ts';
+import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';
 
 interface ResourcePlan {
   readonly endpoint: string;
@@ -59,13 +60,11 @@ export interface Resources {
  * Creates the bucket, tables, topics and queues of a plan, unless they exist already.
  * Use it only with emulators: it sets up no encryption, backups or permissions.
  *
- * @throws Failure `queue-name-too-long` before anything is created, or `table-keys-wrong`
+ * @throws Failure `endpoint-unreachable` or `table-keys-wrong`
  */
 export async function createResources(plan: ResourcePlan): Promise<Resources> {
   const { prefix, endpoint } = plan;
-  for (const { localName } of plan.queues) checkQueueName(prefix, localName);
-
-  const config = createClientConfig({ endpoint });
+  const config = createClientConfig({ endpoint }, new DiagnosticHttpHandler());
   const bucket = `${prefix}-results`;
   await createBucket(new S3Client(createS3Config(config)), bucket);
   const tableNames = await createTables(new DynamoDBClient(config), plan);
@@ -85,22 +84,6 @@ export async function createResources(plan: ResourcePlan): Promise<Resources> {
   }
   config.requestHandler.destroy();
   return { tables: tableNames, bucket, queues, targets: addresses };
-}
-
-/** Includes the suffix `.fifo` (API reference of CreateQueue). */
-const maxQueueNameLength = 80;
-
-/** Checks the name of the dead-letter queue, which is the longer one of the pair. */
-export function checkQueueName(prefix: string, name: string): void {
-  const longestName = formatDeadLetterQueueName(prefix, name);
-  const excess = longestName.length - maxQueueNameLength;
-  if (excess <= 0) return;
-  const message = `the dead-letter queue of "${name}" would be called "${longestName}", which has ${longestName.length} characters, but SQS allows ${maxQueueNameLength}. Shorten the name or the prefix "${prefix}" by ${excess}`;
-  throw fatal('queue-name-too-long', message, { facts: { queue: name } });
-}
-
-function formatDeadLetterQueueName(prefix: string, name: string): string {
-  return `${prefix}-${name.replace(/(\.fifo)?$/, '-dead$1')}`;
 }
 
 async function createBucket(s3: S3Client, Bucket: string): Promise<void> {
@@ -221,7 +204,8 @@ async function createPlannedQueue(
     MessageRetentionPeriod: String(Math.ceil(retention / 1_000)),
   };
   if (!hasDeadLetters) return createQueue(sqs, `${prefix}-${name}`, attributes);
-  const deadLetters = await createQueue(sqs, formatDeadLetterQueueName(prefix, name), attributes);
+  const deadLetterName = name.replace(/(\.fifo)?$/, '-dead$1');
+  const deadLetters = await createQueue(sqs, `${prefix}-${deadLetterName}`, attributes);
   const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: deadLetters.arn, maxReceiveCount });
   const queue = await createQueue(sqs, `${prefix}-${name}`, { ...attributes, RedrivePolicy });
   return { ...queue, deadLetters: deadLetters.url };

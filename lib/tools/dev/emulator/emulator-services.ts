@@ -12,11 +12,15 @@ import { SqsQueueAdmin } from '../../operations/aws/queue-admin.ts';
 import type { DevEvent } from '../events.ts';
 import { Reporter } from '../reporter.ts';
 import type { Deployment, Services } from '../services.ts';
-import { prepareResources, type ResourceSettings } from './resources.ts';
+import { createResources } from './create-resources.ts';
 import { pollStream } from './stream-poller.ts';
 import { StreamSource } from './stream-source.ts';
 
-interface EmulatorSettings extends ResourceSettings {
+interface EmulatorSettings {
+  /** The URL of the emulator. */
+  readonly endpoint: string;
+  /** The prefix of the names of all resources. */
+  readonly prefix: string;
   /** Receives what the built-in functions report. @default nobody does */
   readonly emit?: (event: DevEvent) => void;
 }
@@ -30,14 +34,13 @@ export function createEmulatorServices(settings: EmulatorSettings): Services {
   };
 }
 
-/** @throws AggregateError with one Failure for each problem of the resources */
 async function deploy(
   settings: EmulatorSettings,
   admin: QueueAdmin,
   plan: Topology,
 ): Promise<Deployment> {
-  const { endpoint, emit = () => {} } = settings;
-  const resources = await prepareResources(plan, settings);
+  const { endpoint, prefix, emit = () => {} } = settings;
+  const resources = await createResources({ ...plan, endpoint, prefix });
   const { queues, ...names } = resources;
   const jobs = formatDeployedJobs(plan.deployedJobs);
   const { observe } = new Reporter({ name: 'timer', getStore: () => backend.store, emit });

@@ -9,16 +9,8 @@ import {
 import type { DynamoDBRecord } from 'aws-lambda';
 import { createClientConfig } from '../../../aws/clients.ts';
 import { toStreamImage } from '../../../aws/dynamodb/dynamo-format.ts';
-import { getErrorName } from '../../../aws/errors.ts';
-import { fatal } from '../../../core/failures/failure.ts';
 
-export interface StreamShard {
-  readonly id: string;
-  /** The shard that must be read to its end before this one. */
-  readonly parent: string | undefined;
-}
-
-export interface StreamPage {
+interface StreamPage {
   readonly records: readonly DynamoDBRecord[];
   /** The iterator for the next page, or `undefined` at the end of a closed shard. */
   readonly next: string | undefined;
@@ -29,7 +21,7 @@ export class StreamSource {
   readonly #dynamo: DynamoDBClient;
   readonly #streams: DynamoDBStreamsClient;
   readonly #table: string;
-  #streamArn: string | undefined;
+  #streamArn = '';
 
   constructor(endpoint: string, table: string) {
     this.#dynamo = new DynamoDBClient(createClientConfig({ endpoint }));
@@ -37,64 +29,44 @@ export class StreamSource {
     this.#table = table;
   }
 
-  /** Throws if the stream no longer exists. The next call then uses the table's new stream. */
-  async listShards(): Promise<readonly StreamShard[]> {
-    const StreamArn = await this.#resolveStreamArn();
-    const shards: StreamShard[] = [];
+  /** Returns the ids of the shards. It looks the stream up each time, because the table may have been created again. */
+  async listShards(): Promise<readonly string[]> {
+    const { Table } = await this.#dynamo.send(new DescribeTableCommand({ TableName: this.#table }));
+    this.#streamArn = Table?.LatestStreamArn ?? '';
+    const shards: string[] = [];
     let ExclusiveStartShardId: string | undefined;
-    try {
-      do {
-        const command = new DescribeStreamCommand({ StreamArn, ExclusiveStartShardId });
-        const { StreamDescription: page = {} } = await this.#streams.send(command);
-        for (const { ShardId = '', ParentShardId } of page.Shards ?? [])
-          shards.push({ id: ShardId, parent: ParentShardId });
-        ExclusiveStartShardId = page.LastEvaluatedShardId;
-      } while (ExclusiveStartShardId !== undefined);
-      return shards;
-    } catch (error) {
-      if (getErrorName(error) === 'ResourceNotFoundException') this.#streamArn = undefined;
-      throw error;
-    }
+    do {
+      const command = new DescribeStreamCommand({
+        StreamArn: this.#streamArn,
+        ExclusiveStartShardId,
+      });
+      const { StreamDescription: page = {} } = await this.#streams.send(command);
+      shards.push(...(page.Shards ?? []).map(({ ShardId = '' }) => ShardId));
+      ExclusiveStartShardId = page.LastEvaluatedShardId;
+    } while (ExclusiveStartShardId !== undefined);
+    return shards;
   }
 
-  /** The iterator starts after the given sequence number, or else at the oldest record of the shard. */
-  async getIterator(shardId: string, sequenceNumber?: string): Promise<string | undefined> {
+  /** The iterator starts at the oldest record of a shard from `listShards`. */
+  async getIterator(ShardId: string): Promise<string | undefined> {
     const command = new GetShardIteratorCommand({
-      StreamArn: await this.#resolveStreamArn(),
-      ShardId: shardId,
-      ShardIteratorType: sequenceNumber === undefined ? 'TRIM_HORIZON' : 'AFTER_SEQUENCE_NUMBER',
-      SequenceNumber: sequenceNumber,
+      StreamArn: this.#streamArn,
+      ShardId,
+      ShardIteratorType: 'TRIM_HORIZON',
     });
     return (await this.#streams.send(command)).ShardIterator;
   }
 
-  /** Reads up to 100 records. An iterator expires after 15 minutes. */
-  async read(iterator: string): Promise<StreamPage | 'expired'> {
-    try {
-      const command = new GetRecordsCommand({ ShardIterator: iterator, Limit: 100 });
-      const { Records = [], NextShardIterator: next } = await this.#streams.send(command);
-      const streamArn = await this.#resolveStreamArn();
-      return { records: Records.map((record) => toLambdaRecord(record, streamArn)), next };
-    } catch (error) {
-      if (getErrorName(error) === 'ExpiredIteratorException') return 'expired';
-      throw error;
-    }
+  /** Reads up to 100 records. */
+  async read(iterator: string): Promise<StreamPage> {
+    const command = new GetRecordsCommand({ ShardIterator: iterator, Limit: 100 });
+    const { Records = [], NextShardIterator: next } = await this.#streams.send(command);
+    return { records: Records.map((record) => toLambdaRecord(record, this.#streamArn)), next };
   }
 
   close(): void {
     this.#dynamo.destroy();
     this.#streams.destroy();
-  }
-
-  async #resolveStreamArn(): Promise<string> {
-    if (this.#streamArn !== undefined) return this.#streamArn;
-    const { Table } = await this.#dynamo.send(new DescribeTableCommand({ TableName: this.#table }));
-    if (Table?.LatestStreamArn === undefined) {
-      const message = `table "${this.#table}" has no stream. Enable it with NEW_AND_OLD_IMAGES`;
-      throw fatal('stream-off', message);
-    }
-    this.#streamArn = Table.LatestStreamArn;
-    return this.#streamArn;
   }
 }
 

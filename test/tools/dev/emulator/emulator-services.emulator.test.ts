@@ -22,7 +22,7 @@ const defineConfigWith = (jobs: string) => `
 
 it('a dev server on an emulator wakes and runs a job that a reload has added, with its table and its consumer', async () => {
   const prefix = `dev-${randomUUID().slice(0, 8)}`;
-  const emulator = createEmulatorServices({ endpoint: emulatorEndpoint, prefix, env: {} });
+  const emulator = createEmulatorServices({ endpoint: emulatorEndpoint, prefix });
   await using project = await startProject(defineConfigWith('first'), { emulator });
   project.writeConfig(defineConfigWith('first, late'));
   await project.reload();

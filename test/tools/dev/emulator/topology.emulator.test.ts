@@ -96,7 +96,7 @@ describe('a config with every feature has the same queues and targets', () => {
 
   it('in lanekeeper dev on an emulator', async () => {
     const prefix = `dev-${randomUUID().slice(0, 8)}`;
-    const services = createEmulatorServices({ endpoint: emulatorEndpoint, prefix, env: {} });
+    const services = createEmulatorServices({ endpoint: emulatorEndpoint, prefix });
     const { environment } = await services.deploy(devPlan);
 
     const queues = await inspectEmulator(

@@ -1,6 +1,6 @@
+import { formatLength } from '../../../operations/format.ts';
 import type { ChildrenView, Span } from '../../../operations/jobs/views.ts';
 import { Time, useNow } from '../components/time.tsx';
-import { formatLength } from '../format.ts';
 import { getSpanLook, isWork } from './span-look.ts';
 import { getEnd, type Mark, placeMarks, type Row } from './waterfall-layout.ts';
 

@@ -1,10 +1,10 @@
+import { formatLength } from '../../../operations/format.ts';
 import type { JobSummary } from '../../../operations/jobs/views.ts';
 import { toAddress } from '../address.ts';
 import { JobLink, Status } from '../components/job-link.tsx';
 import { Sentence } from '../components/sentence.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
-import { formatLength } from '../format.ts';
 
 /** The jobs by their ids, as they were when the user ticked them. */
 export type Selection = ReadonlyMap<string, JobSummary>;

@@ -1,5 +1,5 @@
 import { Fragment } from 'preact';
-import { formatCount } from '../../../operations/format.ts';
+import { formatCount, formatLength } from '../../../operations/format.ts';
 import type { LimitView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
@@ -7,7 +7,6 @@ import { Card } from '../components/card.tsx';
 import { FilterField } from '../components/filter-field.tsx';
 import { ListSection } from '../components/section.tsx';
 import { Title } from '../components/title.tsx';
-import { formatLength } from '../format.ts';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { LineTable } from './line-table.tsx';

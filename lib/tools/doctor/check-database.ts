@@ -2,7 +2,7 @@
 
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { type Duration, minutes } from '../../core/time.ts';
-import { formatAge, formatNumber } from './format.ts';
+import { formatAge, formatNumber } from '../operations/format.ts';
 
 /** The result of `lanekeeper.inspect`. Ages are in milliseconds. */
 export interface DatabaseFacts {

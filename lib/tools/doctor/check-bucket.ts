@@ -1,31 +1,34 @@
-import { GetBucketLifecycleConfigurationCommand, type LifecycleRule } from '@aws-sdk/client-s3';
+import {
+  GetBucketLifecycleConfigurationCommand,
+  type LifecycleRule,
+  ListObjectsV2Command,
+  S3Client,
+} from '@aws-sdk/client-s3';
 import { getErrorName } from '../../aws/errors.ts';
-import { resolveBucket } from '../../aws/settings.ts';
+import { createS3Config } from '../../aws/s3/s3-bucket.ts';
 import { findLostPrefixes } from '../../core/resources/lifecycle-rules.ts';
 import type { DoctorContext } from './context.ts';
-import {
-  catchAsFindings,
-  type DoctorReport,
-  type Finding,
-  formatAwsCommand,
-  type Resource,
-  resourceFailure,
-  toFinding,
-} from './finding.ts';
+import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
 
-/** Checks that no lifecycle rule of the bucket removes inputs or results. */
-export async function checkLifecycle(context: DoctorContext): Promise<DoctorReport> {
-  const bucket: Resource = { kind: 'bucket', id: resolveBucket(context.settings), names: [] };
-  if (bucket.id === '') return { findings: [], checked: [] };
-  const findings = await context
-    .access(bucket, 's3:GetLifecycleConfiguration', () => readRules(context, bucket.id))
-    .then((rules) => checkRules(bucket, rules), catchAsFindings);
-  // `checkResources` has already reported a bucket that it can't find.
-  const reported = ['bucket-missing', 'bucket-elsewhere'];
-  return { findings: findings.filter(({ code }) => !reported.includes(code)), checked: [] };
+/** Checks that the bucket exists, and that none of its lifecycle rules removes inputs or results. */
+export async function checkBucket({
+  bucket: id,
+  config,
+  access,
+}: DoctorContext): Promise<Finding[]> {
+  if (id === '') return [];
+  const bucket: Resource = { kind: 'bucket', id, names: [] };
+  const s3 = new S3Client(createS3Config(config));
+  await access(bucket, 's3:ListBucket', () =>
+    s3.send(new ListObjectsV2Command({ Bucket: id, MaxKeys: 1 })),
+  );
+  return checkRules(
+    bucket,
+    await access(bucket, 's3:GetLifecycleConfiguration', () => readRules(s3, id)),
+  );
 }
 
-async function readRules({ s3 }: DoctorContext, Bucket: string): Promise<LifecycleRule[]> {
+async function readRules(s3: S3Client, Bucket: string): Promise<LifecycleRule[]> {
   try {
     return (await s3.send(new GetBucketLifecycleConfigurationCommand({ Bucket }))).Rules ?? [];
   } catch (error) {
@@ -46,7 +49,7 @@ function checkRules(bucket: Resource, rules: readonly LifecycleRule[]): Finding[
   });
   return harmful.map((rule) => {
     const problem = `has the lifecycle rule "${rule.ID}", which deletes or archives objects under ${listLostPrefixes(rule).join(', ')} that may still be needed. Limit it to a prefix of your own, or disable it: ${command}`;
-    return toFinding('error', resourceFailure(bucket, 'bucket-objects-expire', problem));
+    return createFinding(bucket, 'bucket-objects-expire', problem);
   });
 }
 

@@ -1,0 +1,116 @@
+import {
+  DescribeTableCommand,
+  DescribeTimeToLiveCommand,
+  type TableDescription,
+} from '@aws-sdk/client-dynamodb';
+import { assertNever } from '../../core/assert-never.ts';
+import { isBuiltInTable } from '../../core/ports/table.ts';
+import { type IndexDefinition, tables } from '../../core/resources/resources.ts';
+import {
+  findJobsTableProblems,
+  findKeyProblems,
+  findTimeToLiveProblem,
+  type TableProblem,
+} from '../../core/resources/table-rules.ts';
+import { type DoctorContext, groupById } from './context.ts';
+import {
+  collectFindings,
+  createFinding,
+  type Finding,
+  formatAwsCommand,
+  type Resource,
+} from './finding.ts';
+
+export function checkTables(context: DoctorContext): Promise<readonly Finding[]> {
+  return collectFindings(
+    groupById(context.tables).map((table) => checkTable(context, { kind: 'table', ...table })),
+  );
+}
+
+async function checkTable(context: DoctorContext, table: Resource): Promise<readonly Finding[]> {
+  const { Table = {} } = await context.access(table, 'dynamodb:DescribeTable', () =>
+    context.dynamo.send(new DescribeTableCommand({ TableName: table.id })),
+  );
+  // The user's own tables may have any keys.
+  if (!table.names.some(isBuiltInTable)) return [];
+  const findProblems = table.names.includes(tables.jobs) ? findJobsTableProblems : findKeyProblems;
+  const findings = findProblems(Table).map((problem) =>
+    createFinding(table, problem.code, `${problem.text}. ${describeFix(problem, Table)}`),
+  );
+  return [...findings, ...(await collectFindings([checkTimeToLive(context, table)]))];
+}
+
+function describeFix(problem: TableProblem, table: TableDescription): string {
+  switch (problem.code) {
+    case 'table-keys-wrong':
+      return "Recreate it, since keys can't be changed";
+    case 'stream-off':
+      return describeStreamFix(table);
+    case 'index-missing':
+      return `Add it, once no other index is being built: ${formatCreateIndex(table, problem.index)}`;
+    case 'index-keys-wrong':
+    case 'index-projection-wrong':
+      return `Delete the index, and add it again: ${formatCreateIndex(table, problem.index)}`;
+    default:
+      return assertNever(problem);
+  }
+}
+
+function describeStreamFix({ TableName = '', StreamSpecification }: TableDescription): string {
+  const setStream = (stream: object) =>
+    formatAwsCommand('dynamodb update-table', {
+      'table-name': TableName,
+      'stream-specification': stream,
+    });
+  const enable = setStream({ StreamEnabled: true, StreamViewType: 'NEW_IMAGE' });
+  if (!StreamSpecification?.StreamEnabled) return `Enable it: ${enable}`;
+  return `Replace the stream, and give all its readers the new ARN: ${setStream({ StreamEnabled: false })} && aws dynamodb wait table-exists --table-name ${TableName} && ${enable}`;
+}
+
+function formatCreateIndex(
+  description: TableDescription,
+  { index, key, sortKeyType, projects }: IndexDefinition,
+): string {
+  // An on-demand table reports a capacity of 0. The index of any other table needs its own.
+  const { ReadCapacityUnits, WriteCapacityUnits } = description.ProvisionedThroughput ?? {};
+  const Create = {
+    IndexName: index,
+    KeySchema: [
+      { AttributeName: key.pk, KeyType: 'HASH' },
+      { AttributeName: key.sk, KeyType: 'RANGE' },
+    ],
+    Projection:
+      projects.length === 0
+        ? { ProjectionType: 'KEYS_ONLY' }
+        : { ProjectionType: 'INCLUDE', NonKeyAttributes: projects },
+    ...(WriteCapacityUnits
+      ? { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } }
+      : {}),
+  };
+  return formatAwsCommand('dynamodb update-table', {
+    'table-name': description.TableName ?? '',
+    'attribute-definitions': [
+      { AttributeName: key.pk, AttributeType: 'S' },
+      { AttributeName: key.sk, AttributeType: sortKeyType },
+    ],
+    'global-secondary-index-updates': [{ Create }],
+  });
+}
+
+/** Jobs and messages are processed even if DynamoDB deletes no expired rows, so this only warns. */
+async function checkTimeToLive(context: DoctorContext, table: Resource): Promise<Finding[]> {
+  const response = await context.access(table, 'dynamodb:DescribeTimeToLive', () =>
+    context.dynamo.send(new DescribeTimeToLiveCommand({ TableName: table.id })),
+  );
+  const { TimeToLiveStatus = '', AttributeName } = response.TimeToLiveDescription ?? {};
+  const isOn = ['ENABLED', 'ENABLING'].includes(TimeToLiveStatus);
+  const problem = findTimeToLiveProblem(isOn ? AttributeName : undefined);
+  if (problem === undefined) return [];
+
+  const command = formatAwsCommand('dynamodb update-time-to-live', {
+    'table-name': table.id,
+    'time-to-live-specification': { Enabled: true, AttributeName: 'ttl' },
+  });
+  const fix = isOn ? 'Disable that, wait an hour, and enable it on "ttl"' : 'Enable it';
+  return [createFinding(table, 'time-to-live-off', `${problem}. ${fix}: ${command}`, 'warning')];
+}
