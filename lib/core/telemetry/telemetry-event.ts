@@ -39,7 +39,7 @@ export interface TelemetryEvents {
   /** A call of `handleBatch` with `size` messages threw, so each of them runs alone. No failure is counted. */
   'batch-split': MessageFields & { size: number; failure: Failure };
 
-  /** A request to SQS failed. A worker sends it again, unless SQS has refused a receipt handle. On Lambda, a delay was not set. */
+  /** A request to SQS failed. On Lambda, a message did not get its retry delay. A container usually repeats the request. */
   'queue-request-failed': {
     queue: string;
     request: 'receive' | 'delete' | 'change-visibility';
@@ -109,7 +109,7 @@ export interface TelemetryEvents {
     /** How long ago the job was submitted that is still running or waiting. */
     jobAge: Duration | undefined;
   };
-  /** The timer is 5 minutes behind, or the cleanup a day. `oldest` says by how much. Look for timeouts and throttling. */
+  /** The timer is 5 minutes behind, or the cleanup is a day behind. `oldest` says how far. Look for timeouts and throttling. */
   'engine-late': { oldest: Duration };
   /** A job should have continued 10 minutes ago but has not, for example because its queue refuses messages. Run `lanekeeper jobs show`. */
   'job-overdue': JobFields;

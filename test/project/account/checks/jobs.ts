@@ -121,7 +121,7 @@ export const jobs: readonly Assumption[] = [
   {
     id: 'update',
     claim:
-      'An update of the functions loses no command, and a waiting job goes on with the new code',
+      'An update of the functions loses no command, and a waiting job continues with the new code',
     source: 'CloudFormation reference of AWS::Lambda::Function, "No interruption"',
     code: 'lib/infra/deployment.ts',
     method:

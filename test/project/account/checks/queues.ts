@@ -72,7 +72,7 @@ export const queues: readonly Assumption[] = [
   {
     id: 'receive-limit',
     claim:
-      'SQS moves a message that was received too often to the dead-letter queue, and its group goes on',
+      'SQS moves a message that was received too often to the dead-letter queue, and its group continues',
     source: 'SQS developer guide, "Using dead-letter queues"',
     code: 'lib/batch/retries/dead-letter.ts',
     method: 'Receives a message once more than its queue allows',
@@ -100,7 +100,7 @@ export const queues: readonly Assumption[] = [
   {
     id: 'head-alone',
     claim:
-      'SQS delivers the first message of a group alone while those behind it are still hidden. So with `backoff`, they keep their receives. No guarantee rests on this',
+      'SQS delivers the first message of a group alone while those behind it are still hidden. So with `backoff`, their receive count stays as it is. No guarantee rests on this',
     source: 'SQS developer guide, "FIFO queue delivery logic", which does not describe this case',
     code: 'lib/batch/visibility.ts',
     method: 'Receives three messages of a group, makes only the first visible, and receives again',
@@ -128,7 +128,7 @@ export const queues: readonly Assumption[] = [
   {
     id: 'deduplication-ends',
     claim:
-      'SQS forgets a deduplication id after 5 minutes, although copies arrive meanwhile. So the timer can resend a lost command',
+      'SQS forgets a deduplication id after 5 minutes, even if duplicates arrive meanwhile. So the timer can resend a lost command',
     source: 'API reference of SendMessage, which does not say whether a copy extends the time',
     code: 'lib/jobs/outbox/messages.ts',
     method: 'Sends the same message every 30 seconds, until it is delivered again',

@@ -52,7 +52,7 @@ export const transactions: readonly Assumption[] = [
   },
   {
     id: 'half-transaction',
-    claim: 'No transaction commits on the sight of one row of another transaction without the rest',
+    claim: 'The conditions of a transaction see all writes of another transaction, or none of them',
     source: paper,
     code: 'lib/jobs/row/job-writes.ts',
     method:

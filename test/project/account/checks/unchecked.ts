@@ -49,7 +49,7 @@ export const unchecked: readonly Assumption[] = [
   {
     id: 'age-without-reader',
     claim:
-      'SQS reports the age of a queue that nobody reads, and no message in flight, so `Waiting` fires for a service without tasks',
+      'If nobody reads a queue, SQS still reports its age, and no message in flight. So `Waiting` fires for a service without tasks',
     source: 'SQS developer guide, "Available CloudWatch metrics"',
     code: 'lib/plan/alarms.ts',
     method: 'The stack has no containers',
@@ -87,7 +87,7 @@ export const unchecked: readonly Assumption[] = [
   {
     id: 'encrypted-variables',
     claim:
-      "Lambda describes a function without its variables, and with an error, to a caller who can't use their key",
+      "If a caller can't use the KMS key of a function's variables, Lambda describes the function with an error in their place",
     source: 'API reference of Lambda, "EnvironmentResponse"',
     code: 'lib/tools/doctor/check-functions.ts',
     method: 'No function of the stack has a key of its own',
