@@ -182,7 +182,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a worker whose event is not accepted leaves the turn to the relay',
     test: 'keep their order if a worker can’t send its own',
-    edits: [['jobs/attempt/hand-over.ts', 'publication?.failure || ', '']],
+    edits: [['jobs/attempt/ending/hand-over.ts', 'publication?.failure || ', '']],
   },
   {
     rule: 'the relay keeps the turn while an event is not accepted',
