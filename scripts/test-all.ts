@@ -1,4 +1,4 @@
-/** `npm run test:all`: runs every test suite and static check, and ends with the line "N passed, N failed". */
+/** `npm run test:all`: runs every test suite and static check, prints the seconds of each, and ends with the line "N passed, N failed". */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -58,13 +58,13 @@ const sharedSteps: (readonly Step[])[] = [
   ],
   [vitestStep('browser')],
   [{ command: 'npm run simulate -- --once' }],
+  [{ command: 'npm run types' }],
   [
     {
       command:
         'npm run test:suite -- kill --jobs 24 --groups 6 --kills 5 --shutdowns 2 --freezes 1',
     },
   ],
-  [{ command: 'npm run types' }],
   [{ command: 'npm run synth' }],
   [
     {
@@ -77,10 +77,18 @@ mkdirSync('reports', { recursive: true });
 // The steps start hundreds of Node processes. With shared compiled code, each starts in half the time.
 const compileCache = mkdtempSync(join(tmpdir(), 'lanekeeper-compiled-'));
 process.env['NODE_COMPILE_CACHE'] = compileCache;
+const times: { readonly command: string; readonly seconds: number }[] = [];
 const results = await Promise.all(lanes.map(runLane));
 rmSync(compileCache, { recursive: true, force: true });
 const total = sumResults(results);
 for (const failure of total.failures) console.log(`✗ ${failure}`);
+for (const { command, seconds } of times.toSorted((a, b) => b.seconds - a.seconds))
+  console.log(
+    `${String(seconds).padStart(5)} s  ${command.replace(/ --outputFile=.*/, '').slice(0, 100)}`,
+  );
+console.log(
+  `${String(Math.round(process.uptime())).padStart(5)} s  in all, in ${lanes.length} lanes`,
+);
 console.log(`${total.passed} passed, ${total.failures.length} failed`);
 process.exitCode = total.failures.length === 0 ? 0 : 1;
 
@@ -121,6 +129,7 @@ async function runCommand(command: string): Promise<boolean> {
     stream.on('data', (chunk) => output.push(chunk));
   const [exitCode] = await once(child, 'close');
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  times.push({ command, seconds });
   console.log(
     `── ${exitCode === 0 ? 'passed' : 'FAILED'} after ${seconds} s: ${command}\n${Buffer.concat(output)}`,
   );

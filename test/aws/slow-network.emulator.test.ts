@@ -8,6 +8,7 @@ import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
 import { mebibyte, mebibytes } from './support/fixtures.ts';
 import { startProxy } from './support/proxy.ts';
 import { createTestResources, type TestResources } from './support/resources.ts';
+import { startServer } from './support/stub-endpoint.ts';
 
 const mailJob = defineJob({
   name: 'mail',
@@ -43,9 +44,16 @@ beforeAll(async () => {
 
 describe('more requests than sockets', () => {
   it('create all of 10,000 simultaneous submissions, at 100 ms a request', async () => {
-    await using proxy = await startProxy({ latency: 100 });
+    // An emulator would spend far more time on these writes than the client that we test.
+    let writes = 0;
+    await using server = await startServer((request, response) => {
+      if (request.headers['x-amz-target'] === 'DynamoDB_20120810.PutItem') writes++;
+      request.resume();
+      setTimeout(() => response.end('{}'), 100);
+    });
 
-    expect(await submitAtOnce(resources.connectVia(proxy.url), 10_000)).toBe(10_000);
+    expect(await submitAtOnce(resources.connectVia(server.url), 10_000)).toBe(10_000);
+    expect(writes).toBe(10_000);
   }, 600_000);
 
   it('wait their turn for longer than any timeout, with DynamoDB, S3 and SQS', async () => {

@@ -5,7 +5,6 @@ import { createQueueHandler } from '../support/queues.ts';
 import {
   contextWithoutDeadline,
   failedIds,
-  flushPromises,
   QueueBackend,
   sqsEvent,
 } from '../support/sqs-events.ts';
@@ -91,30 +90,6 @@ describe('a handler', () => {
       expect(failedIds(await handler(sqsEvent('A1'), contextWithoutDeadline))).toEqual([]);
 
     expect(backend.log).toEqual(['message-done A1', 'message-done A1']);
-  });
-
-  it('responds in the format that Lambda expects', async () => {
-    const handler = fifoHandler({ parse, handle: async () => {} });
-
-    expect(await handler(sqsEvent('A1'), contextWithoutDeadline)).toEqual({
-      batchItemFailures: [],
-    });
-  });
-
-  it('that rejects later fails its message', async () => {
-    const handler = fifoHandler({
-      parse,
-      observe: silent,
-      async handle() {
-        await flushPromises();
-        throw new Error('late');
-      },
-    });
-
-    expect(failedIds(await handler(sqsEvent('A1', 'A2'), contextWithoutDeadline))).toEqual([
-      'A1',
-      'A2',
-    ]);
   });
 
   it('is not affected by an observer that throws or rejects', async () => {

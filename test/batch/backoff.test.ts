@@ -12,7 +12,7 @@ import {
   transient,
   unavailable,
 } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
 
 const backoff = exponentialBackoff({ minDelay: seconds(10), maxDelay: minutes(15) });
 
@@ -21,7 +21,7 @@ const tenRuns = [0, 10, 30, 70, 150, 310, 630, 1_270, 2_170, 3_070];
 
 interface Situation {
   /** The handler's work. It gets the time since the start. */
-  work(name: string, elapsed: number): void | Promise<void>;
+  work(name: string, elapsed: number, clock: LocalEnvironment['clock']): void | Promise<void>;
   readonly hasBackoff?: boolean;
   readonly takesBatches?: boolean;
   readonly runOn?: 'lambda' | 'container';
@@ -35,7 +35,7 @@ async function run(situation: Situation) {
   async function handle({ body: name }: { readonly body: string }) {
     const elapsed = local.clock.now() - startedAt;
     runs[name] = [...(runs[name] ?? []), elapsed / 1_000];
-    await situation.work(name, elapsed);
+    await situation.work(name, elapsed, local.clock);
     done.push(name);
   }
   await using local = await start(situation, handle);
@@ -101,9 +101,9 @@ describe('a message that always fails', () => {
   });
 
   it('gets the same delays if it hangs, counted from when it is given up', async () => {
-    const hang = (name: string) => (name === 'a1' ? new Promise<void>(() => {}) : undefined);
-
-    const { runs, done, dead } = await run({ work: hang });
+    const { runs, done, dead } = await run({
+      work: (name, _, clock) => (name === 'a1' ? clock.sleep(hours(1_000)) : undefined),
+    });
 
     // The function's timeout is 60 seconds. The signal fires after 58, and the grace period is one more.
     expect(runs['a1']).toEqual(tenRuns.map((time, index) => time + index * 59));

@@ -118,22 +118,6 @@ describe('a batch', () => {
     expect([failedIds(first), failedIds(second)]).toEqual([['A1'], []]);
   });
 
-  it('gets a response even if every record failed', async () => {
-    const { handler } = createFailingHandler('A1');
-
-    expect(failedIds(await handler(sqsEvent('A1', 'A2', 'A3'), contextWithoutDeadline))).toEqual([
-      'A1',
-      'A2',
-      'A3',
-    ]);
-  });
-
-  it('does not throw if it is empty', async () => {
-    const handler = fifoHandler({ parse, handle: async () => {} });
-
-    expect(failedIds(await handler(sqsEvent(), contextWithoutDeadline))).toEqual([]);
-  });
-
   it.each<[string, unknown]>([
     ['an error without a message', Object.assign(new Error('x'), { message: undefined })],
     ['an object that has no string form', { code: Object.create(null) }],

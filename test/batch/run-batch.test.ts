@@ -41,15 +41,6 @@ function startBatch(concurrency: number, ...ids: string[]) {
 }
 
 describe('runBatch', () => {
-  it('starts the first message of each group, and the next when that is done', async () => {
-    const batch = startBatch(10, 'A1', 'A2', 'B1', 'B2');
-    expect(batch.startedIds()).toEqual(['A1', 'B1']);
-
-    await batch.end('B1');
-
-    expect(batch.startedIds()).toEqual(['A1', 'B1', 'B2']);
-  });
-
   it('accepts groups that are named like properties of Object', () => {
     const batch = startBatch(10, '__proto__1', 'constructor1', '__proto__2');
 

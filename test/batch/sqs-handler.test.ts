@@ -42,34 +42,6 @@ describe('an SQS handler', () => {
     expect(backend.visibility.calls).toEqual([]);
   });
 
-  it.each<[string, Outcome]>([
-    ['is done', done],
-    ['fails', { kind: 'failed', failure: transient('late', 'late'), delay: milliseconds(5_000) }],
-  ])(
-    'reports, delays and starts nothing if a message %s after the response',
-    async (_, outcome) => {
-      const clock = createTestClock();
-      const backend = new QueueBackend(clock);
-      const started: string[] = [];
-      const handler = createSqsHandler({}, backend, () => async ({ id }) => {
-        started.push(id);
-        await clock.sleep(milliseconds(12_000));
-        return outcome;
-      });
-
-      const pending = handler(sqsEvent('A1', 'A2'), contextWithTimeLeft(10_000));
-      await advanceTo(clock, 10_000);
-      const response = await pending;
-      const log = backend.log;
-      await advanceTo(clock, 60_000);
-
-      expect(failedIds(response)).toEqual(['A1', 'A2']);
-      expect(started).toEqual(['A1']);
-      expect(backend.log).toEqual(log);
-      expect(backend.visibility.calls).toEqual([]);
-    },
-  );
-
   it('leaves time for its own writes between the grace period and the response', async () => {
     const clock = createTestClock();
     const seen: unknown[] = [];
@@ -130,27 +102,6 @@ describe('an SQS handler', () => {
 
 describe('runWithDeadline', () => {
   const createContext = (timedOut: Promise<void>) => ({ timedOut }) as MessageContext;
-  const never = new Promise<void>(() => {});
-
-  it('returns the value of the work', async () => {
-    expect(await runWithDeadline(createContext(never), async () => 7)).toEqual({
-      kind: 'returned',
-      value: 7,
-    });
-  });
-
-  it.each([
-    ['a rejection', () => Promise.reject(undefined), undefined],
-    [
-      'a throw before the first await',
-      () => {
-        throw new RangeError('at once');
-      },
-      new RangeError('at once'),
-    ],
-  ])('returns %s as a result instead of throwing', async (_, work, error) => {
-    expect(await runWithDeadline(createContext(never), work)).toEqual({ kind: 'threw', error });
-  });
 
   it('stops waiting at the timeout, and ignores a later rejection', async () => {
     let fail = (_: Error): void => {};

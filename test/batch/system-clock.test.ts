@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../lib/core/invocation/system-clock.ts';
 import { addDuration, days, seconds } from '../../lib/core/time.ts';
+import { clockContract } from '../support/contract/clock.contract.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -9,17 +10,14 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
+clockContract('the system clock', () => ({
+  clock: systemClock,
+  pass: async (length) => {
+    await vi.advanceTimersByTimeAsync(length);
+  },
+}));
+
 describe('the system clock', () => {
-  it('fires an alarm once, at its time', () => {
-    const firedAt: number[] = [];
-    const time = addDuration(systemClock.now(), seconds(5));
-    systemClock.alarm(time, () => firedAt.push(systemClock.now()));
-
-    vi.advanceTimersByTime(60_000);
-
-    expect(firedAt).toEqual([time]);
-  });
-
   it('does not fire a cancelled alarm', () => {
     const callback = vi.fn();
     const cancel = systemClock.alarm(addDuration(systemClock.now(), seconds(5)), callback);
@@ -38,15 +36,6 @@ describe('the system clock', () => {
 
     expect(callback).not.toHaveBeenCalled();
     cancel();
-  });
-
-  it('fires an alarm in the past as soon as possible', () => {
-    const callback = vi.fn();
-    systemClock.alarm(0 as Parameters<typeof systemClock.alarm>[0], callback);
-
-    vi.advanceTimersByTime(0);
-
-    expect(callback).toHaveBeenCalledOnce();
   });
 
   it('sleeps for the given duration, and leaves no timer', async () => {

@@ -5,7 +5,6 @@ import {
   aws_s3 as s3,
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
-import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { createLookupParameter } from '../../lib/infra/imported-lanekeeper.ts';
 import { Lanekeeper } from '../../lib/infra/index.ts';
@@ -44,10 +43,6 @@ describe('callers in another app', () => {
       LANEKEEPER_TABLES: '{"jobs":"TablesJobs"}',
     });
     template.hasResourceProperties('AWS::Lambda::Function', { Environment: { Variables } });
-  });
-
-  it('have no finding of cdk-nag', () => {
-    expect(new AwsSolutionsChecks().validateScope(callersStack().stack).violations).toEqual([]);
   });
 
   it.each([[undefined], [['copy']]])(

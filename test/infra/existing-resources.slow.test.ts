@@ -8,7 +8,6 @@ import {
   aws_sns as sns,
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
-import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
 import { jobIndexes } from '../../lib/core/resources/resources.ts';
 import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
@@ -106,10 +105,6 @@ describe('a stack that imports everything', () => {
       );
     },
   );
-
-  it('has no finding of cdk-nag', () => {
-    expect(new AwsSolutionsChecks().validateScope(existingStack().stack).violations).toEqual([]);
-  });
 });
 
 describe('existing resources of a Lanekeeper', () => {

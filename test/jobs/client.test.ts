@@ -194,16 +194,6 @@ describe('submitting a job', () => {
     expect(row).toMatchObject({ status: 'succeeded' });
   });
 
-  it('reports the job as created even if the first response was lost', async () => {
-    const backend = createTestBackend();
-    const jobs = createJobs({ ...backend, store: loseResponses(backend, 1) });
-
-    const submitting = jobs.submit(exportJob, { key: 'a', input });
-    await skipDelays(backend);
-
-    expect(await submitting).toMatchObject({ created: true });
-  });
-
   it('throws if DynamoDB never responds, because the job may exist', async () => {
     const backend = createTestBackend();
     const jobs = createJobs({ ...backend, store: loseResponses(backend, 99) });

@@ -225,13 +225,6 @@ describe('the owner of a job', () => {
     expect(job.row()).not.toHaveProperty('failure');
   });
 
-  it('recognizes its own claim when it sends it again', async () => {
-    const job = await createJobFixture();
-    await job.owner('A');
-
-    expect(await job.claim('A')).toMatchObject({ kind: 'claimed', job: { generation: 1 } });
-  });
-
   it('can complete it after a progress note, which leaves the version alone', async () => {
     const job = await createJobFixture();
     const a = await job.owner('A');

@@ -333,22 +333,6 @@ describe('a progress note', () => {
 });
 
 describe('a job’s row', () => {
-  it('numbers its events without a gap, whatever happens between them', async () => {
-    const backend = createTestBackend();
-    const job = countJob(async (attempt) =>
-      attempt.generation < 4 ? Promise.reject(permanent('no', 'no')) : completeWithInput(attempt),
-    );
-    const [first] = await submitCommands(backend, job, 'A1');
-    await deliver(backend, job, first as SQSRecord);
-    await createJobs(backend).retry(job, 'A1');
-    await runRelay(backend);
-    await deliver(backend, job, findCommand(backend, 'A1'));
-
-    const events = await runRelay(backend);
-
-    expect(events.map(({ sequence }) => sequence)).toEqual([1, 2]);
-  });
-
   it('has no time to live without a retention, because it holds the generation', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);

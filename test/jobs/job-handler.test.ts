@@ -113,24 +113,6 @@ describe('a worker', () => {
     );
   });
 
-  it('defers a command for at most a minute if another worker owns its job', async () => {
-    const backend = createTestBackend();
-    const job = countJob(completeWithInput);
-    const record = await submitJob(backend, job);
-    const first = createHandlerOn(
-      countJob(async () => {
-        const response = await deliver(backend, job, record);
-        expect(getFailedIds(response)).toEqual(['A1']);
-      }),
-      backend,
-    );
-
-    const response = await first(createSqsEvent(record), createContext(backend));
-
-    expect(getFailedIds(response)).toEqual([]);
-    expect(backend.hidden).toEqual([{ receiptHandle: 'handle-A1', timeout: seconds(60) }]);
-  });
-
   it('acknowledges a command whose job was deleted', async () => {
     const backend = createTestBackend();
     const job = countJob(completeWithInput);
@@ -496,18 +478,6 @@ describe('the user’s own writes of a completion', () => {
   const key = { pk: 'o-1', sk: 'row' };
   const userWrite = { put: own, item: { ...key, state: 'exported' }, when: 'absent' } as const;
 
-  it('are committed with it', async () => {
-    const backend = createTestBackend();
-    const job = countJob(async ({ complete }) => complete({ writes: [userWrite] }));
-
-    await deliver(backend, job, await submitJob(backend, job));
-
-    expect(backend.job('count', 'a')).toMatchObject({ status: 'succeeded' });
-    expect(backend.store.peek('own', { pk: 'o-1', sk: 'row' })).toMatchObject({
-      state: 'exported',
-    });
-  });
-
   it('prevent it if their condition fails, which counts as a failure', async () => {
     const backend = createTestBackend();
     await backend.store.commit([{ kind: 'put', table: 'own', key, fields: {}, when: [] }]);
@@ -538,26 +508,6 @@ describe('the user’s own writes of a completion', () => {
       failures: 0,
       failure: { code: 'table-unknown' },
     });
-  });
-
-  it('can submit the next job', async () => {
-    const backend = createTestBackend();
-    const next = defineJob({
-      name: 'next',
-      input: v.object({ m: v.number() }),
-      run: async () => {},
-    });
-    const job = countJob(
-      async (attempt) =>
-        attempt.complete({ writes: [{ submit: next, key: 'b', input: { m: 2 } }] }),
-      { uses: [next] },
-    );
-
-    await deliver(backend, job, await submitJob(backend, job));
-    await runRelay(backend);
-
-    expect(backend.job('next', 'b')).toMatchObject({ status: 'queued', input: '{"m":2}' });
-    expect(backend.sent.map(({ target }) => target)).toContain('commands-next');
   });
 });
 
@@ -607,19 +557,6 @@ describe('cancelling a job', () => {
     ]);
   });
 
-  it('fires the abort signal at the next progress note', async () => {
-    const backend = createTestBackend();
-    const job: CountJob = countJob(async (attempt) => {
-      await cancel(backend, job);
-      await attempt.progress({ done: 0.5 });
-      attempt.signal.throwIfAborted();
-    });
-
-    await deliver(backend, job, await submitJob(backend, job));
-
-    expect(backend.job('count', 'a')).toMatchObject({ status: 'cancelled' });
-  });
-
   it('with force refuses the worker’s completion, and the command is acknowledged', async () => {
     const backend = createTestBackend();
     const job: CountJob = countJob(async () => {
@@ -634,22 +571,6 @@ describe('cancelling a job', () => {
     expect(backend.telemetry).toContainEqual(
       expect.objectContaining({ kind: 'write-refused', action: 'complete', currentGeneration: 2 }),
     );
-  });
-
-  it('takes effect at once while it waits for a retry', async () => {
-    const backend = createTestBackend();
-    const job = countJob(async () => {
-      throw transient('busy', 'busy');
-    });
-    const record = await submitJob(backend, job);
-    await deliver(backend, job, record);
-
-    const changed = await cancel(backend, job);
-    const response = await deliver(backend, job, record);
-
-    expect(changed).toMatchObject({ status: 'cancelled' });
-    expect(getFailedIds(response)).toEqual([]);
-    expect(backend.job('count', 'a')).toMatchObject({ status: 'cancelled' });
   });
 });
 

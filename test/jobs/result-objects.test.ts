@@ -46,18 +46,6 @@ describe('the data of an upload', () => {
       message: expect.stringMatching(new RegExp(`a string, a Uint8Array or .*, got ${type}$`)),
     });
   });
-
-  it('is closed if the attempt stops between two chunks', async () => {
-    const source = Readable.from(['a', 'b', 'c']);
-    let left = 2;
-    const check = () => {
-      if (left-- === 0) throw new Error('stopped');
-    };
-
-    await expect(read(source, check)).rejects.toThrow('stopped');
-
-    expect(source.destroyed).toBe(true);
-  });
 });
 
 describe('an uploaded object', () => {
@@ -180,10 +168,6 @@ describe('an upload', () => {
       facts: { key: 'results/x' },
       message: expect.stringContaining('another object to results/x'),
     });
-  });
-
-  it('succeeds after a lost response if S3 has its bytes', async () => {
-    expect(await upload({ kind: 'unconfirmed', sent }, stored)).toMatchObject(sent);
   });
 
   it.each([

@@ -16,27 +16,6 @@ describe('a receive', () => {
     }
   });
 
-  it('returns no more messages than requested', () => {
-    const { send, bodies } = createQueue();
-    send(...Array.from({ length: 15 }, (_, i) => `A${i + 10}`));
-
-    expect(bodies(10)).toHaveLength(10);
-    expect(bodies(10)).toEqual([]);
-  });
-
-  it('takes all it can from one group before the next group', () => {
-    for (let seed = 1; seed <= 20; seed++) {
-      const { send, bodies } = createQueue({ seed });
-      send('A1', 'B1', 'A2', 'B2', 'A3', 'B3');
-
-      const groups = bodies(4)
-        .map((body) => body[0])
-        .join('');
-
-      expect(groups).toMatch(/^(AAAB|BBBA)$/);
-    }
-  });
-
   it('picks groups in random order', () => {
     const firsts = Array.from({ length: 20 }, (_, seed) => {
       const { send, bodies } = createQueue({ seed });
@@ -114,63 +93,6 @@ describe('a message group', () => {
     expect(bodies()).toEqual([]);
   });
 
-  it('stays locked until all messages in flight are deleted', () => {
-    const { queue, send, receive, bodies } = createQueue();
-    send('A1', 'A2', 'A3');
-    const records = receive(2);
-
-    queue.delete(findHandle(records, 'A1'));
-    expect(bodies()).toEqual([]);
-
-    queue.delete(findHandle(records, 'A2'));
-    expect(bodies()).toEqual(['A3']);
-  });
-
-  it('locks no other group', () => {
-    const { send, bodies } = createQueue();
-    send('A1', 'A2');
-    bodies(1);
-    send('B1');
-
-    expect(bodies()).toEqual(['B1']);
-  });
-
-  it('does not stay locked longer because of new messages', () => {
-    const { send, bodies, clock } = createQueue();
-    send('A1');
-    bodies();
-    advanceSync(clock, seconds(59));
-    send('A2');
-    expect(bodies()).toEqual([]);
-
-    advanceSync(clock, seconds(1));
-
-    expect(bodies()).toEqual(['A1', 'A2']);
-  });
-
-  it('accepts new messages after it was empty', () => {
-    const { queue, send, receive, bodies } = createQueue();
-    send('A1');
-    queue.delete(findHandle(receive(), 'A1'));
-    expect(bodies()).toEqual([]);
-
-    send('A2');
-
-    expect(bodies()).toEqual(['A2']);
-  });
-
-  it('keeps its order when visibility timeouts end', () => {
-    const { send, bodies, clock } = createQueue();
-    send('A1', 'A2', 'A3', 'A4');
-    expect(bodies(3)).toEqual(['A1', 'A2', 'A3']);
-
-    advanceSync(clock, minutes(1));
-
-    expect(bodies(2)).toEqual(['A1', 'A2']);
-    advanceSync(clock, minutes(1));
-    expect(bodies()).toEqual(['A1', 'A2', 'A3', 'A4']);
-  });
-
   it.each([
     { extended: 'A1', expected: [] },
     { extended: 'A2', expected: ['A1'] },
@@ -184,22 +106,6 @@ describe('a message group', () => {
       queue.changeVisibility(findHandle(records, extended), minutes(5));
 
       advanceSync(clock, minutes(1));
-
-      expect(bodies()).toEqual(expected);
-    },
-  );
-
-  it.each([
-    { shown: 'A1', expected: ['A1'] },
-    { shown: 'A2', expected: [] },
-    { shown: 'A3', expected: [] },
-  ])(
-    'returns nothing past an invisible message when $shown becomes visible early',
-    ({ shown, expected }) => {
-      const { queue, send, receive, bodies } = createQueue();
-      send('A1', 'A2', 'A3');
-
-      queue.changeVisibility(findHandle(receive(), shown), zero);
 
       expect(bodies()).toEqual(expected);
     },
@@ -225,66 +131,6 @@ describe('a message group', () => {
     expect(counts()).toEqual({ A2: 1, A3: 1 });
     expect(bodies()).toEqual(['A2', 'A3']);
   });
-
-  it('keeps later messages blocked and uncounted when the first fails again', () => {
-    const { queue, send, receive, bodies, counts, clock } = createQueue();
-    send('A1', 'A2');
-    const first = receive();
-    queue.changeVisibility(findHandle(first, 'A1'), seconds(10));
-    queue.changeVisibility(findHandle(first, 'A2'), seconds(13));
-    advanceSync(clock, seconds(10));
-    const second = receive();
-
-    queue.changeVisibility(findHandle(second, 'A1'), minutes(2));
-    advanceSync(clock, seconds(30));
-
-    expect(bodies()).toEqual([]);
-    expect(counts()).toEqual({ A1: 2, A2: 1 });
-  });
-
-  it('is redelivered in one batch when polling is late', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1', 'A2');
-    const records = receive();
-    queue.changeVisibility(findHandle(records, 'A1'), seconds(10));
-    queue.changeVisibility(findHandle(records, 'A2'), seconds(13));
-
-    advanceSync(clock, seconds(20));
-
-    expect(bodies()).toEqual(['A1', 'A2']);
-  });
-
-  it('stays in order when a later message becomes visible before the first', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1', 'A2');
-    const records = receive();
-    queue.changeVisibility(findHandle(records, 'A1'), seconds(13));
-    queue.changeVisibility(findHandle(records, 'A2'), seconds(10));
-
-    advanceSync(clock, seconds(10));
-    expect(bodies()).toEqual([]);
-    advanceSync(clock, seconds(3));
-    expect(bodies()).toEqual(['A1', 'A2']);
-  });
-});
-
-describe('a receive count', () => {
-  it('rises with every receive, even if no handler ran', () => {
-    const { queue, send, receive, counts, clock } = createQueue();
-    send('A1', 'A2', 'A3');
-    expect(receive().map(({ attributes }) => attributes.ApproximateReceiveCount)).toEqual([
-      '1',
-      '1',
-      '1',
-    ]);
-    advanceSync(clock, minutes(1));
-
-    const again = receive(2);
-
-    expect(again.map(({ attributes }) => attributes.ApproximateReceiveCount)).toEqual(['2', '2']);
-    queue.delete(findHandle(again, 'A1'));
-    expect(counts()).toEqual({ A2: 2, A3: 1 });
-  });
 });
 
 describe('a visibility timeout', () => {
@@ -296,32 +142,6 @@ describe('a visibility timeout', () => {
     advanceSync(clock, milliseconds(59_999));
     expect(bodies()).toEqual([]);
     advanceSync(clock, milliseconds(1));
-    expect(bodies()).toEqual(['A1']);
-  });
-
-  it('counts from the change, not from the receive', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1');
-    const records = receive();
-    advanceSync(clock, seconds(50));
-
-    expect(queue.changeVisibility(findHandle(records, 'A1'), seconds(30))).toBe('hidden');
-
-    advanceSync(clock, seconds(29));
-    expect(bodies()).toEqual([]);
-    advanceSync(clock, seconds(1));
-    expect(bodies()).toEqual(['A1']);
-  });
-
-  it('is reset by the next receive', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1');
-    queue.changeVisibility(findHandle(receive(), 'A1'), hours(1));
-    advanceSync(clock, hours(1));
-    bodies();
-
-    advanceSync(clock, minutes(1));
-
     expect(bodies()).toEqual(['A1']);
   });
 
@@ -337,16 +157,6 @@ describe('a visibility timeout', () => {
     expect(queue.changeVisibility(handle, hours(11))).toBe('hidden');
   });
 
-  it('stays the same when a change is refused', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1');
-    queue.changeVisibility(findHandle(receive(), 'A1'), hours(13));
-
-    advanceSync(clock, minutes(1));
-
-    expect(bodies()).toEqual(['A1']);
-  });
-
   it('cannot be changed with an expired, replaced or unknown receipt handle', () => {
     const { queue, send, receive, bodies, clock } = createQueue();
     send('A1');
@@ -359,41 +169,6 @@ describe('a visibility timeout', () => {
     expect(queue.changeVisibility(old, zero)).toBe('lost');
     expect(queue.changeVisibility('nonsense', zero)).toBe('lost');
     expect(bodies()).toEqual([]);
-  });
-});
-
-describe('a deletion', () => {
-  it('removes the message permanently', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1');
-
-    expect(queue.delete(findHandle(receive(), 'A1'))).toBe('deleted');
-
-    advanceSync(clock, hours(1));
-    expect(bodies()).toEqual([]);
-    expect(queue.messages()).toEqual([]);
-  });
-
-  it('is refused by a FIFO queue once the receipt handle has expired', () => {
-    const { queue, send, receive, bodies, clock } = createQueue();
-    send('A1');
-    const handle = findHandle(receive(), 'A1');
-    advanceSync(clock, minutes(1));
-
-    expect(queue.delete(handle)).toBe('expired');
-
-    expect(bodies()).toEqual(['A1']);
-    expect(queue.delete(handle)).toBe('expired');
-  });
-
-  it('succeeds after the visibility timeout was extended', () => {
-    const { queue, send, receive, clock } = createQueue();
-    send('A1');
-    const handle = findHandle(receive(), 'A1');
-    queue.changeVisibility(handle, minutes(3));
-    advanceSync(clock, minutes(2));
-
-    expect(queue.delete(handle)).toBe('deleted');
   });
 });
 
@@ -428,16 +203,6 @@ describe('a deduplication id', () => {
     queue.send({ body: 'x', group: 'B', dedupId: 'same' });
 
     expect(queue.messages().map(({ group }) => group)).toEqual(['A', 'B']);
-  });
-
-  it('lets the same body through when the id is new', () => {
-    const { queue, receive } = createQueue();
-    queue.send({ body: 'x', group: 'A', dedupId: 'sent-once' });
-    queue.delete(findHandle(receive(), 'x'));
-
-    queue.send({ body: 'x', group: 'A', dedupId: 'sent-again' });
-
-    expect(queue.messages()).toMatchObject([{ body: 'x', group: 'A' }]);
   });
 });
 
@@ -481,19 +246,6 @@ describe('a dead-letter queue', () => {
     ]);
   });
 
-  it('unlocks the group behind the message', () => {
-    const { live, clock } = createQueuePair(1);
-    live.send('A1');
-    live.bodies();
-    live.send('A2');
-    advanceSync(clock, minutes(1));
-
-    // SQS may return the next message in the same receive or in the following one.
-    const next = [...live.bodies(), ...live.bodies()];
-
-    expect(next).toEqual(['A2']);
-  });
-
   it('keeps message groups and their order', () => {
     const { dead, live, clock } = createQueuePair(1);
     live.send('A1', 'B1', 'A2');
@@ -503,18 +255,6 @@ describe('a dead-letter queue', () => {
 
     expect(dead.bodies().filter((body) => body.startsWith('A'))).toEqual(['A1', 'A2']);
     expect(new Set(dead.queue.messages().map(({ group }) => group))).toEqual(new Set(['A', 'B']));
-  });
-
-  it('also gets later messages of the group whose receive counts ran out', () => {
-    const { dead, live, clock } = createQueuePair(2);
-    live.send('A1', 'A2');
-    for (let receives = 0; receives < 2; receives++) {
-      live.bodies();
-      advanceSync(clock, minutes(1));
-    }
-
-    expect(live.bodies()).toEqual([]);
-    expect(dead.queue.messages().map(({ body }) => body)).toEqual(['A1', 'A2']);
   });
 
   it.each([

@@ -163,13 +163,22 @@ describe.each(scenarios)('the deployed stack with $title', { timeout: 300_000 },
   it('has no finding of cdk-nag or cfn-lint', async () => {
     for (const stack of account.stacks)
       expect(new AwsSolutionsChecks().validateScope(stack).violations).toEqual([]);
-    const findings = await lintTemplates(account.templates);
+    const findings = await lintTemplates(removeTwins(account.templates));
     // CDK makes every function depend on its role, which cfn-lint calls redundant.
     expect(findings.filter((line) => !/ W3005 .*Role\w+' dependency already/.test(line))).toEqual(
       [],
     );
   });
 });
+
+/** Nested stacks with the same types of resources differ only in the numbers of their jobs, so one stands for all. */
+function removeTwins(templates: Account['templates']): Account['templates'] {
+  const byKind = Object.entries(templates).map(([name, text]) => {
+    const types = new Set(text.match(/(?<="Type": ?")\w+::[\w:]+/g)?.sort());
+    return [name.includes('.nested.') ? [...types].join() : name, [name, text]] as const;
+  });
+  return Object.fromEntries(new Map(byKind).values());
+}
 
 async function readNames({ stacks }: Account) {
   const { resources } = await readStackResources(stacks[0]?.stackName ?? '', {});

@@ -8,13 +8,12 @@ import { findConditions } from './conditions.ts';
 import { findUntestedConditions } from './unguarded.ts';
 
 const { positionals } = parseArgs({ allowPositionals: true });
-const folders =
-  positionals.length > 0 ? positionals : ['batch', 'queue', 'jobs', 'timer', 'outbox'];
+const folders = positionals.length > 0 ? positionals : ['batch', 'queues', 'jobs'];
 
 /** The folders of lib/ that have no tests of their own, by the folder whose tests cover them. */
 const coveredFolders: Readonly<Record<string, readonly string[]>> = {
-  batch: ['invocation', 'core/classify'],
-  queue: ['store'],
+  batch: ['core/invocation', 'core/failures'],
+  queues: ['core/ports'],
 };
 
 for (const folder of folders) {

@@ -7,8 +7,9 @@ const folder = process.env['MUTATED_FOLDER'];
 export default defineConfig({
   ...config,
   test: {
-    include: [folder, 'engine', 'guarantees'].map((name) => `test/${name}/**/*.test.ts`),
-    exclude: ['**/*.slow.test.ts'],
+    include: [folder, 'jobs/engine', 'guarantees'].map((name) => `test/${name}/**/*.test.ts`),
+    // These slow files take a few seconds each, and some rules have no other test.
+    exclude: ['**/!(rates|receives|unfinished-follow-ups|freeze-at-every-step).slow.test.ts'],
     isolate: false,
     // A timeout counts as a killed mutant, so a busy machine must not cause one.
     testTimeout: 10_000,

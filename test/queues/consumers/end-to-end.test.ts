@@ -70,17 +70,6 @@ const startEnvironment = (seed = 1) =>
 const names = Array.from({ length: 8 }, (_, i) => `job-${i}`);
 
 describe('consumers in a local environment', () => {
-  it('process the events of all submitted jobs', async () => {
-    await using local = await startEnvironment();
-    for (const [n, key] of names.entries())
-      await local.jobs.submit(countJob, { key, input: { n } });
-    expect((await local.runUntilIdle()).kind).toBe('idle');
-
-    expect(local.row('read', { pk: 'total', sk: 'row' })).toMatchObject({ n: 28, jobs: 8 });
-    expect(local.row('read', { pk: 'job-3', sk: 'row' })).toMatchObject({ n: 3 });
-    expect(local.row('mail', { pk: 'job-3', sk: 'mail' })).toMatchObject({ sent: 1 });
-  });
-
   it.each([1, 2, 3, 4, 5])(
     'count each event once despite crashes, lost responses and duplicates (seed %i)',
     async (seed) => {

@@ -18,13 +18,34 @@ const byResource = new Map(
 
 const verdicts = [];
 for (const { principal, statements, requests } of trials) {
-  const policy = toPolicy(statements, validateIdentityPolicy);
-  const identityPolicies = statements.length > 0 ? [{ name: 'all', policy }] : [];
+  const byAction = new Map();
   const own = [];
-  for (const request of requests) own.push(await isAllowed(principal, identityPolicies, request));
+  for (const request of requests) {
+    const { action } = request;
+    // The first request gets all statements, so that an invalid one is always reported.
+    if (own.length === 0) {
+      own.push(await isAllowed(principal, toIdentityPolicies(statements), request));
+      continue;
+    }
+    if (!byAction.has(action))
+      byAction.set(action, toIdentityPolicies(statements.filter((each) => mayApply(each, action))));
+    own.push(await isAllowed(principal, byAction.get(action), request));
+  }
   verdicts.push(own);
 }
 process.stdout.write(JSON.stringify(verdicts));
+
+/** iam-simulate takes as long for a statement that names only other actions as for one that applies. */
+function mayApply({ Action = '*' }, action) {
+  return [Action]
+    .flat()
+    .some((name) => /[*?]/.test(name) || name.toLowerCase() === action.toLowerCase());
+}
+
+function toIdentityPolicies(statements) {
+  if (statements.length === 0) return [];
+  return [{ name: 'all', policy: toPolicy(statements, validateIdentityPolicy) }];
+}
 
 function toPolicy(statements, validate) {
   return createValidatedPolicy({ Version: '2012-10-17', Statement: statements }, validate);
