@@ -11,12 +11,13 @@ import { onAws } from './on-aws.ts';
 /**
  * Creates the Lambda handler of a job, a queue or a consumer. Pass a list for jobs with the same `sharedQueue`.
  *
- * The entries that `Lanekeeper` and `lanekeeper build` generate call it. So do yours, for example to add middy.
+ * `Lanekeeper` and `lanekeeper build` generate an entry file that calls it. Call it yourself in a file of your own, for
+ * example to add middy.
  *
  * @param backend - by default `onAws()`
- * @throws Failure `definition-invalid`, `setting-missing` or `table-unknown` if the backend lacks a resource that the
- * definition needs, or `settings-conflict` if its settings don't fit those of the function and its queue. In a
- * function or a container that was deployed for another definition, each invocation fails with `entry-wrong`
+ * @throws Failure `definition-invalid` for anything but a definition, `setting-missing` or `table-unknown` if a
+ * resource is not configured, and `settings-conflict` if the definition doesn't fit its function and queue. If the
+ * function was deployed for another definition, each invocation fails with `entry-wrong`
  * @example
  * export const handler = createHandler(exportJob);
  */

@@ -38,14 +38,12 @@ export function createSystemRandom(): Random {
 }
 
 /**
- * Creates the backend that uses DynamoDB, S3, SQS, SNS and EventBridge. The SDK finds region and credentials as usual.
+ * Connects lanekeeper to DynamoDB, S3, SQS, SNS and EventBridge. The SDK finds region and credentials as usual.
  *
- * Call it at module level, so that all invocations of an execution environment share the clients. Each part of the
- * backend is created on first use, so a function needs settings only for the parts that it uses, and a test can import
- * its file without any. In a bundled function it loads only the SDK for DynamoDB at the start, and that of any other
- * service with the first request to it.
+ * Call it at module level, so that all invocations share the clients. Each client is created on first use. So a
+ * function needs settings only for the services that it uses, and a test can import its file without any.
  *
- * If `LANEKEEPER_DEV` is set, the backend uses the services of `lanekeeper dev` instead, and never AWS. In a test, the clients
+ * If `LANEKEEPER_DEV` is set, it uses the services of `lanekeeper dev` instead, and never AWS. In a test, the clients
  * of `createJobs` and `createPostgres` use the environment of `startLocal` while that is open.
  *
  * @throws Failure `setting-missing` or `setting-malformed` on the first use of a part that needs the setting

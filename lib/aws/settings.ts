@@ -15,23 +15,22 @@ export interface AwsSettings {
   /** The name of the S3 bucket. @default `LANEKEEPER_BUCKET` */
   readonly bucket?: string;
   /**
-   * The address of each target for commands, events and dead letters, such as `{ events: 'arn:aws:sns:…' }`.
-   * An address is the URL or ARN of a queue, the ARN of a FIFO topic, or the ARN of an event bus.
-   * The entry `*` may hold the key of a JSON object in the bucket, which lists the queues of further jobs.
+   * The queues and topics for jobs, events and dead letters, by name, such as `{ events: 'arn:aws:sns:…' }`.
+   * docs/reference/resources.md lists the names.
    * @default the JSON object in `LANEKEEPER_TARGETS`
    */
   readonly targets?: Readonly<Record<string, string>>;
   /**
    * The deployed jobs and their settings, such as `{ greet: 'defaults', export: 'retentionDays=30' }`. Only the relay,
-   * the timer and the sweeper need them. The timer doesn't wake a job that is missing here.
+   * the timer and the cleanup need them. The timer doesn't wake a job that is missing here.
    * @default the JSON object in `LANEKEEPER_JOBS`
    */
   readonly jobs?: Readonly<Record<string, string>>;
   /** A custom endpoint, such as an emulator. @default `AWS_ENDPOINT_URL` or its variant for the service */
   readonly endpoint?: string;
   /**
-   * How many requests are sent to each service at a time. Further ones wait their turn, without a timeout. A download
-   * counts only until its response begins.
+   * How many requests are sent to each service at a time. Further requests wait, without a timeout. A download counts
+   * only until its response begins.
    * @default 50
    */
   readonly maxSockets?: number;

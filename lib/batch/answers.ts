@@ -22,9 +22,11 @@ export type OrNothing<A> = A | void;
  * The promise of `handleBatch`. If it resolves to nothing, all messages are done. With
  * `retryLater(…)`, all of them wait.
  *
- * A list has one result per message, in order: `undefined`, an answer, or the error that `handle` would throw. It may
- * end at the first error or `retryLater`. Later results of the same group or key are ignored, and their messages are passed to
- * `handleBatch` again. A shorter list of nothing but errors doesn't show which messages failed, so each runs alone.
+ * To let only some messages fail, return a list with one result per message, in order: `undefined` for a success, the
+ * result of `retryLater`, or the error that `handle` would throw. The list may stop at the first error or `retryLater`.
+ *
+ * The later messages of that group or key are passed to `handleBatch` again, whatever their results. If a shorter list
+ * has nothing but errors, each message runs again alone.
  */
 export type BatchPromise<A = never> = HandlerPromise<
   Exclude<A, DoneWithWritesAnswer> | readonly OrNothing<A | Error>[]

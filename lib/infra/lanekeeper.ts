@@ -50,8 +50,8 @@ import { restrictDeletes } from './storage/storage.ts';
  * Deploys a config: a queue and a function for each job, queue and consumer, the tables that they use, and what they
  * share, such as the built-in functions and alarms. Each function may do only what the `uses` of its definition lists.
  *
- * The construct loads the config in a child process, and writes the functions' entries into `.lanekeeper/` beside it.
- * That needs esbuild. A config that can't be loaded, and unknown or conflicting settings, fail the synthesis.
+ * The construct loads the config in a child process, and writes the functions' entry files into `.lanekeeper/` beside
+ * it. That needs esbuild. A config that can't be loaded, and unknown or conflicting settings, fail the synthesis.
  *
  * @example
  * import { Lanekeeper } from 'lanekeeper/infra';
@@ -59,7 +59,7 @@ import { restrictDeletes } from './storage/storage.ts';
  * new Lanekeeper(stack, 'Jobs', { config: 'lanekeeper.config.ts' });
  */
 export class Lanekeeper extends Construct implements ILanekeeper {
-  /** Holds large inputs and results. */
+  /** Stores large inputs and results. */
   readonly bucket: s3.IBucket;
   readonly alarms: readonly cloudwatch.Alarm[];
   readonly dashboard: cloudwatch.Dashboard | undefined;
@@ -103,8 +103,8 @@ export class Lanekeeper extends Construct implements ILanekeeper {
   }
 
   /**
-   * Finds the `Lanekeeper` that another app has deployed with this `parameterName`, in the same account and region.
-   * The stack needs an `env`. CDK keeps the result in `cdk.context.json`, so reset that entry after a job is added.
+   * Finds the `Lanekeeper` that another app has deployed with this `parameterName`, in the same account and region. The
+   * stack needs an `env`. CDK keeps the result in `cdk.context.json`, so reset it there after you add a job.
    *
    * @throws Failure `setting-invalid` if the parameter holds something else
    */

@@ -20,9 +20,9 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
    */
   readonly tables?: Readonly<Record<string, HandlerTable>>;
   /**
-   * Where the messages of each target of `postgres` go, unless the config has a queue of that name: a queue, a FIFO topic
-   * or an event bus. Only FIFO queues and topics keep their order. A bus takes only bodies with a `type`.
-   * @default none, so every target must be a queue of the config
+   * A queue, a FIFO topic or an event bus for each name in the `targets` of `createPostgres`, unless the config has a
+   * queue of that name. Only FIFO queues and topics keep the order of messages. A bus takes only bodies with a `type`.
+   * @default none, so each name must be that of a queue in the config
    */
   readonly targets?: Readonly<
     Record<string, sqs.IQueue | sqs.Queue | sns.ITopic | Pick<events.IEventBus, 'eventBusArn'>>
@@ -63,10 +63,11 @@ export interface LanekeeperProps extends SharedProps, MonitoringProps {
   /** How the relay reads the stream. docs/reference/limits.md says when to change it. @default one batch of 100 per shard */
   readonly relay?: RelayProps;
   /**
-   * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Their
-   * `timeout` and `memorySize` are in the definition. The built-in `relay`, `timer`, `cleanup` and `schedules`
-   * have no definition, so they take these two here. They take no settings of a queue. Nor does `postgres`, the
-   * relay of your database, which takes only `memorySize` of the two.
+   * Settings of single functions and their queues, by the name of a job, a queue, a consumer or a `sharedQueue`. Set
+   * their `timeout` and `memorySize` in the definition.
+   *
+   * The built-in functions have no definition and take no queue settings. `relay`, `timer`, `cleanup` and `schedules`
+   * take `timeout` and `memorySize` here. `postgres`, the relay of your database, takes `memorySize`.
    * @default `functionDefaults`
    */
   readonly functions?: Readonly<Record<string, FunctionOptions & FunctionSize & QueueOptions>>;

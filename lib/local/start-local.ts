@@ -90,7 +90,7 @@ const settingNames: SettingNames<LocalSettings<string, unknown>> = {
   observe: true,
 };
 
-/** A backend in memory, with the functions that run on it. Dispose of it to stop them. */
+/** AWS in memory, with the functions that run on it. Dispose of it to stop them. */
 export interface LocalEnvironment<Queues extends string = never, ClockKind = 'manual'>
   extends AsyncDisposable {
   readonly backend: Backend;
@@ -102,15 +102,17 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
   /** Returns the queue of a definition, or of one of the `handlers`. @throws Failure `queue-unknown` */
   queue<In = unknown>(queue: Queue<In> | Consumer | Queues): LocalQueue<In>;
   /**
-   * Returns the messages that the relay has sent to a target of `createPostgres` that has no handler here, oldest first.
+   * Returns the messages that the relay has sent to one of the `targets` of `createPostgres` that has no handler here,
+   * oldest first.
    * @throws Failure `target-unknown`, or `target-handled` if it has a handler
    */
   sentTo(target: string): readonly { readonly group: string; readonly body: Json }[];
   /**
    * Lets time pass until no work is left. Gives up after `timeout` on the local clock, 24 hours by default.
    *
-   * Retry delays and rates pass by themselves. Any other wait counts as work only when its time has come, and so does
-   * the next tick of a schedule. So you can check or notify a job while it waits. To get past the wait, call `clock.advance` first.
+   * Retry delays and rates pass by themselves. It doesn't wait for a sleep, a notification, a `startAt` time or the
+   * next scheduled run, so you can check or notify a job while it waits. To get past such a wait, call `clock.advance`
+   * first.
    */
   runUntilIdle(settings?: { readonly timeout?: Duration }): Promise<IdleResult>;
   /** Returns the events of a job in the order of publication, including duplicates. */
@@ -127,7 +129,7 @@ export interface LocalEnvironment<Queues extends string = never, ClockKind = 'ma
 
 /** A clock that stands still until you advance it. A job or handler can `sleep` on it, to act like slow work. */
 interface ManualClock extends Clock {
-  /** Advances the time, and runs all work that becomes due on the way. */
+  /** Advances the time, and runs all work whose time comes on the way. */
   advance(duration: Duration): Promise<void>;
 }
 

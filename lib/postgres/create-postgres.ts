@@ -70,7 +70,7 @@ export function createPostgres<Tx, Targets extends TargetSchemas = Record<never,
   return Object.freeze(postgres) as Postgres<Tx, Targets>;
 }
 
-/** The schemas of the bodies that `send` accepts, by the name of their target. */
+/** The schemas of the bodies that `send` accepts, by the name of their queue or topic. */
 type TargetSchemas = Readonly<Record<string, Schema<unknown, unknown>>>;
 
 /** Options of {@link createPostgres}. */
@@ -81,15 +81,15 @@ export interface PostgresSettings<Tx, Targets> {
    */
   readonly connect: () => PostgresAdapter<Tx> | Promise<PostgresAdapter<Tx>>;
   /**
-   * Where `send` can send to, with the schema of each body. A target goes to the config's queue of the same name. Give
-   * any other its queue, topic or bus in the `targets` of the construct.
+   * Where `send` can send to, with the schema of each body. Messages go to the config's queue of the same name. Give
+   * any other name its queue, topic or bus in the `targets` of the construct.
    *
    * @default none
    */
   readonly targets?: Targets;
   /**
-   * How often a schedule wakes the relay, in whole minutes up to a day. A message waits this long if its own wake-up is
-   * lost. Raise it for a database that should pause while it is idle.
+   * How often a schedule wakes the relay, in whole minutes up to a day. A message waits this long if its sender could
+   * not wake the relay. Raise it for a database that should pause while it is idle.
    *
    * @default minutes(1)
    */
@@ -100,7 +100,7 @@ export interface PostgresSettings<Tx, Targets> {
 
 /** What the config and the relay need of {@link Postgres}. */
 export interface PostgresDefinition extends UsedPostgres {
-  /** The names of the targets. */
+  /** The names in `targets`. */
   readonly targets: readonly string[];
   readonly interval: Duration;
   readonly runOn: 'lambda' | 'container';
@@ -124,7 +124,7 @@ export interface Postgres<Tx = unknown, Targets = unknown> extends PostgresDefin
   transaction<T>(work: (tx: Tx) => PromiseLike<T>): Promise<T>;
   /**
    * Adds a message to the outbox, and returns the id of its row. It is delivered at least once if `tx` commits, and
-   * otherwise never. Messages of one target and group first arrive in the order of their commits.
+   * otherwise never. Messages of one group in one queue or topic first arrive in the order of their commits.
    *
    * `tx` may also be a transaction that you have opened yourself. If that stays open for more than a second after this
    * call, call {@link wake} after its commit.
@@ -249,7 +249,7 @@ type ContextUsesPostgres<Context> =
       ? UsesPostgres<never>
       : unknown;
 
-/** The JSON that a target's schema accepts. */
+/** The JSON that a schema in `targets` accepts. */
 type BodyOf<TargetSchema> = TargetSchema extends Schema<infer In, unknown> ? In : never;
 
 /** What a handler may return besides nothing. A `fifoHandler` has no `retryLater`. */

@@ -37,11 +37,12 @@ const timing = {
 } as const;
 
 /**
- * Creates the relay, which moves the rows of the outbox to their targets. It is the handler of a FIFO queue of
- * wake-ups, on Lambda or under `startWorker`. `Lanekeeper` and `lanekeeper build` generate its entry for you.
+ * Creates the relay, which sends the rows of the outbox to their queues and topics. It runs on Lambda or under
+ * `startWorker`, whenever a message arrives in its own FIFO queue. `Lanekeeper` and `lanekeeper build` generate its
+ * entry file for you.
  *
- * An invocation starts no new work after 25 seconds. It reports errors and never fails a wake-up, because that would
- * hold up the next ones.
+ * An invocation starts no new work after 25 seconds. It reports errors and never fails its own message, because that
+ * would delay its next runs.
  *
  * @param backend - by default that of `postgres`
  * @throws Failure `setting-invalid` unless it gets the result of `createPostgres`

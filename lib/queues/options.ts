@@ -24,10 +24,11 @@ export interface DeliverySettings<Body = unknown> {
   /** The number of attempts, and the delays between them. @default see {@link RetrySettings} */
   readonly retry?: RetrySettings;
   /**
-   * What happens to a poison message: one that failed permanently or has used up `retry.maxAttempts`.
+   * What happens to a message that keeps failing: it has failed permanently, or has used up `retry.maxAttempts`.
    *
    * - `dead-letter` sends it to the dead-letter queue, with the reason, and continues with its group.
-   * - `block` leaves it at the head of its group until the queue's own redrive policy applies.
+   * - `block` blocks its group and keeps retrying it, until it succeeds, an operator skips it, or the queue's own
+   *   redrive policy applies.
    *
    * @default 'dead-letter'
    */

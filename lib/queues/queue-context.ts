@@ -41,8 +41,9 @@ export interface QueueContext<in Used = never> extends HandlerContext {
   /** Reads the tables in `uses`. */
   readonly tables: Tables<Used>;
   /**
-   * Return this to end the message with up to 99 writes. They are committed in one transaction with the message's inbox
-   * entry, so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and is retried.
+   * Return this to finish the message with up to 99 writes. They are committed in one transaction with the message's
+   * record in the inbox, so a redelivery doesn't repeat them. If one of their conditions fails, the message fails and
+   * is retried.
    *
    * If the handler calls it and doesn't return the result, the message fails with `answer-not-returned`.
    */
@@ -51,7 +52,8 @@ export interface QueueContext<in Used = never> extends HandlerContext {
   }) => OrVoid<DoneWithWritesAnswer>;
   /**
    * Return this to make SQS redeliver the message after a delay. Its group waits behind it, and no failure is counted.
-   * SQS counts its limit of 12 hours from the receive, so a delay near that limit ends up to 30 minutes early.
+   * SQS counts its limit of 12 hours from the receive, so with a delay near that limit the message returns up to 30
+   * minutes early.
    *
    * If the handler calls it and doesn't return the result, the message fails with `answer-not-returned`.
    *

@@ -25,7 +25,7 @@ export interface WorkerSettings {
   /** How many message groups run at once, per queue. @default 10 */
   readonly concurrency?: number;
   /**
-   * How long running work may go on after SIGTERM. Handing it back takes up to 5 seconds more.
+   * How long running work may continue after SIGTERM. Handing it back takes up to 5 seconds more.
    *
    * @default seconds(25), because ECS and Kubernetes kill a process after 30 seconds
    */
@@ -49,8 +49,8 @@ export interface WorkerSettings {
  * that signal, the process exits a second later, because another worker is about to repeat its work.
  *
  * @throws Failure `setting-invalid`, `queue-unknown`, `queue-unreachable` or `access-denied` at the start,
- * `settings-conflict` if a queue's settings would lose or delay messages, and
- * `handlers-hanging` if code that ignored its signal has held all slots of a queue for a minute
+ * `settings-conflict` if a queue's settings would lose or delay messages, and `handlers-hanging` if code that ignored
+ * its signal has left no room for a queue's other messages for a minute
  * @example
  * import { startWorker } from 'lanekeeper/worker';
  *

@@ -10,7 +10,7 @@ import type { Visibility } from '../../core/ports/visibility.ts';
 import { targets } from '../../core/resources/resources.ts';
 import { DevConnection } from './connection.ts';
 
-/** The methods of a backend that send a request. */
+/** The methods of `onAws()` that send a request. */
 export interface DevPorts extends Pick<Backend, 'visibility'> {
   readonly store: Omit<Store, 'knows'>;
   readonly bucket: Omit<Bucket, 'name'>;
@@ -20,10 +20,10 @@ export interface DevPorts extends Pick<Backend, 'visibility'> {
 }
 
 /**
- * Creates the parts of a backend that call `lanekeeper dev`. `onAws()` loads it at its first request.
+ * Creates the clients that call `lanekeeper dev`. `onAws()` loads this file at its first request.
  *
  * @param url - the value of `LANEKEEPER_DEV`
- * @param deadLetters - the ARN for the target `dead-letters`, which each handler has for itself
+ * @param deadLetters - the ARN of the handler's own dead-letter queue
  */
 export function openDevPorts(url: string, deadLetters?: string): DevPorts {
   const dev = new DevConnection(url);

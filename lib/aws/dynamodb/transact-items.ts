@@ -14,7 +14,8 @@ import type { DynamoStore } from './dynamo-store.ts';
  * A submission takes one item, or two if its job has a group or a limit. If the job exists already, DynamoDB refuses
  * your whole transaction.
  *
- * @throws Failure `backend-not-on-aws` if the backend was not created by `onAws`, or as `job.commit` does for a mistake
+ * @throws Failure `backend-not-on-aws` unless the second argument is the result of `onAws()`. A mistake in the writes
+ * throws as in `job.commit`
  */
 export async function transactItems<const T extends readonly unknown[]>(
   writes: Writes<T, Usable>,

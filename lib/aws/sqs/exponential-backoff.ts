@@ -17,16 +17,14 @@ export interface BackoffSettings {
 /**
  * Creates the `backoff` of a `fifoHandler`. A message that fails at its nth receive returns after `minDelay` · 2^(n-1),
  * up to `maxDelay`. An error's `retryAfter`, such as a `Retry-After` header, can make that longer. There is no jitter,
- * and every kind of error is treated alike.
+ * and all errors are treated alike.
  *
  * SQS moves the message to the dead-letter queue after `maxReceiveCount` receives, so add up the delays: they must
  * outlast the outages that you expect, and fit into the queue's retention period. With the values of the example, the
  * fifth receive comes after 2½ minutes and the tenth after 51.
  *
  * The function needs `sqs:ChangeMessageVisibility` and `sqs:GetQueueUrl` on its queue. If a delay can't be set, it logs
- * `queue-request-failed`, and the message returns after the queue's visibility timeout. The AWS SDK is loaded at the
- * first failure. If your code ignores its `signal` and hangs, only a quarter of the handler's `margin` is left for that
- * and the request, so the visibility timeout may apply then too.
+ * `queue-request-failed`, and the message returns after the queue's visibility timeout.
  *
  * @throws Failure `setting-unknown` or `setting-invalid`
  * @example

@@ -14,23 +14,29 @@ import { type Duration, formatDuration, hours, minutes, seconds } from '../../co
 export interface RetrySettings {
   /** How many attempts may fail. For a message, it must be lower than the queue's `maxReceiveCount`. @default 4 */
   readonly maxAttempts?: number;
-  /** The delay after attempt n is random: at least 2 seconds, and up to `baseDelay` · 2^n. @default seconds(5) */
+  /**
+   * Sets the exponential backoff. The delay after attempt n is random, from 2 seconds up to `baseDelay` · 2^n. By
+   * default, the retries come within 10 seconds, then within 20, and then within 40.
+   *
+   * @default seconds(5)
+   */
   readonly baseDelay?: Duration;
   /**
-   * The limit of the backoff, although a backoff always lasts at least 2 seconds. It doesn't limit `retryLater`, an
-   * error's `retryAfter`, or the delay in an outage, which is up to 5 minutes for a message and 30 for a job.
+   * The longest delay of the backoff, at most 12 hours. `maxReceiveCount` of these delays must fit into the queue's
+   * retention period.
    *
-   * SQS allows at most 12 hours, and `maxReceiveCount` of these delays must fit into the queue's retention period.
+   * It doesn't limit `retryLater` or an error's `retryAfter`. Nor does it apply in an outage, where a message waits up
+   * to 5 minutes between tries, and a job up to 30.
    *
    * @default minutes(15)
    */
   readonly maxDelay?: Duration;
   /**
-   * How long a message waits for a system that is down: while the handler throws `unavailable(…)` or can't reach a
-   * server, a database or AWS. After that, each try is a failed attempt. Only lanekeeper's own requests, such as those of
+   * How long a message or a job waits in an outage: while your code throws `unavailable(…)`, or can't reach a server, a
+   * database or AWS. After that, each failure counts towards `maxAttempts`. Lanekeeper's own requests, such as those of
    * `job.writeFile` and `jobs.submit`, wait without this limit.
    *
-   * It counts from the first such error, and starts anew after `retryLater`.
+   * It counts from the first such error, and starts again after `retryLater`.
    *
    * A day of waiting takes about 700 receives, so the queue's `maxReceiveCount` must be higher.
    *

@@ -85,8 +85,9 @@ const settingNames: SettingNames<StreamSettings<'kinesis', unknown>> = {
  * `ReportBatchItemFailures`, and for Kafka the provisioned mode. Otherwise Lambda ignores the checkpoint.
  *
  * Kinesis and Kafka bodies are decoded from base64 as UTF-8. A DynamoDB body is `{ old, new }`, with plain values. An
- * invalid body fails its record, until the mapping's own retry limit and on-failure destination apply. For DynamoDB, set
- * the mapping's maximum record age below 24 hours, so that a failing record reaches that destination before it expires.
+ * invalid body fails its record, until the retry limit and on-failure destination of the event source mapping apply.
+ * For DynamoDB, set its maximum record age below 24 hours, so that a failing record reaches that destination before it
+ * expires.
  *
  * @throws Failure `setting-unknown` or `setting-invalid` at start, or `event-invalid` for the event of another source
  * @example

@@ -35,7 +35,7 @@ export class Failure extends Error {
  *
  * - `retry`: the work is tried again. The failure is counted, unless AWS did not serve a request of lanekeeper.
  * - `wait`: another system is down. The work is tried again, and no failure is counted for `retry.maxUnavailable`.
- * - `give-up`: no retry can help. A job fails, and a message is poison.
+ * - `give-up`: no retry can help. A job fails, and a message is dead-lettered or blocks its group, as `poison` says.
  * - `retry-uncounted`: the work had to stop through no fault of its own. It is tried again if it is still needed, and
  *   no failure is counted, but a job uses up one of its 100 interruptions. Its codes are `deadline`, `invocation-over`,
  *   `attempt-closed`, `superseded` and `cancelled`. In a worker there are also `shutdown` and `message-lost`, which use
@@ -103,12 +103,12 @@ export function transient<Facts extends object>(
 }
 
 /**
- * Creates the error to throw if another system is down, so that any message would fail. The message or job blocks its
- * group and is tried again, but not before `retryAfter`. No failure is counted until `retry.maxUnavailable` is over,
- * 24 hours by default. From then on, the error counts like a {@link transient} one.
+ * Creates the error to throw if another system is down, so that any message would fail. The message or job is tried
+ * again, but not before `retryAfter`, and its group waits behind it. No failure is counted until `retry.maxUnavailable`
+ * is over, 24 hours by default. From then on, the error counts like a {@link transient} one.
  *
- * A `fifoHandler` or a `streamHandler` blocks the group too, but only for as long as the queue's redrive policy or the
- * stream's event source mapping keeps retrying.
+ * A `fifoHandler` or a `streamHandler` retries too, but only for as long as the queue's redrive policy or the stream's
+ * event source mapping keeps retrying.
  */
 export function unavailable<Facts extends object>(
   code: string,

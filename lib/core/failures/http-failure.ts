@@ -33,7 +33,7 @@ const refusalStatuses: readonly number[] = [
  *   that header says. Servers answer 409 while an earlier request with the same idempotency key is in progress.
  * - A refusal is {@link permanent}: 400, 402 to 406, 410 to 417, 422, 426, 428, 431 and 451. Only 402, as for a
  *   declined card, is expected. The others fire an alarm.
- * - All others are {@link transient}. A 500 often comes from one bad request, which must not block its group for a day.
+ * - All others are {@link transient}. A 500 often comes from one bad request, which must not delay its group for a day.
  *
  * The error shows only the origin of the URL, because a path or query can hold a token or personal data.
  *

@@ -4,7 +4,7 @@ import { Failure } from '../failures/failure.ts';
  * The invocation, or the part of one, that a request to AWS belongs to.
  *
  * Lambda freezes a process after its response, and resumes unfinished code in a later invocation. The scope keeps such
- * code from sending anything: it *closes* when the work has ended or its time is up.
+ * code from sending anything: it *closes* when the work has finished or its time is up.
  */
 export interface InvocationScope {
   /** Adapters check this before every request, retries included. A scope that has closed never opens again. */

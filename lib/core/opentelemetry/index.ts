@@ -29,8 +29,8 @@ import { findTraceContext } from '../telemetry/trace-context.ts';
 /** Options of {@link tracingObserver}. */
 export interface TracingSettings {
   /**
-   * The parent of a message's span if there are two candidates: the invocation's span, or the span that created the
-   * message. The other one is linked. With `message`, one trace reaches from the submission to the last consumer.
+   * Which span is the parent of a message's span: the invocation's span, or the span that created the message. The
+   * other one is linked. With `message`, one trace reaches from the submission to the last consumer.
    *
    * @default 'invocation', as in OpenTelemetry's conventions for messaging
    */
@@ -42,7 +42,7 @@ const workSpanKey = createContextKey('lanekeeper: span of the work');
 
 /**
  * Creates a producer span for each submission, and a consumer span for each message. The trace context travels with a
- * job, through its command and events to its consumers.
+ * job, through its message and its events to its consumers.
  *
  * Without an SDK, it only passes on the incoming trace context. Names and attributes follow OpenTelemetry's semantic
  * conventions for messaging 1.45, which are not stable yet.

@@ -10,7 +10,7 @@ import type { Store } from './store.ts';
 import type { Visibility } from './visibility.ts';
 
 /**
- * Everything that a handler needs from outside. `onAws` creates a backend for AWS, and `startLocal` one in memory.
+ * The AWS services that a handler uses. `onAws()` returns the real ones, and `startLocal` has them in memory.
  *
  * Each part is created when it is first read. A handler reads the parts that it needs at start, so a missing setting
  * fails before the first message.
@@ -29,7 +29,7 @@ export interface Backend {
   readonly functionLimits?: FunctionLimits | undefined;
   /** Returns the newest open environment of `startLocal`, which clients then use. Only `onAws` sets this. @internal */
   readonly findLocal?: (() => OpenLocal | undefined) | undefined;
-  /** Tells the relay, the timer and the sweeper about the deployed jobs, since they load no definitions. */
+  /** Tells the relay, the timer and the cleanup about the deployed jobs, since they load no definitions. */
   readonly readDeployedJobs?: (() => Promise<DeployedJobs>) | undefined;
 }
 

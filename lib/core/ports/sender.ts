@@ -6,7 +6,7 @@ import { countBytes } from '../values/json.ts';
 
 /** Sends messages to SQS, SNS or EventBridge. A `target` is a logical name such as `events`, or a queue's ARN. */
 export interface Sender {
-  /** Whether the target is configured. Handlers check this at start. */
+  /** Whether a queue or topic of this name is configured. Handlers check this at start. */
   knows(target: string): boolean;
   /**
    * Sends 1 to 10 messages, and returns their results in the same order. No two may share a group.
@@ -34,8 +34,9 @@ export interface OutgoingMessage {
   /** The `MessageGroupId` for a standard queue, where it names a tenant (SQS fair queues). @default none */
   readonly tenantId?: string;
   /**
-   * Marks a command or event that is sent ahead of the relay. To have the same effect as the relay's copy, it goes only
-   * to a FIFO queue or topic, which drops one of the two, and doesn't count towards Lambda's recursive loop detection.
+   * Set for a job's message or event that is sent ahead of the relay. To have the same effect as the relay's copy, it
+   * goes only to a FIFO queue or topic, which drops one of the two, and doesn't count towards Lambda's recursive loop
+   * detection.
    */
   readonly isEarly?: true;
   /**
@@ -89,7 +90,7 @@ export function toTypedAttribute(attribute: string | TypedAttribute): TypedAttri
 /** SQS's limit per message (developer guide, "Message metadata"). */
 export const maxAttributes = 10;
 
-/** A message is `sent` only if the target confirmed it. A retry may help after `outage`, but not after `refused`. */
+/** A message is `sent` only if its queue or topic confirmed it. A retry may help after `outage`, but not after `refused`. */
 export type SendResult =
   | { readonly kind: 'sent' }
   | { readonly kind: 'outage' | 'refused'; readonly reason: string };

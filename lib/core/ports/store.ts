@@ -22,7 +22,7 @@ export interface Store {
    * Commits 1 to 100 writes to different rows, all or none. Throttling and transaction conflicts are retried, and are
    * never reported as `refused`.
    *
-   * @throws Failure `write-conflict` or `write-throttled` if DynamoDB turned every send away. Nothing was written
+   * @throws Failure `write-conflict` or `write-throttled` if DynamoDB refused every try. Nothing was written
    * @throws Failure `invocation-over` instead of sending a request or a retry, once the scope has closed
    */
   commit(writes: readonly Write[], scope?: InvocationScope): Promise<CommitResult>;

@@ -58,8 +58,8 @@ const alwaysLogged: ReadonlySet<TelemetryEvent['kind']> = new Set([
 /**
  * Returns the log entry for a failure or a rare event that operators monitor, and `undefined` for routine events.
  *
- * An entry never contains a message's body. Of an error, it contains the name, the message and the stack frames.
- * Of its causes, it contains no message.
+ * An entry never contains a message's body. It has an error's name, message and stack frames, but not the messages of
+ * its causes.
  */
 export function toLogEntry(event: TelemetryEvent): LogEntry | undefined {
   if (!('failure' in event)) return alwaysLogged.has(event.kind) ? event : undefined;

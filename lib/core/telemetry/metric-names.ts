@@ -7,7 +7,7 @@ export const metricsNamespace = 'lanekeeper';
 /**
  * A count that the functions of a monitored deployment write to CloudWatch.
  *
- * - `succeeded`, `failed`: jobs that have ended so
+ * - `succeeded`, `failed`: jobs that have finished with that status
  * - `retried`: attempts of jobs that have failed or crashed, and are repeated
  * - `faults`: jobs that fail unexpectedly, work that keeps failing for 10 minutes, and scheduled runs that are lost
  * - `blocked`: reports of a blocked group

@@ -23,7 +23,7 @@ import { grantStatements } from './resources.ts';
 /** A `Lanekeeper` of this app or another, as the code that calls `createJobs` needs it. */
 export interface ILanekeeper {
   /**
-   * Lets a function or a role use `createJobs`. It may also send the jobs' commands, so that they start sooner.
+   * Lets a function or a role use `createJobs`. It may also send the jobs' messages, so that the jobs start sooner.
    *
    * A function of this app also gets the variables of `submitEnvironment`, even through its alias or version. The
    * function of a job, a queue or a consumer keeps its other tables.

@@ -8,9 +8,9 @@ import type { InputOf } from '../tables/writes.ts';
  * The steps that start other jobs. Each creates its jobs once, however often `run` starts again. List the other
  * jobs in `uses`.
  *
- * All requests are checked before the first job is created, but a key that is taken shows only when its turn comes.
- * Like any step, these throw a mistake in a request as a
- * Failure: `not-in-uses`, `too-many-children` above 100,000, `job-key-conflict`, and those of `jobs.submit`.
+ * All requests are checked before the first job is created. A mistake throws the Failure `not-in-uses`,
+ * `too-many-children` above 100,000, or one of `jobs.submit`. A key that is taken throws `job-key-conflict`, and the
+ * jobs before it may exist by then.
  */
 export interface ChildSteps<in Used = never> {
   /**
@@ -29,15 +29,15 @@ export interface ChildSteps<in Used = never> {
     request: ChildRequest<InputOf<J>>,
   ): Promise<ChildOutput<J>>;
   /**
-   * Starts children, and returns when all of them have ended. Meanwhile this job is `waiting`: it keeps its group's
-   * turn, and frees its worker and the slot of its limit. Cancelling it cancels the children.
+   * Starts children, and returns when all of them have finished. Meanwhile this job is `waiting`, and frees its worker
+   * and the slot of its limit. The later jobs of its group still wait behind it. Cancelling it cancels the children.
    *
    * If `run` returns without having awaited the call, the job still waits, and the error counts as one of `run`.
    *
    * To recover from `child-failed`, retry the failed children, and then this job.
    *
-   * @throws Failure `child-failed` once all have ended, if one failed or was cancelled and `allowFailures` is not set.
-   * `child-in-parent-group` for a child that would wait for the turn of this job or of one of its ancestors.
+   * @throws Failure `child-failed` once all have finished, if one failed or was cancelled and `allowFailures` is not
+   * set. `child-in-parent-group` for a child that would wait behind this job or one of its ancestors in a group.
    */
   all<J extends Job>(
     name: string,

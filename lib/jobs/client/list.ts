@@ -20,7 +20,7 @@ import { parseJobRowOrReport } from '../row/malformed-rows.ts';
 
 /** Selects the jobs of `jobs.list`. */
 export interface JobFilter {
-  /** An erased job counts under the status with which it ended. @default all */
+  /** An erased job counts under the status with which it finished. @default all */
   readonly status?:
     | 'queued'
     | 'running'

@@ -65,8 +65,8 @@ export interface JobContract<Name extends string, In, Out, Notifications> {
       | Schema<Json, unknown>
     );
   /**
-   * Makes the jobs with the same key, such as a customer's id, run one after the other in the order of their submission.
-   * That holds across waits, retries and outages. A function is short for `{ key }`.
+   * Makes the jobs with the same key, such as a customer's id, run one after the other in the order of their
+   * submission. The order is kept across waits, retries and outages. A function is short for `{ key }`.
    *
    * @default no order, so that all jobs run in parallel
    */

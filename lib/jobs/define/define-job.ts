@@ -140,15 +140,15 @@ export interface CodeSettings<Name extends string, In, Out, Returned, Notificati
   readonly schedules?: Readonly<Record<string, ScheduleSettings<NoInfer<In>>>>;
   /**
    * Raise this integer when you add, rename or remove steps or waits, and branch on `job.codeVersion`, so that jobs
-   * that are under way keep their steps. A worker lets jobs that began with a higher version wait.
+   * that are under way keep their steps. A worker with older code postpones the jobs that began with a higher version.
    *
    * @default 1
    */
   readonly codeVersion?: number;
   /**
    * Deletes a job with its files this long after it succeeded, failed or was cancelled. At least a day. DynamoDB may
-   * take a few days longer, and only then can its key start a new job. A changed value reaches the jobs that have
-   * already ended through `lanekeeper reindex`. A replay leaves deleted jobs out, so a projection that you rebuild
+   * take a few days longer, and only then can its key start a new job. To apply a changed value to jobs that have
+   * already finished, run `lanekeeper reindex`. A replay leaves deleted jobs out, so a projection that you rebuild
    * lacks them.
    *
    * @default jobs are kept forever
@@ -233,11 +233,14 @@ export interface JobIdentity {
   readonly key: string;
   /** The key of the job's group, or its id if it has none. */
   readonly groupId: GroupId;
-  /** The fencing token, which rises with every claim. Pass it to systems that can refuse a lower number. */
+  /**
+   * A number that rises whenever a worker takes the job: a fencing token. Pass it to systems that can refuse a lower
+   * number.
+   */
   readonly generation: number;
 }
 
-/** The argument of a job's `run`. Its methods change nothing once the attempt has ended or lost the job. */
+/** The argument of a job's `run`. Its methods change nothing once the attempt is over or has lost the job. */
 export interface Attempt<In, in Used = never, Notifications = unknown>
   extends JobIdentity,
     HandlerContext,
@@ -265,8 +268,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
    */
   commit<const T extends readonly unknown[]>(name: string, writes: Writes<T, Used>): Promise<void>;
   /**
-   * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory.
-   * If `run` doesn't await the upload, the job does so before it ends, and an error counts as one of `run`.
+   * Uploads a file to S3, under a key that no other attempt uses. A stream is uploaded in bounded memory. If `run`
+   * doesn't await the upload, the job does so before it finishes, and an error counts as one of `run`.
    *
    * @param name - any text of up to 1,024 bytes. Use each name once per attempt.
    * @throws Failure `superseded`, `cancelled`, `lease-expired` or `attempt-closed` if the attempt is over
@@ -279,8 +282,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   /**
    * Saves a note that callers see while this attempt runs. The newest note is saved once a second.
    *
-   * A note that is above 4 KB or not JSON is skipped, with the warning `progress-skipped`. A note after the attempt's
-   * end is dropped without an error, so use `signal` to learn when to stop.
+   * A note that is above 4 KB or not JSON is skipped, with the warning `progress-skipped`. Once the attempt is over, a
+   * note is dropped without an error, so use `signal` to learn when to stop.
    */
   progress<Note>(note: Note & Jsonable<Note>): Promise<void>;
   /**
@@ -297,7 +300,8 @@ export interface Attempt<In, in Used = never, Notifications = unknown>
   }): CompleteAnswer<Output>;
   /**
    * Return this to run again after a delay, any number of times. No failure is counted. The job is `waiting` for at
-   * least a second, and keeps the turn of its group. If `run` doesn't return it, the job fails with `answer-not-returned`.
+   * least a second, and the later jobs of its group wait behind it. If `run` doesn't return it, the job fails with
+   * `answer-not-returned`.
    *
    * @throws Failure `retry-too-late` if `after` is more than 12 hours. Use `job.sleep` for that
    */

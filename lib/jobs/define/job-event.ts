@@ -6,7 +6,7 @@ import type { Job, JobIdentity } from './define-job.ts';
 
 /** An event of a job, as consumers receive it. It is published as CloudEvents 1.0 JSON. */
 export interface JobEvent<Type extends string = string, Data = unknown> {
-  /** `<job id>:<incarnation>:<sequence>`, the same in every delivery. */
+  /** Unique for each event, and the same in every delivery. Use it to detect duplicates. */
   readonly id: string;
   readonly type: Type;
   readonly data: Data;

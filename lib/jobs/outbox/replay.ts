@@ -53,7 +53,7 @@ export interface ReplayReport {
   /** The number of matching events. */
   readonly events: number;
   readonly sent: number;
-  /** Events that the target did not accept, and the later events of their groups. The replay gives up after 1,000. */
+  /** Events that the topic did not accept, and the later events of their groups. The replay gives up after 1,000. */
   readonly unsent: readonly { readonly event: string; readonly group: string }[];
   /** The number of events that were erased while the replay was running. */
   readonly erased: number;
@@ -88,8 +88,8 @@ interface EventReference {
 /**
  * Publishes events again: those of a job in their order, and those of a group by time.
  *
- * Each event keeps its id and is marked as a replay. One that the relay has not published yet is left to it. Without
- * `filter.job` this scans the jobs table. Each event costs one more read.
+ * Each event keeps its id and has `replay` set. Events that the relay has not published yet are left to the relay.
+ * Without `filter.job` this scans the jobs table. Each event costs one more read.
  *
  * @throws Failure `replay-invalid` for invalid arguments or over a million events, and `job-unknown` if `filter.job` doesn't exist
  */

@@ -35,9 +35,9 @@ type EndedJob = JobRow & { readonly status: 'succeeded' | 'failed' | 'cancelled'
  *
  * - `time`: its `startAt`, or the end of a `job.sleep`.
  * - `notification`: one for `job.waitFor`, or else the timeout.
- * - `children`: the end of the jobs that it started with `job.all` or `job.call`.
+ * - `children`: the jobs that it started with `job.all` or `job.call`.
  * - `retry`: the end of the delay before its next attempt.
- * - `group`: the earlier jobs of its `group` to finish.
+ * - `group`: the earlier jobs of its `group`.
  * - `limit`: a free slot under the `concurrency` of its `limit`.
  * - `rate`: the next start time under the `rate` of its `limit`.
  */

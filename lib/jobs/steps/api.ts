@@ -9,9 +9,10 @@ import type { Jsonable, QueryResult } from '../../core/values/values.ts';
  * After a crash, a failure or a wait, `run` starts from the top. Saved steps and finished waits then return at once. So
  * the code between them must always lead to the same calls: read the clock, random numbers and other systems in steps.
  *
- * Steps and waits return in the order in which they ended, so `Promise.race` and `Promise.any` have the same winner in
- * every run. The losers go on: a step is retried until it has a result, and a wait can still take a notification.
- * So do the other steps of a `Promise.all` in which one has failed. Before you undo their work, use `Promise.allSettled`.
+ * Steps and waits return in the order in which they finished, so `Promise.race` and `Promise.any` have the same winner
+ * in every run. The losers continue: a step is retried until it has a result, and a wait can still take a notification.
+ * So do the other steps of a `Promise.all` in which one has failed. Before you undo their work, use
+ * `Promise.allSettled`.
  *
  * A name is any text of up to 1,024 bytes, and a run can use it once. A job has room for 64 KB of steps and
  * waits, which is 200 or more unless they save many files or errors. These mistakes fail the job even if `run` catches
@@ -25,12 +26,14 @@ export interface Steps<Notifications = unknown> {
    * The value is nothing, or up to 6 MB of JSON, which may contain files of `job.writeFile`. The function can run more than
    * once, because a worker can crash before the save, so pass its `idempotencyKey` on.
    *
-   * If the function throws or runs out of time, the attempt ends and the job is retried, without `run` seeing the error.
+   * If the function throws or runs out of time, the attempt fails and the job is retried, without `run` seeing the
+   * error.
    *
    * @throws Failure with the code, message and facts of the function's error, if that is `permanent(…)` or the last one
-   * that `retry.maxAttempts` allows. A function that ran out of time too often gives `timed-out` or `interrupted-too-often`.
-   * If `run` catches the error and goes on to another step or wait, every later run gets it too, until
-   * `jobs.retry` with `from` forgets it. A step in `finally` has the same effect. If `run` never awaits the error, the job fails.
+   * that `retry.maxAttempts` allows. A function that ran out of time too often gives `timed-out` or
+   * `interrupted-too-often`. If `run` catches the error and continues with another step or wait, every later run gets
+   * it too, until `jobs.retry` with `from` forgets it. A step in `finally` has the same effect. If `run` never awaits
+   * the error, the job fails.
    */
   step<T>(
     name: string,
@@ -44,8 +47,9 @@ export interface Steps<Notifications = unknown> {
   /**
    * Pauses the job for a duration or until a date. A sleep of up to 10 seconds keeps its worker.
    *
-   * During a longer one the job is `waiting`. It keeps its group's turn, and frees the slot of its limit. The call then
-   * returns in a later attempt: in this one not even `finally` runs, so hold no connection or lock.
+   * During a longer one the job is `waiting`. It frees the slot of its limit, but the later jobs of its group still
+   * wait behind it. The call then returns in a later attempt: in this one not even `finally` runs, so hold no
+   * connection or lock.
    */
   // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
   sleep(name: string, until: Duration | Date): Promise<void>;
@@ -81,7 +85,7 @@ export interface StepContext {
   readonly idempotencyKey: string;
   /** The abort signal of the attempt. */
   readonly signal: AbortSignal;
-  /** The fencing token of the attempt. */
+  /** The job's generation in this attempt: a fencing token. */
   readonly generation: number;
 }
 
@@ -101,7 +105,7 @@ export type StepView =
 
 /** Options of `job.waitFor`. */
 export interface WaitSettings {
-  /** How long to wait. Because clocks differ, the wait can end up to 2 seconds early. */
+  /** How long to wait. Because clocks differ, the wait can time out up to 2 seconds early. */
   readonly timeout: Duration;
   /** The name of the wait. A second wait for the same notification needs one. @default the notification's name */
   readonly as?: string;

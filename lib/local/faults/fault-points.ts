@@ -5,15 +5,15 @@ import { tables } from '../../core/resources/resources.ts';
  * A named place in the work of a function.
  *
  * - `commit`: any write to DynamoDB
- * - `submit`, `claim`, `complete`: the commit that creates a job, starts it, or ends it
+ * - `submit`, `claim`, `complete`: the commit that creates a job, starts it, or finishes it
  * - `save`: the commit that saves a step or the outcome of a wait
  * - `wait`, `wake`: the commit that makes a job wait, also for a retry, and the one that queues it again
- * - `grant`: the commit that gives a waiting job the turn of its group, or a slot of its limit
+ * - `grant`: the commit that makes a waiting job the first of its group, or gives it a slot of its limit
  * - `mark`: the commit that records that a job's events are published and its slots are passed on
  * - `handle`: the job's own code
  * - `write`, `sweep`: the upload to S3 by `job.writeFile`, and the deletion of an object
  * - `publish`: a request that sends messages
- * - `expire`: the commit with which the sweeper begins to delete a job after its `retention`
+ * - `expire`: the commit with which the cleanup begins to delete a job after its `retention`
  */
 export type FaultPoint =
   | 'submit'

@@ -22,7 +22,10 @@ export interface Faults {
   shutdown(target: FaultTarget): void;
   /** Lets a commit, an upload or a publication take effect, but loses its response. */
   loseResponse(point: FaultPoint): void;
-  /** Fails a worker's commit with `write-conflict`, as if other transactions held its row during all of the store's retries. */
+  /**
+   * Fails a worker's commit with `write-conflict`, as if other transactions locked its row during all of the store's
+   * retries.
+   */
   conflict(point: FaultPoint): void;
   /**
    * Makes the rows of a transaction visible one by one, in a random order: the first at once, and the last after
@@ -64,15 +67,16 @@ export type FaultTarget =
       /** How often the fault triggers. @default 1 */
       readonly times?: number;
     }
-  /** A worker makes one step before and one after each call to the backend. Steps are counted from 1. */
+  /** A worker makes one step before and one after each call to AWS in memory. Steps are counted from 1. */
   | { readonly step: number; readonly functionName: string; readonly worker: number };
 
 /**
  * A service that can have an outage. While `lambda` is down, no queue handler runs, but receive counts still rise.
- * While `timer` is down, the function that looks after due jobs is not invoked.
- * While `index` is down, the indexes of the table `jobs` still answer, but don't show new writes.
+ * While `timer` is down, the timer's scheduled runs don't happen. While `index` is down, the indexes of the table
+ * `jobs` still answer, but don't show new writes.
  *
- * A single target can refuse messages too: `events` is the topic, and `commands-export` the queue of the job `export`.
+ * A single queue or topic can refuse messages too: `events` is the topic, and `commands-export` the queue of the job
+ * `export`.
  */
 export type Service =
   | 'sqs'

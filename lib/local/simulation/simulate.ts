@@ -62,7 +62,7 @@ export const allFaults: readonly (keyof Faults)[] = [
  * Runs a scenario once per seed, with several workers, skewed clocks and random faults. Each run must finish its work
  * and pass your `check`. A failing run is shrunk to the faults that it needs.
  *
- * Schedules stop when `scenario` returns. The run then goes on until every job has ended, however long it waits,
+ * Schedules stop when `scenario` returns. The run then continues until every job has finished, however long it waits,
  * or is in a group that a failed job blocks.
  *
  * Each seed runs twice and must give identical results, so your code must not depend on the real time or on

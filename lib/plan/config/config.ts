@@ -14,15 +14,15 @@ export interface Config {
   /** The result of `createPostgres`. It gets a relay, which empties its outbox. @default none */
   readonly postgres?: PostgresDefinition | undefined;
   /**
-   * A file whose default export replaces `createHandler` in all generated entries, for example to add middy. The path
-   * is relative to the config. Only deployed functions load the file.
+   * A file whose default export replaces `createHandler` in all generated entry files, for example to add middy. The
+   * path is relative to the config. Only deployed functions load the file.
    *
    * @default none
    */
   readonly wrap?: string;
   /**
    * Your own entry files, by the name of their job, queue or consumer. Each exports a `handler`, and replaces the
-   * generated entry. The paths are relative to the config.
+   * generated file. The paths are relative to the config.
    *
    * @default none
    */

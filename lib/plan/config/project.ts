@@ -7,9 +7,9 @@ import type { CatalogJob } from '../catalog.ts';
 export interface Project extends ConfigDescription {
   /** The absolute path of the config. */
   readonly file: string;
-  /** The absolute path of each worker's entry, by the worker's name. */
+  /** The absolute path of each worker's entry file, by the worker's name. */
   readonly entries: Readonly<Record<string, string>>;
-  /** The names of the workers whose entry is not generated. */
+  /** The names of the workers whose entry file is not generated. */
   readonly handWritten: readonly string[];
   /** Undefined unless a job has schedules. */
   readonly schedulesEntry: string | undefined;
@@ -29,7 +29,7 @@ export interface ConfigDescription {
 
 export interface PostgresDescription extends Pick<WorkerDescription, 'runOn'> {
   readonly interval: Duration;
-  /** The names of the targets for which the config has a queue. */
+  /** The names in the `targets` of `createPostgres` for which the config has a queue. */
   readonly queueTargets: readonly string[];
   /** The names of the others. Whoever deploys the config gives each its queue, topic or bus. */
   readonly outsideTargets: readonly string[];
@@ -60,7 +60,7 @@ export interface JobDescription {
   readonly name: string;
   /** The name of its worker. */
   readonly worker: string;
-  /** The names of the lines in which it can wait. */
+  /** The names of its group and its limit. */
   readonly group: string | undefined;
   readonly limit: string | undefined;
   readonly hasSchedules: boolean;

@@ -46,8 +46,9 @@ import {
  * A consumer with your own code records each event in its inbox for 36 days, and skips duplicates. Projections detect
  * duplicates by themselves. Every consumer skips a replay that is for others.
  *
- * Failures are retried as in `defineQueue`. A message that is not an event is poison at once. An event whose data
- * doesn't match its schema blocks its group for `retry.maxUnavailable`, because a newer consumer may be able to read it.
+ * Failures are retried as in `defineQueue`. A message that is not an event fails permanently. An event whose data
+ * doesn't match its schema waits as in an outage, with its group behind it, because a newer consumer may be able to
+ * read it.
  *
  * @throws Failure `setting-unknown`, `setting-invalid`, `job-not-defined` or `projection-not-defined`
  * @example

@@ -35,7 +35,7 @@ export interface Projection<in Event> {
   readonly [eventType]?: (event: Event) => void;
 }
 
-/** Options of both kinds of projection. */
+/** Options that `snapshotProjection` and `deltaProjection` share. */
 export interface ProjectionSettings<S, Change, Table extends TableReference = TableReference> {
   /** The events that `change` receives: a job, a list of jobs, or a schema for each event type. */
   readonly events: S;
