@@ -51,6 +51,6 @@ function findWrongEntry(definition: Definition): Failure | undefined {
   if (!deployed || wrong === undefined) return undefined;
   return fatal(
     'entry-wrong',
-    `this function was deployed for "${deployed}", but its entry passes "${wrong.name}" to createHandler. Correct the file that the config names in entries.${deployed}`,
+    `this function was deployed for "${deployed}", but its entry file passes "${wrong.name}" to createHandler. Correct the file that the config names in entries.${deployed}`,
   );
 }

@@ -15,8 +15,10 @@ export interface AwsSettings {
   /** The name of the S3 bucket. @default `LANEKEEPER_BUCKET` */
   readonly bucket?: string;
   /**
-   * The queues and topics for jobs, events and dead letters, by name, such as `{ events: 'arn:aws:sns:…' }`.
-   * docs/reference/resources.md lists the names.
+   * The queues and topics for jobs, events and dead letters, by name, such as `{ events: 'arn:aws:sns:…' }`. Each is
+   * the URL or ARN of a queue, the ARN of a FIFO topic, or the ARN of an event bus. Under `*`, you may give the key of
+   * a JSON object in the bucket that lists the queues of further jobs.
+   *
    * @default the JSON object in `LANEKEEPER_TARGETS`
    */
   readonly targets?: Readonly<Record<string, string>>;

@@ -24,7 +24,7 @@ export function writeEntries(
   if (unknown !== undefined)
     throw sourceFailure(
       source,
-      `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry, under that name`,
+      `entries has "${unknown}", but there are only functions for ${names.join(', ')}. Correct the name. Jobs with a sharedQueue have one entry file, under that name`,
     );
   const entries = workers.map((worker) => [worker.name, chooseEntry(source, inspection, worker)]);
   if (postgres) entries.push([targets.postgres, writeRelayEntry(source, inspection, postgres)]);
@@ -165,7 +165,7 @@ function requireHandler(source: ConfigSource, { kind, name }: WorkerDescription,
   if (exports.includes('handler') || metafile.inputs[entryPoint]?.format === 'cjs') return;
   throw sourceFailure(
     source,
-    `${entry}, the entry of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
+    `${entry}, the entry file of ${kind} "${name}", exports no handler. Add "export const handler = createHandler(yourDefinition)"`,
   );
 }
 

@@ -339,7 +339,7 @@ describe('a config that cannot be deployed', () => {
         'entry.ts': "import { pay } from './pay.ts'; export const main = () => pay;",
         ...configFile(['pay'], "entries: { pay: 'entry.ts' }"),
       },
-      /entry\.ts, the entry of job "pay", exports no handler/,
+      /entry\.ts, the entry file of job "pay", exports no handler/,
     ],
   ])('is refused, with its path, if it %s', (_, files, message) => {
     const config = writeProject(files);

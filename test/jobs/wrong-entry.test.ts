@@ -32,7 +32,7 @@ describe('a function with a hand-written entry', () => {
     await expect(invoke()).rejects.toMatchObject({
       code: 'entry-wrong',
       message: expect.stringContaining(
-        `this function was deployed for "pay", but its entry passes "${definition.name}" to createHandler`,
+        `this function was deployed for "pay", but its entry file passes "${definition.name}" to createHandler`,
       ),
     });
   });

@@ -20,9 +20,9 @@ export interface ScheduleSettings<In> {
    * @default 'UTC'
    */
   readonly timeZone?: string;
-  /** The job's input, or a function that returns it for a scheduled run. */
+  /** The job's input, or a function that returns it for the time of a scheduled run. */
   // biome-ignore lint/style/noRestrictedGlobals: a type doesn't read the clock.
-  readonly input: In | ((tick: Date) => In);
+  readonly input: In | ((scheduledAt: Date) => In);
   /**
    * How late a run may start after an outage, at least a minute. Older runs are skipped, and reported as
    * `scheduled-runs-skipped`.

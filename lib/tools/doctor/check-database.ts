@@ -71,7 +71,8 @@ function findWarnings(facts: DatabaseFacts): Problems {
       oldest >= thresholds.outboxAge &&
       `has a message that has waited for ${formatAge(oldest)}. ${showBacklog}`,
     'postgres-outbox-blocked':
-      blocks > 0 && `has groups or targets that a failed send blocks (${blocks}). ${showBacklog}`,
+      blocks > 0 &&
+      `has groups, queues or topics that a failed send blocks (${blocks}). ${showBacklog}`,
     'postgres-commit-asynchronous':
       synchronousCommit === 'off' &&
       'has synchronous_commit = off, so a crash can undo a transaction whose message was already sent. Turn it on',

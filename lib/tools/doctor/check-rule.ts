@@ -8,7 +8,8 @@ import {
 import type { DoctorContext } from './context.ts';
 import { createFinding, type Finding, formatAwsCommand, type Resource } from './finding.ts';
 
-const consequence = 'so long waits never end, and what the relay misses is not repeated';
+const consequence =
+  'so jobs never continue after long waits, and what the relay misses is not repeated';
 
 /** Checks that an enabled rule starts the timer. */
 export async function checkTimerRule(

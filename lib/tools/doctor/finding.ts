@@ -41,7 +41,8 @@ export function createFinding(
   level: Finding['level'] = 'error',
 ): Finding {
   const alias = names.length === 0 ? '' : ` (configured as "${names.join('", "')}")`;
-  return { level, code, message: `the ${kind} "${id}"${alias} ${problem}` };
+  const noun = kind === 'mapping' ? 'event source mapping' : kind;
+  return { level, code, message: `the ${noun} "${id}"${alias} ${problem}` };
 }
 
 /** Says why a resource could not be checked. */

@@ -31,7 +31,7 @@ export function checkMappingSettings(
     problem ? createFinding(resource, code, problem) : [],
   );
   if (!/^PROBLEM/i.test(LastProcessingResult)) return findings;
-  const problem = `ended its last batch with "${LastProcessingResult}". Check the log of its function`;
+  const problem = `finished its last batch with "${LastProcessingResult}". Check the log of its function`;
   return [...findings, createFinding(resource, 'mapping-last-batch-failed', problem, 'warning')];
 }
 
@@ -67,7 +67,7 @@ function findStreamMappingErrors(mapping: MappingSettings, streamArn?: string): 
     'stream-changed':
       streamArn !== undefined &&
       mapping.EventSourceArn !== streamArn &&
-      `reads ${mapping.EventSourceArn}, but the jobs table's stream is ${streamArn}. Recreate the mapping for that stream`,
+      `reads ${mapping.EventSourceArn}, but the jobs table's stream is ${streamArn}. Recreate it for that stream`,
   };
 }
 

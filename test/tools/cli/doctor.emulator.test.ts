@@ -163,7 +163,9 @@ describe('lanekeeper doctor for a stack', () => {
         kind: 'finding',
         level: 'error',
         code: 'mapping-disabled',
-        message: expect.stringMatching(`^the mapping "${id}" .* is Disabled .*\\. Enable it: aws `),
+        message: expect.stringMatching(
+          `^the event source mapping "${id}" .* is Disabled .*\\. Enable it: aws `,
+        ),
       },
       expect.objectContaining({ kind: 'summary', errors: 1, warnings: 0 }),
     ]);

@@ -75,7 +75,7 @@ describe('the doctor', () => {
         level: 'error',
         code: 'mapping-missing',
         message: expect.stringContaining(
-          `the mapping "${id}" (configured as "commands-count") does not`,
+          `the event source mapping "${id}" (configured as "commands-count") does not`,
         ),
       },
     ]);

@@ -80,7 +80,7 @@ describe('a mapping of a queue', () => {
       { level, code, message: expect.stringContaining(excerpt) },
     ]);
     expect(check({ ...queueMapping, ...change })[0]?.message).toMatch(
-      /^the mapping "id" \(configured as "consumer-mine"\) \S/,
+      /^the event source mapping "id" \(configured as "consumer-mine"\) \S/,
     );
   });
 });
@@ -107,7 +107,7 @@ describe('a mapping of a stream', () => {
       { EventSourceArn: `${stream}-old` },
       'error',
       'stream-changed',
-      `reads ${stream}-old, but the jobs table's stream is ${stream}. Recreate the mapping`,
+      `reads ${stream}-old, but the jobs table's stream is ${stream}. Recreate it`,
     ],
     [
       'has a stricter filter',

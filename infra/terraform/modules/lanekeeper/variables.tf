@@ -25,7 +25,7 @@ variable "environment" {
 }
 
 variable "targets" {
-  description = "The ARN of a queue, a FIFO topic or an event bus for each target of postgres that the config has no queue for."
+  description = "The ARN of a queue, a FIFO topic or an event bus for each name in the targets of createPostgres that the config has no queue for."
   type        = map(string)
   default     = {}
 }

@@ -104,7 +104,7 @@ export class SqsQueueAdmin implements QueueAdmin {
     const { sdk, client } = await this.#loadLambda();
     await client
       .send(new sdk.UpdateEventSourceMappingCommand({ UUID, Enabled }))
-      .catch(explainError('lambda:UpdateEventSourceMapping', `the mapping ${UUID}`));
+      .catch(explainError('lambda:UpdateEventSourceMapping', `the event source mapping ${UUID}`));
   }
 
   async #findUrl(queue: string): Promise<string> {

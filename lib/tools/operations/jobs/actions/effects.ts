@@ -97,7 +97,7 @@ function listNames(calls: readonly SavedCall[]): Text {
 function listEarlyStartEffects({ status, reason }: JobRow): readonly Text[] {
   if (status === 'running') return [takenFromWorker, say`A new attempt starts.`];
   if (reason === 'time') return [say`It no longer waits for its start time.`];
-  return [say`Its delay ends, and the next attempt starts. Its count of failures stays.`];
+  return [say`The next attempt starts without its delay. Its count of failures stays.`];
 }
 
 /** @param isRequest - whether the job is running, and its worker is only asked to stop */

@@ -47,7 +47,7 @@ function describeRetry(kind: ChangeResult['kind'], job: JobRow): Outcome {
     );
   if (status === 'waiting') {
     const { predicate } = describeState(job, job.changedAt);
-    const message = say`The job ${predicate}. A retry ends only the delay before a next attempt or a start.`;
+    const message = say`The job ${predicate}. A retry starts only a job that waits for its next attempt or its start time.`;
     return { kind: 'refused', message };
   }
   const running = 'The job is running. Only a retry by force takes it from its worker.';
