@@ -100,9 +100,11 @@ function saveFailure(
   row: FailureRow,
   { failure, attempt, delay = zero, blocksGroup }: Outcome & { readonly kind: 'failed' },
 ): Promise<void> {
-  const { backend, batch, message } = delivery;
+  const { backend, batch, context, message } = delivery;
   const now = backend.clock.now();
   const group = batch.filter(({ groupId }) => groupId === message.groupId);
+  const rest = group.slice(group.findIndex(({ id }) => id === message.id));
+  const records = [...rest.map(({ record }) => record), ...(context.worker?.listFollowers() ?? [])];
   const failing: Failing = {
     groupId: message.groupId,
     failure: createFailureText(failure),
@@ -110,9 +112,7 @@ function saveFailure(
     since: row.failing?.since ?? now,
     nextAttemptAt: addDuration(now, delay),
     blocksGroup: blocksGroup ?? false,
-    receiptHandles: group
-      .slice(group.findIndex(({ id }) => id === message.id))
-      .map(({ record }) => record.receiptHandle),
+    receiptHandles: records.map(({ receiptHandle }) => receiptHandle),
   };
   const set = {
     failing,

@@ -1,4 +1,4 @@
-import type { Context } from 'aws-lambda';
+import type { Context, SQSRecord } from 'aws-lambda';
 import type { Duration, Instant } from '../time.ts';
 
 /**
@@ -17,6 +17,8 @@ export interface WorkerLink {
   hiddenUntil(): Instant;
   /** Whether another worker may have the message by now. It reads the clock, since `signal` is late after a freeze. */
   hasLostMessage(): boolean;
+  /** The later messages of the group, which the worker holds without passing them to this invocation. */
+  listFollowers(): readonly SQSRecord[];
   /** Sets when a message returns, by default the first one, if the handler's response names it. */
   setRetryDelay(delay: Duration, messageId?: string): void;
   /** Lets the handler go on without its message. A job calls this, because its lease decides who may run it. */

@@ -17,6 +17,7 @@ import { startLocalSource } from '../../support/local-source.ts';
 async function startWebhooks({
   error = new RangeError('too long') as Error,
   maxAttempts = 1,
+  runOn = 'lambda' as 'lambda' | 'container',
 } = {}) {
   const runs: string[] = [];
   let isBroken = true;
@@ -24,6 +25,7 @@ async function startWebhooks({
     name: 'webhooks',
     schema: z.string(),
     poison: 'block',
+    runOn,
     retry: { maxAttempts },
     async handle({ body }) {
       if (body === 'A1' && isBroken) throw error;
@@ -83,17 +85,20 @@ describe('a message that blocks its group', () => {
     expect(message?.nextAttemptAt).toBeGreaterThan(shop.local.clock.now());
   });
 
-  it('runs within a second of a retry, with the rest of its group, and leaves no row', async () => {
-    await using shop = await startWebhooks();
-    shop.fix();
+  it.each(['lambda', 'container'] as const)(
+    'runs within a second of a retry, with the rest of its group, and leaves no row (%s)',
+    async (runOn) => {
+      await using shop = await startWebhooks({ runOn });
+      shop.fix();
 
-    expect(await shop.act('retry-message')).toBe(
-      'done: The first message of group A runs again now.',
-    );
+      expect(await shop.act('retry-message')).toBe(
+        'done: The first message of group A runs again now.',
+      );
 
-    expect(shop.runs).toEqual(['B1', 'A1', 'A2']);
-    expect(shop.countRows()).toBe(0);
-  });
+      expect(shop.runs).toEqual(['B1', 'A1', 'A2']);
+      expect(shop.countRows()).toBe(0);
+    },
+  );
 
   it('becomes a dead letter within a second of a skip, without running', async () => {
     await using shop = await startWebhooks();

@@ -192,7 +192,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(9));
 
     expect(listAlerts(await readOverview(source))).toEqual([
-      'The queue payout is paused: About 1 job waits until you resume it.',
+      'The queue payout is paused: Its jobs wait until you resume it.',
     ]);
   });
 

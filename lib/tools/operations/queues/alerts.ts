@@ -97,11 +97,13 @@ function checkQueue(source: Source, view: QueueView): readonly Alert[] {
     });
   if (reading.kind === 'read' && reading.value === 'paused' && messages.kind === 'read') {
     const { waiting } = messages.value;
+    const count = `About ${formatCount(waiting, 'message')} ${pickVerb(waiting, 'waits', 'wait')}`;
     alerts.push({
       kind: 'waiting',
       name,
       title: say`The queue ${name} is paused`,
-      detail: say`About ${formatCount(waiting, kind === 'job' ? 'job' : 'message')} ${pickVerb(waiting, 'waits', 'wait')} until you resume it.`,
+      // The timer sends an overdue job again, so the queue can have several messages for one job.
+      detail: say`${kind === 'job' ? 'Its jobs wait' : count} until you resume it.`,
       link,
       command: formatCommand(source, 'queues resume', [name]),
     });
