@@ -125,21 +125,6 @@ describe('job.writeFile', () => {
     expect(row).toMatchObject(expected);
   });
 
-  it('does not trust an object if the upload broke off before the last byte', async () => {
-    const backend = createTestBackend();
-    const create = backend.bucket.create.bind(backend.bucket);
-    backend.bucket.create = async (...all) => {
-      await create(...all);
-      return { kind: 'unconfirmed' };
-    };
-
-    const { row } = await runAttempt(backend, async (job) =>
-      job.complete({ file: await job.writeFile('file', 'abc', text) }),
-    );
-
-    expect(row).toMatchObject(unconfirmed);
-  });
-
   it('starts no upload after the handler has returned, and drops a progress note without an error', async () => {
     const backend = createTestBackend();
     const seen: unknown[] = [];

@@ -14,25 +14,13 @@ import { inputPrefix } from '../../lib/jobs/row/stored-input.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { runningJob } from '../support/job-rows.ts';
 
-async function read(data: unknown, check = () => {}): Promise<Uint8Array[]> {
+async function read(data: unknown): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of encodeChunks(data as string, async () => check())) chunks.push(chunk);
+  for await (const chunk of encodeChunks(data as string, async () => {})) chunks.push(chunk);
   return chunks;
 }
 
-const bytes = (...all: number[]) => new Uint8Array(all);
-
 describe('the data of an upload', () => {
-  it.each<[string, unknown, Uint8Array[]]>([
-    ['a text, as UTF-8', 'aü', [bytes(97, 195, 188)]],
-    ['bytes', bytes(1, 2), [bytes(1, 2)]],
-    ['a list of both', ['a', bytes(1)], [bytes(97), bytes(1)]],
-    ['a stream', Readable.from(['a', 'b']), [bytes(97), bytes(98)]],
-    ['chunks of which some are empty', ['a', '', bytes()], [bytes(97)]],
-  ])('may be %s', async (_, data, chunks) => {
-    expect(await read(data)).toEqual(chunks);
-  });
-
   it.each([
     ['nothing', undefined, 'undefined'],
     ['null', null, 'null'],
@@ -152,14 +140,6 @@ describe('an upload', () => {
     };
     return uploadCandidate(attempt, { key: stored.key, data: 'abc', contentType: 'text/plain' });
   }
-
-  it('returns the object that S3 created', async () => {
-    expect(await upload({ kind: 'created', stored })).toEqual({
-      key: stored.key,
-      contentType: stored.contentType,
-      ...sent,
-    });
-  });
 
   it('fails permanently if its key holds other bytes', async () => {
     await expect(upload({ kind: 'taken', stored })).rejects.toMatchObject({

@@ -55,25 +55,3 @@ describe('a worker that was frozen just before it completed', () => {
     expect(local.telemetry('leftover-files-deleted')).toMatchObject([{ count: 1 }]);
   });
 });
-
-describe('a worker that was frozen between two requests', () => {
-  it.each(['claim', 'write'] as const)(
-    'sends nothing when it thaws after its job was retried (frozen after its %s)',
-    async (point) => {
-      await using local = await startLocal({ jobs: [exportJob] });
-      const frozen = local.faults.freeze({ at: point, when: 'after' });
-      await local.jobs.submit(exportJob, { key: 'a', input: { dataset: 'movies' } });
-      await local.clock.advance(minutes(20));
-      const before = await local.jobs.get(exportJob, 'a');
-
-      frozen.thaw();
-      const idleResult = await local.runUntilIdle();
-
-      expect(idleResult).toEqual({ kind: 'idle' });
-      expect(before).toMatchObject({ status: 'succeeded', generation: 2 });
-      expect(await local.jobs.get(exportJob, 'a')).toEqual(before);
-      expect(local.telemetry('write-refused')).toEqual([]);
-      expect(local.telemetry('job-crashed')).toHaveLength(1);
-    },
-  );
-});

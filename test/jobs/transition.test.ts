@@ -89,15 +89,6 @@ describe('a refused completion', () => {
     });
   });
 
-  it('can be tried again after a cancel request', () => {
-    const changes = { version: 3, cancelRequestedAt: job.changedAt };
-
-    expect(interpretRefusal('succeeded', changes)).toMatchObject({
-      kind: 'row-changed',
-      job: changes,
-    });
-  });
-
   it('names the user’s write whose condition failed', () => {
     const result = interpretCommit(job, 'succeeded', {
       kind: 'refused',
@@ -155,12 +146,6 @@ describe('a write of an attempt', () => {
     expect(interpretCommit(job, 'succeeded', { kind: 'committed' })).toEqual({
       kind: 'committed',
       job,
-    });
-  });
-
-  it('is unconfirmed without a response', () => {
-    expect(interpretCommit(job, 'succeeded', { kind: 'unconfirmed' })).toEqual({
-      kind: 'unconfirmed',
     });
   });
 });

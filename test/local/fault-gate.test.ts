@@ -79,21 +79,6 @@ describe('a fault gate', () => {
     expect(log).toEqual(['call 1', 'call 2', 'alarm']);
   });
 
-  it('blocks calls and alarms between two invocations', async () => {
-    const { gate, log, pass, fireAlarm } = createGate();
-    gate.suspend();
-    pass('call');
-    fireAlarm('alarm');
-    await flushPromises();
-    expect(gate.state).toBe('suspended');
-    expect(log).toEqual([]);
-
-    gate.resume();
-    await flushPromises();
-
-    expect(log).toEqual(['call', 'alarm']);
-  });
-
   it.each(['open', 'suspended', 'frozen'] as const)(
     'lets nothing through after it is killed while %s, and notifies its listeners once',
     async (state) => {

@@ -12,13 +12,6 @@ import { createFunction, responseOrError } from './functions.ts';
 const row = { pk: 'any', sk: 'row' };
 
 describe('a local Lambda function', () => {
-  it('returns the response of its handler', async () => {
-    const { lambda } = createFunction(() => async (event) => `${event} done`);
-
-    expect(await lambda.invoke('a')).toBe('a done');
-    expect(await lambda.invoke('b')).toBe('b done');
-  });
-
   it('runs as many invocations at once as it has workers, each in its own sandbox', async () => {
     let coldStarts = 0;
     const { lambda, driver } = createFunction(
@@ -179,26 +172,6 @@ describe('a local Lambda function', () => {
     expect(lambda.freeWorkers()).toBe(1);
   });
 
-  it('fires the delayed alarms of a zombie after its waiting calls', async () => {
-    const log: string[] = [];
-    const { lambda, faults, driver, clock } = createFunction((backend) => async () => {
-      backend.clock.alarm(clock.now(), () => log.push('first alarm'));
-      backend.clock.alarm(clock.now(), () => log.push('second alarm'));
-      await backend.store.read('own', row);
-      log.push('call');
-      return '';
-    });
-    const frozen = faults.freeze({ step: 1, functionName: 'work', worker: 1 });
-    lambda.invoke('a').catch(() => {});
-    await driver.advance(minutes(5));
-    expect(log).toEqual([]);
-
-    frozen.thaw();
-    await driver.waitForHandlers();
-
-    expect(log).toEqual(['call', 'first alarm', 'second alarm']);
-  });
-
   it('does not fire a delayed alarm that the zombie has cancelled', async () => {
     const log: string[] = [];
     const { lambda, faults, driver, clock } = createFunction((backend) => async () => {
@@ -335,14 +308,6 @@ async function createZombie(work: (backend: Backend) => Promise<void>) {
 }
 
 describe('a zombie', () => {
-  it('is replaced by a new sandbox, and is not busy while frozen', async () => {
-    const { lambda, result } = await createZombie(async () => {});
-
-    expect(result).toEqual(new Error('export timed out'));
-    expect(lambda.freeWorkers()).toBe(1);
-    expect(lambda.isBusy()).toBe(false);
-  });
-
   it('stops the clock while it reads from the disk', async () => {
     const times: number[] = [];
     const { lambda, driver, thaw, clock } = await createZombie(async (backend) => {

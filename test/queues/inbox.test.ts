@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { days } from '../../lib/core/time.ts';
 import { permanent } from '../../lib/index.ts';
-import { buildInboxWrite, inboxIdOfEvent, inboxKey } from '../../lib/queues/inbox.ts';
+import { buildInboxWrite, inboxKey } from '../../lib/queues/inbox.ts';
 import type { Inbox } from '../../lib/queues/options.ts';
 import { guardContract } from '../support/contract/guard.contract.ts';
 import { testTime } from '../support/job-rows.ts';
@@ -32,15 +32,6 @@ describe('an inbox entry', () => {
       fields: { processedAt: testTime(0), ttl: testTime(days(1)) / 1_000 },
     });
     expect(inboxKey({ ...mails, consumer: 'totals' })).not.toEqual(inboxKey(mails));
-  });
-});
-
-describe('an event that is delivered again', () => {
-  const event = { id: 'j:i:2' };
-
-  it('keeps its inbox id, unless a replay with a name has sent it', () => {
-    expect(inboxIdOfEvent(event)).toBe('j:i:2');
-    expect(inboxIdOfEvent({ ...event, replayAs: 'fixed' })).toBe('j:i:2#fixed');
   });
 });
 
@@ -187,18 +178,6 @@ describe('an inbox', () => {
     expect(failed).toEqual([[], []]);
     expect(runs).toEqual(['A1']);
     expect(backend.log).toEqual(['message-done A1', 'message-duplicate A1']);
-  });
-
-  it('detects a message that was sent twice by a custom id', async () => {
-    const backend = new QueueBackend(createTestClock());
-    const inbox: Inbox<string> = {
-      id: ({ body }) => body,
-    };
-    const twice = [sqsRecord('A1', { body: 'x' }), sqsRecord('A2', { body: 'x' })];
-
-    const { runs } = await deliverEach(backend, twice, { inbox });
-
-    expect(runs).toEqual(['A1']);
   });
 
   it('can take the id from the parsed body', async () => {

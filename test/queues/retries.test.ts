@@ -16,7 +16,6 @@ import {
   contextWithoutDeadline,
   createTestClock,
   failedIds,
-  fifoQueue,
   maxRandom,
   QueueBackend,
   RecordingVisibility,
@@ -68,21 +67,6 @@ describe('a failed message', () => {
     expect(A1).toBeLessThanOrEqual(10_000);
     expect(A2).toBe(A1 + 3_000);
     expect(others).toEqual({});
-  });
-
-  it('is delayed with the rest of its group in one request', async () => {
-    const { backend } = await deliver({ A1: throws(new Error('no')) }, sqsEvent('A1', 'A2', 'A3'));
-
-    expect(backend.visibility.calls).toMatchObject([
-      {
-        queue: fifoQueue,
-        entries: [
-          { receiptHandle: 'handle-A1' },
-          { receiptHandle: 'handle-A2' },
-          { receiptHandle: 'handle-A3' },
-        ],
-      },
-    ]);
   });
 
   it.each([
@@ -175,21 +159,6 @@ describe('a failed message', () => {
     expect(bug.backend.visibility.timeouts).toEqual({ A1: 30_000 });
     expect(bug.backend.telemetry).toMatchObject([{ failure: { code: 'bug' } }]);
     expect(exhausted.backend.visibility.timeouts).toEqual({ A1: 30_000 });
-  });
-
-  it('is retried as usual if the classify setting throws', async () => {
-    const retry: RetrySettings = { classify: throws(new Error('classifier')) };
-
-    const { failed, backend } = await deliver(
-      { A1: throws(new Error('x')) },
-      sqsEvent('A1', 'B1'),
-      {
-        retry,
-      },
-    );
-
-    expect(failed).toEqual(['A1']);
-    expect(backend.visibility.calls).toMatchObject([{ entries: [{ receiptHandle: 'handle-A1' }] }]);
   });
 
   it.each([

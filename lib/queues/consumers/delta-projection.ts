@@ -239,7 +239,7 @@ function buildSumWrite(delta: DeltaDefinition, { key, add }: DeltaChange<Primary
 type CursorConflict = { readonly kind: 'duplicate' } | { readonly kind: 'gap'; readonly gap: Gap };
 
 /** Explains why DynamoDB refused to move the cursor over these events. */
-export function explainCursorConflict(cursor: Row | undefined, range: EventRange): CursorConflict {
+function explainCursorConflict(cursor: Row | undefined, range: EventRange): CursorConflict {
   const lastApplied = parseCursorSequence(cursor);
   if (range.firstSequence <= lastApplied) return { kind: 'duplicate' };
   const gap = { ...range, firstSequence: lastApplied + 1, lastSequence: range.firstSequence - 1 };

@@ -159,10 +159,7 @@ type RowConflict =
   | { readonly kind: 'shared'; readonly owner: string | undefined };
 
 /** Explains why DynamoDB refused to replace this row. */
-export function explainRowConflict(
-  row: Row,
-  { job, incarnation, version }: JobVersion,
-): RowConflict {
+function explainRowConflict(row: Row, { job, incarnation, version }: JobVersion): RowConflict {
   const owner = typeof row['_job'] === 'string' ? row['_job'] : undefined;
   if (owner !== job) return { kind: 'shared', owner };
   const isSameVersion = row['_incarnation'] === incarnation && row['_version'] === version;

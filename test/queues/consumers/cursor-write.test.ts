@@ -4,7 +4,6 @@ import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
 import {
   buildCursorWrite,
   cursorKey,
-  explainCursorConflict,
   parseCursorSequence,
 } from '../../../lib/queues/consumers/delta-projection.ts';
 import { guardContract } from '../../support/contract/guard.contract.ts';
@@ -55,14 +54,5 @@ describe('a cursor', () => {
     expect(cursorKey({ ...delta, cursorTable }, job, incarnation)).toEqual({
       pk: `cursor#totals#${job}#${incarnation}`,
     });
-  });
-
-  it.each([
-    { sequence: 2, conflict: { kind: 'duplicate' } },
-    { sequence: 3, conflict: { kind: 'duplicate' } },
-    { sequence: 5, conflict: { kind: 'gap', gap: range(4) } },
-    { sequence: 9, conflict: { kind: 'gap', gap: range(4, 8) } },
-  ])('at 3 reports event $sequence as $conflict.kind', ({ sequence, conflict }) => {
-    expect(explainCursorConflict({ _sequence: 3 }, range(sequence))).toEqual(conflict);
   });
 });

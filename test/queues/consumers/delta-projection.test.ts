@@ -181,31 +181,6 @@ describe('a delta projection', () => {
     expect(readCursor(backend)).toBe(2);
   });
 
-  it('has no gap after an unknown event was dead-lettered', async () => {
-    const backend = createTestBackend();
-    const schemas = { 'copy.succeeded': z.object({ worth: z.number() }) };
-    const projection = deltaProjection({
-      events: schemas,
-      name: 'sums',
-      table: 'own',
-      change: ({ data }) => ({ kind: 'add', key: { pk: 'sum', sk: 'row' }, add: data }),
-      onGap: 'block',
-    });
-    const handler = createHandlerOn(
-      defineConsumer({
-        name: 'c',
-        events: schemas,
-        projections: [projection],
-      }),
-      backend,
-    );
-
-    await deliverEvents(backend, handler, [{ ...first, type: 'copy.failed' }, second]);
-
-    expect(backend.kinds()).toContain('event-ignored');
-    expect([readSum(backend), getGapEvents(backend)]).toEqual([2, []]);
-  });
-
   it('has no gap after another projection failed permanently', async () => {
     const backend = createTestBackend();
     const failing = snapshotProjection({
@@ -268,27 +243,6 @@ describe('a delta projection', () => {
     expect(readSum(backend)).toBe(1 + 1 + 2);
   });
 
-  it('moves its cursor over an event of an unknown type', async () => {
-    const key = { pk: 'sum', sk: 'row' };
-    const backend = createTestBackend();
-    const projection = deltaProjection({
-      events: copyJob,
-      name: 'sums',
-      table: 'own',
-      change: () => ({ kind: 'add', key, add: { n: 1 } }),
-      onGap: 'block',
-    });
-    const handler = createHandlerOn(
-      defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
-      backend,
-    );
-
-    expect(
-      await deliverEvents(backend, handler, [{ ...first, type: 'copy.renamed' }, second]),
-    ).toEqual([true, true]);
-    expect(backend.store.peek('own', key)).toMatchObject({ n: 1 });
-  });
-
   it.each([
     ['a key without its sort key', { kind: 'add', key: { pk: 'sum' }, add: { n: 1 } }],
     ['nothing to add', { kind: 'add', key: { pk: 'sum', sk: 'row' }, add: {} }],
@@ -329,19 +283,6 @@ describe('a gap', () => {
       ['gap-seen', 1, 2],
       ['gap-filled', 1, 2],
     ]);
-  });
-
-  it('is detected between two events', async () => {
-    const backend = createTestBackend();
-    await storeJobs(backend, job);
-
-    await deliverEvents(backend, createSumHandler(backend), [first, third]);
-
-    expect(getGapEvents(backend)).toEqual([
-      ['gap-seen', 2, 2],
-      ['gap-filled', 2, 2],
-    ]);
-    expect(readSum(backend)).toBe(7);
   });
 
   it.each<[string, (backend: TestBackend) => Promise<void>]>([

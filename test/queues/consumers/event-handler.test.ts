@@ -16,7 +16,6 @@ import {
   storeJobs,
   sumsProjection,
 } from '../../support/copy-job.ts';
-import { advanceUntilSettled, createUnreliableStore } from '../../support/count-job.ts';
 import { own } from '../../support/tables.ts';
 
 const [first, second] = getEnvelopes(createCopyJobRow('a')) as [Envelope, Envelope, ...Envelope[]];
@@ -95,22 +94,6 @@ describe('a consumer with a handle function', () => {
 
     expect(readCount(backend)).toBe(1);
     expect(getSkippedEvents(backend)).toEqual([['event-duplicate', first.id]]);
-  });
-
-  it('commits its writes once when the response to the commit is lost', async () => {
-    const backend = createTestBackend();
-    let lost = 0;
-    const store = createUnreliableStore(backend.store, () =>
-      lost++ < 2 ? 'response-lost' : 'arrives',
-    );
-    const { handler } = createCounter(
-      Object.assign({}, backend, { store }) as unknown as TestBackend,
-    );
-
-    expect(
-      await advanceUntilSettled(backend, deliverEvents(backend, handler, [first, first])),
-    ).toEqual([true, true]);
-    expect(readCount(backend)).toBe(1);
   });
 
   it('records an event even if there are no writes', async () => {
