@@ -1,9 +1,13 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../lib/core/resources/resources.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { anyStoreCall, performCall, skipUnconfirmedRuns } from '../support/contract/store-calls.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { jobIndexes } from '../../../lib/core/resources/resources.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import {
+  anyStoreCall,
+  performCall,
+  skipUnconfirmedRuns,
+} from '../../support/contract/store-calls.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 describe('the memory store and DynamoDB', () => {
   let resources: TestResources;

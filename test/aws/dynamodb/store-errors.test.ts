@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { Store, Write } from '../../lib/core/ports/store.ts';
-import { useFakeCredentials } from './support/credentials.ts';
-import { type StubResponse, startServer, startStubEndpoint } from './support/stub-endpoint.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import type { Store, Write } from '../../../lib/core/ports/store.ts';
+import { useFakeCredentials } from '../support/credentials.ts';
+import { type StubResponse, startServer, startStubEndpoint } from '../support/stub-endpoint.ts';
 
 useFakeCredentials();
 

@@ -1,10 +1,10 @@
 import { beforeAll, describe } from 'vitest';
-import { seconds } from '../../lib/index.ts';
-import { StreamSource } from '../../lib/tools/dev/emulator/stream-source.ts';
-import { streamContract } from '../support/contract/stream.contract.ts';
-import { endpoint, pauseOnAws } from './support/real-aws.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
-import { readAllRecords } from './support/stream-records.ts';
+import { seconds } from '../../../lib/index.ts';
+import { StreamSource } from '../../../lib/tools/dev/emulator/stream-source.ts';
+import { streamContract } from '../../support/contract/stream.contract.ts';
+import { endpoint, pauseOnAws } from '../support/real-aws.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
+import { readAllRecords } from '../support/stream-records.ts';
 
 describe('the adapters of lanekeeper/aws', () => {
   let resources: TestResources;

@@ -1,14 +1,14 @@
 import { DynamoDBClient, TransactWriteItemsCommand } from '@aws-sdk/client-dynamodb';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { onAws, transactItems } from '../../lib/aws/index.ts';
-import type { TableReference } from '../../lib/core/ports/table.ts';
-import { defineTable } from '../../lib/index.ts';
-import { createResources } from '../../lib/tools/dev/emulator/create-resources.ts';
-import { keysContract } from '../support/contract/keys.contract.ts';
-import { tablesContract } from '../support/contract/tables.contract.ts';
-import { uniqueName } from './support/queues.ts';
-import { endpoint } from './support/real-aws.ts';
+import { onAws, transactItems } from '../../../lib/aws/index.ts';
+import type { TableReference } from '../../../lib/core/ports/table.ts';
+import { defineTable } from '../../../lib/index.ts';
+import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
+import { keysContract } from '../../support/contract/keys.contract.ts';
+import { tablesContract } from '../../support/contract/tables.contract.ts';
+import { uniqueName } from '../support/queues.ts';
+import { endpoint } from '../support/real-aws.ts';
 
 const orders = defineTable({
   name: 'orders',

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { beforeAll, describe, it } from 'vitest';
-import type { Write } from '../../lib/core/ports/store.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { type DynamoError, startProxy } from './support/proxy.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { type DynamoError, startProxy } from '../support/proxy.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const orderedJob = defineJob({
   name: 'count',

@@ -1,12 +1,12 @@
 import { ChangeMessageVisibilityCommand, SQSClient } from '@aws-sdk/client-sqs';
 import type { SQSRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { Envelope } from '../../lib/core/cloud-event.ts';
-import { createJobs, type Duration, minutes } from '../../lib/index.ts';
-import { defineAccountJobs, getKind, mishaps } from './support/account-jobs.ts';
-import { createJobStack, type JobStack } from './support/job-stack.ts';
-import { deleteMessage, drainQueue } from './support/queues.ts';
-import { WorkerProcess } from './support/worker-process.ts';
+import type { Envelope } from '../../../lib/core/cloud-event.ts';
+import { createJobs, type Duration, minutes } from '../../../lib/index.ts';
+import { defineAccountJobs, getKind, mishaps } from '../support/account-jobs.ts';
+import { createJobStack, type JobStack } from '../support/job-stack.ts';
+import { deleteMessage, drainQueue } from '../support/queues.ts';
+import { WorkerProcess } from '../support/worker-process.ts';
 
 const accounts = ['ada', 'grace', 'linus'];
 

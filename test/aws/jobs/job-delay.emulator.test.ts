@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
-import { stopClock } from './support/clocks.ts';
-import { createJobStack } from './support/job-stack.ts';
-import { countMessages } from './support/queues.ts';
+import { createJobs, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { stopClock } from '../support/clocks.ts';
+import { createJobStack } from '../support/job-stack.ts';
+import { countMessages } from '../support/queues.ts';
 
 /** Submits two jobs to one group. The first one runs, and asks for a delay of six hours. */
 async function delayGroup() {

@@ -1,26 +1,31 @@
 import fc from 'fast-check';
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { assertNever } from '../../lib/core/assert-never.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
-import { tables } from '../../lib/core/resources/resources.ts';
-import { addDuration, hours, minutes, seconds } from '../../lib/core/time.ts';
-import { type Backend, createJobs, defineJob, isFailure, permanent } from '../../lib/index.ts';
-import { claimJob } from '../../lib/jobs/attempt/claim.ts';
-import { applyCancelRequest, type Ending } from '../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending/ending-write.ts';
-import { buildRenewalWrite } from '../../lib/jobs/attempt/lease.ts';
-import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
-import { SharedFills } from '../../lib/jobs/lines/shared-fills.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { createEngine } from '../../lib/jobs/outbox/early-send.ts';
-import { followUp } from '../../lib/jobs/outbox/follow-up.ts';
-import { createJobId, jobRowKey, type RunningJob, readJobRow } from '../../lib/jobs/row/job-row.ts';
-import { buildMark } from '../../lib/jobs/row/job-writes.ts';
-import { interpretCommit } from '../../lib/jobs/row/write-results.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { skipUnconfirmedRuns } from '../support/contract/store-calls.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { assertNever } from '../../../lib/core/assert-never.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { addDuration, hours, minutes, seconds } from '../../../lib/core/time.ts';
+import { type Backend, createJobs, defineJob, isFailure, permanent } from '../../../lib/index.ts';
+import { claimJob } from '../../../lib/jobs/attempt/claim.ts';
+import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/ending/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
+import { buildRenewalWrite } from '../../../lib/jobs/attempt/lease.ts';
+import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
+import { SharedFills } from '../../../lib/jobs/lines/shared-fills.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
+import { followUp } from '../../../lib/jobs/outbox/follow-up.ts';
+import {
+  createJobId,
+  jobRowKey,
+  type RunningJob,
+  readJobRow,
+} from '../../../lib/jobs/row/job-row.ts';
+import { buildMark } from '../../../lib/jobs/row/job-writes.ts';
+import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { skipUnconfirmedRuns } from '../../support/contract/store-calls.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const count = defineJob({
   name: 'count',

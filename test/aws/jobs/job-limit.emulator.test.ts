@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
-import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
-import { stopClock } from './support/clocks.ts';
-import { createJobStack } from './support/job-stack.ts';
+import { createJobs, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { stopClock } from '../support/clocks.ts';
+import { createJobStack } from '../support/job-stack.ts';
 
 it('passes a slot through a group with two keys on DynamoDB', async () => {
   const runs: string[] = [];

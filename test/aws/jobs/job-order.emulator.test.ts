@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { stopClock } from './support/clocks.ts';
-import { startProxy } from './support/proxy.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { stopClock } from '../support/clocks.ts';
+import { startProxy } from '../support/proxy.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const orderedJob = defineJob({
   name: 'count',

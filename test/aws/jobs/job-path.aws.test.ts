@@ -1,15 +1,15 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, createJobs, defineJob, minutes } from '../../lib/index.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createSqsEvent } from '../support/backend.ts';
-import { getFile } from '../support/job-file.ts';
-import { stopClock } from './support/clocks.ts';
-import { readCommandRecord } from './support/command-record.ts';
-import { context } from './support/fixtures.ts';
-import { type FaultProxy, startProxy } from './support/proxy.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { type Backend, createJobs, defineJob, minutes } from '../../../lib/index.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createSqsEvent } from '../../support/backend.ts';
+import { getFile } from '../../support/job-file.ts';
+import { stopClock } from '../support/clocks.ts';
+import { readCommandRecord } from '../support/command-record.ts';
+import { context } from '../support/fixtures.ts';
+import { type FaultProxy, startProxy } from '../support/proxy.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const countJob = defineJob({
   name: 'count',

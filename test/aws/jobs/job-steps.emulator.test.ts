@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { createJobs, hours } from '../../lib/index.ts';
-import { createJobId } from '../../lib/jobs/row/job-row.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createSqsEvent } from '../support/backend.ts';
-import { orderJob } from '../support/order-job.ts';
-import { stopClock } from './support/clocks.ts';
-import { readCommandRecord } from './support/command-record.ts';
-import { context } from './support/fixtures.ts';
-import { createJobStack } from './support/job-stack.ts';
+import { createJobs, hours } from '../../../lib/index.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createSqsEvent } from '../../support/backend.ts';
+import { orderJob } from '../../support/order-job.ts';
+import { stopClock } from '../support/clocks.ts';
+import { readCommandRecord } from '../support/command-record.ts';
+import { context } from '../support/fixtures.ts';
+import { createJobStack } from '../support/job-stack.ts';
 
 // test/jobs/steps/order.slow.test.ts crashes the same job at each of its requests.
 it.each([

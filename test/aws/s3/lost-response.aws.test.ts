@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Backend, createJobs, defineJob } from '../../lib/index.ts';
-import { candidateKey } from '../../lib/jobs/attempt/result-objects.ts';
-import { type JobRow, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createSqsEvent } from '../support/backend.ts';
-import { readCommandRecord } from './support/command-record.ts';
-import { context, mebibyte, mebibytes, multipartSize } from './support/fixtures.ts';
-import { type FaultProxy, startProxy } from './support/proxy.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { type Backend, createJobs, defineJob } from '../../../lib/index.ts';
+import { candidateKey } from '../../../lib/jobs/attempt/result-objects.ts';
+import { type JobRow, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createSqsEvent } from '../../support/backend.ts';
+import { readCommandRecord } from '../support/command-record.ts';
+import { context, mebibyte, mebibytes, multipartSize } from '../support/fixtures.ts';
+import { type FaultProxy, startProxy } from '../support/proxy.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const contentType = 'application/octet-stream';
 

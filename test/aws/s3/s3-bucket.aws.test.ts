@@ -1,10 +1,10 @@
 import { ListMultipartUploadsCommand, S3Client } from '@aws-sdk/client-s3';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { Backend } from '../../lib/index.ts';
-import { mebibyte, mebibytes, multipartSize } from './support/fixtures.ts';
-import { type FaultProxy, startProxy } from './support/proxy.ts';
-import { createTestResources, type TestResources } from './support/resources.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import type { Backend } from '../../../lib/index.ts';
+import { mebibyte, mebibytes, multipartSize } from '../support/fixtures.ts';
+import { type FaultProxy, startProxy } from '../support/proxy.ts';
+import { createTestResources, type TestResources } from '../support/resources.ts';
 
 const metadata = { contentType: 'application/octet-stream', uploadId: 'A' };
 

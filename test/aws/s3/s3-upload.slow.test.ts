@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { partSize, splitIntoParts } from '../../lib/aws/s3/s3-upload.ts';
-import { mebibyte } from './support/fixtures.ts';
-import { useFakeCredentials } from './support/credentials.ts';
-import { startStubEndpoint } from './support/stub-endpoint.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { partSize, splitIntoParts } from '../../../lib/aws/s3/s3-upload.ts';
+import { useFakeCredentials } from '../support/credentials.ts';
+import { mebibyte } from '../support/fixtures.ts';
+import { startStubEndpoint } from '../support/stub-endpoint.ts';
 
 useFakeCredentials();
 

@@ -3,10 +3,10 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { SendMessageCommand, SetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
-import { SqsQueueAdmin } from '../../lib/tools/operations/aws/queue-admin.ts';
-import { queueAdminContract } from '../support/contract/queue-admin.contract.ts';
-import { createMapping } from './support/mappings.ts';
-import { createFifoQueue, readQueueArn } from './support/queues.ts';
+import { SqsQueueAdmin } from '../../../lib/tools/operations/aws/queue-admin.ts';
+import { queueAdminContract } from '../../support/contract/queue-admin.contract.ts';
+import { createMapping } from '../support/mappings.ts';
+import { createFifoQueue, readQueueArn } from '../support/queues.ts';
 
 queueAdminContract('SQS', async (bodies) => {
   const sqs = new SQSClient({});

@@ -1,10 +1,10 @@
 import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
-import { senderContract } from '../support/contract/sender.contract.ts';
-import { standardQueueContract } from '../support/contract/standard-queue.contract.ts';
-import { visibilityContract } from '../support/contract/visibility.contract.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { senderContract } from '../../support/contract/sender.contract.ts';
+import { standardQueueContract } from '../../support/contract/standard-queue.contract.ts';
+import { visibilityContract } from '../../support/contract/visibility.contract.ts';
 import {
   createFifoQueue,
   createStandardQueue,
@@ -14,7 +14,7 @@ import {
   receiveMessages,
   toReceivedMessage,
   waitForMessages,
-} from './support/queues.ts';
+} from '../support/queues.ts';
 
 const sqs = new SQSClient({});
 

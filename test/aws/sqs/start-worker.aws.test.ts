@@ -4,22 +4,27 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SendMessageCommand, SetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
-import { createReceiverClient, openReceiver } from '../../lib/aws/sqs/receiver.ts';
-import { setTaskProtection } from '../../lib/aws/task-protection.ts';
-import { findWorkerLink } from '../../lib/core/invocation/worker-link.ts';
-import { zero } from '../../lib/core/time.ts';
-import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../lib/index.ts';
-import { startWorker } from '../../lib/worker/index.ts';
-import type { QueueHandler } from '../../lib/worker/worker.ts';
-import { deploymentEnv, runCli, unreachableEndpoint } from '../support/cli.ts';
-import { receiverContract } from '../support/contract/receiver.contract.ts';
-import { testTime } from '../support/job-rows.ts';
-import { queueCases, toAttributes } from '../support/queue-settings.ts';
-import { startProxy } from './support/proxy.ts';
-import { countMessages, createFifoQueue, readQueueArn, receiveMessages } from './support/queues.ts';
-import { shortestPollSeconds } from './support/real-aws.ts';
-import { createTestResources } from './support/resources.ts';
-import { startStubEndpoint } from './support/stub-endpoint.ts';
+import { createReceiverClient, openReceiver } from '../../../lib/aws/sqs/receiver.ts';
+import { setTaskProtection } from '../../../lib/aws/task-protection.ts';
+import { findWorkerLink } from '../../../lib/core/invocation/worker-link.ts';
+import { zero } from '../../../lib/core/time.ts';
+import { defineJob, defineQueue, hours, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { startWorker } from '../../../lib/worker/index.ts';
+import type { QueueHandler } from '../../../lib/worker/worker.ts';
+import { deploymentEnv, runCli, unreachableEndpoint } from '../../support/cli.ts';
+import { receiverContract } from '../../support/contract/receiver.contract.ts';
+import { testTime } from '../../support/job-rows.ts';
+import { queueCases, toAttributes } from '../../support/queue-settings.ts';
+import { startProxy } from '../support/proxy.ts';
+import {
+  countMessages,
+  createFifoQueue,
+  readQueueArn,
+  receiveMessages,
+} from '../support/queues.ts';
+import { shortestPollSeconds } from '../support/real-aws.ts';
+import { createTestResources } from '../support/resources.ts';
+import { startStubEndpoint } from '../support/stub-endpoint.ts';
 
 const sqs = createReceiverClient();
 const doNothing = async () => {};

@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import type { GroupId } from '../../lib/core/ids.ts';
-import { overrideBackend } from '../../lib/core/ports/backend.ts';
-import { createJobs, seconds } from '../../lib/index.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { completeWithInput, countJob } from '../support/count-job.ts';
-import { useFakeCredentials } from './support/credentials.ts';
-import { startStubEndpoint } from './support/stub-endpoint.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import type { GroupId } from '../../../lib/core/ids.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { createJobs, seconds } from '../../../lib/index.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { completeWithInput, countJob } from '../../support/count-job.ts';
+import { useFakeCredentials } from '../support/credentials.ts';
+import { startStubEndpoint } from '../support/stub-endpoint.ts';
 
 const message = { id: 'a', groupId: 'A' as GroupId, body: '{}' };
 

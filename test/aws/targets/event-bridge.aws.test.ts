@@ -5,18 +5,18 @@ import {
   PutTargetsCommand,
 } from '@aws-sdk/client-eventbridge';
 import { describe } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
-import { seconds } from '../../lib/index.ts';
-import { busContract } from '../support/contract/bus.contract.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { seconds } from '../../../lib/index.ts';
+import { busContract } from '../../support/contract/bus.contract.ts';
 import {
   allowService,
   createStandardQueue,
   readQueueArn,
   uniqueName,
   waitForMessages,
-} from './support/queues.ts';
-import { pauseOnAws } from './support/real-aws.ts';
+} from '../support/queues.ts';
+import { pauseOnAws } from '../support/real-aws.ts';
 
 const events = new EventBridgeClient({});
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { importOptional } from '../../lib/aws/clients.ts';
-import { onAws } from '../../lib/aws/index.ts';
-import type { GroupId } from '../../lib/core/ids.ts';
-import type { OutgoingMessage } from '../../lib/core/ports/sender.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
-import { useFakeCredentials } from './support/credentials.ts';
-import { type StubResponse, startStubEndpoint } from './support/stub-endpoint.ts';
+import { importOptional } from '../../../lib/aws/clients.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import type { GroupId } from '../../../lib/core/ids.ts';
+import type { OutgoingMessage } from '../../../lib/core/ports/sender.ts';
+import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { useFakeCredentials } from '../support/credentials.ts';
+import { type StubResponse, startStubEndpoint } from '../support/stub-endpoint.ts';
 
 useFakeCredentials();
 

@@ -1,9 +1,9 @@
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import { describe } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { sizeLimits } from '../../lib/core/resources/resources.ts';
-import { seconds } from '../../lib/index.ts';
-import { senderContract } from '../support/contract/sender.contract.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { sizeLimits } from '../../../lib/core/resources/resources.ts';
+import { seconds } from '../../../lib/index.ts';
+import { senderContract } from '../../support/contract/sender.contract.ts';
 import {
   allowService,
   createFifoQueue,
@@ -11,8 +11,8 @@ import {
   toReceivedMessage,
   uniqueName,
   waitForMessages,
-} from './support/queues.ts';
-import { pauseOnAws } from './support/real-aws.ts';
+} from '../support/queues.ts';
+import { pauseOnAws } from '../support/real-aws.ts';
 
 const sns = new SNSClient({});
 

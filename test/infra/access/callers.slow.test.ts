@@ -6,8 +6,8 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { createLookupParameter } from '../../lib/infra/imported-lanekeeper.ts';
-import { Lanekeeper } from '../../lib/infra/index.ts';
+import { createLookupParameter } from '../../../lib/infra/imported-lanekeeper.ts';
+import { Lanekeeper } from '../../../lib/infra/index.ts';
 import {
   arn,
   callersStack,
@@ -16,9 +16,9 @@ import {
   importQueues,
   keyArn,
   parameterName,
-} from './company-stacks.ts';
-import { listDataAccess, listPermissions } from './permissions.ts';
-import { createApp, createLanekeeper, createStack, toTemplate } from './stacks.ts';
+} from '../company-stacks.ts';
+import { listDataAccess, listPermissions } from '../permissions.ts';
+import { createApp, createLanekeeper, createStack, toTemplate } from '../stacks.ts';
 
 describe('callers in another app', () => {
   it.each(['Task', 'ApiRole', 'legacy'])('may submit and change jobs with the role %s', (role) => {

@@ -1,8 +1,8 @@
 import { aws_dynamodb as dynamodb, aws_kms as kms, type Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { arn, createRole, parameterName } from './company-stacks.ts';
-import { formatValue, listPermissions } from './permissions.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { arn, createRole, parameterName } from '../company-stacks.ts';
+import { formatValue, listPermissions } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -12,7 +12,7 @@ import {
   ownTable,
   type TestProps,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const readParameter = (stack: Stack) =>
   Object.values(toTemplate(stack).findResources('AWS::SSM::Parameter'))

@@ -1,8 +1,8 @@
 import { Stack } from 'aws-cdk-lib';
 import { expect, it } from 'vitest';
-import { readOperatorPolicies } from '../project/judges/operator.ts';
-import { arn, env } from './company-stacks.ts';
-import { createApp, createLanekeeper, toTemplate } from './stacks.ts';
+import { readOperatorPolicies } from '../../project/judges/operator.ts';
+import { arn, env } from '../company-stacks.ts';
+import { createApp, createLanekeeper, toTemplate } from '../stacks.ts';
 
 const suffix = '-1A2B3C4D5E6F';
 

@@ -1,9 +1,9 @@
 import { Stack } from 'aws-cdk-lib';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
-import { listPermissions } from './permissions.ts';
-import { createLanekeeper, customStack, defaultStack, toTemplate } from './stacks.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { listPermissions } from '../permissions.ts';
+import { createLanekeeper, customStack, defaultStack, toTemplate } from '../stacks.ts';
 
 const logs = (name: string) => [
   `logs:CreateLogStream on ${name}FunctionLogs`,

@@ -9,11 +9,11 @@ import {
   aws_sqs as sqs,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { jobIndexes } from '../../lib/core/resources/resources.ts';
-import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
-import { type QueueSettings, queueCases } from '../support/queue-settings.ts';
-import { arn, env, existingStack, importQueues } from './company-stacks.ts';
-import { listPermissions } from './permissions.ts';
+import { jobIndexes } from '../../../lib/core/resources/resources.ts';
+import { QueueFunction, type QueueFunctionProps } from '../../../lib/infra/index.ts';
+import { type QueueSettings, queueCases } from '../../support/queue-settings.ts';
+import { arn, env, existingStack, importQueues } from '../company-stacks.ts';
+import { listPermissions } from '../permissions.ts';
 import {
   createApp,
   createLanekeeper,
@@ -22,7 +22,7 @@ import {
   synthesizeWorker,
   type TestProps,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const { STRING, NUMBER } = dynamodb.AttributeType;
 const { KEYS_ONLY, NEW_AND_OLD_IMAGES, NEW_IMAGE } = dynamodb.StreamViewType;

@@ -7,7 +7,7 @@ import {
   aws_sns as sns,
 } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { env } from './company-stacks.ts';
+import { env } from '../company-stacks.ts';
 import {
   createApp,
   createLanekeeper,
@@ -15,7 +15,7 @@ import {
   ownTable,
   type TestProps,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const importKey = (stack: Stack) =>
   kms.Key.fromKeyArn(stack, 'Key', 'arn:aws:kms:us-east-1:123456789012:key/shop');

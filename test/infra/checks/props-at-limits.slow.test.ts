@@ -10,20 +10,20 @@ import {
   aws_sns as sns,
 } from 'aws-cdk-lib';
 import { expect, it } from 'vitest';
-import { seconds } from '../../lib/index.ts';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { env } from './company-stacks.ts';
+import { seconds } from '../../../lib/index.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { env } from '../company-stacks.ts';
 import {
   createApp,
   createLanekeeper,
   defineEmptyConsumer,
   defineEmptyJob,
   entry,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 /** `cdk init` writes these. One of them makes CDK's own validation of the template stop the synthesis. */
 const flags = createRequire(import.meta.url)(
-  '../../node_modules/aws-cdk-lib/recommended-feature-flags.json',
+  '../../../node_modules/aws-cdk-lib/recommended-feature-flags.json',
 );
 
 const lowest = {

@@ -1,7 +1,7 @@
 import { Duration, Lazy, RemovalPolicy } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { minutes } from '../../lib/index.ts';
-import { QueueFunction } from '../../lib/infra/index.ts';
+import { minutes } from '../../../lib/index.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
 import {
   copyJob,
   createLanekeeper,
@@ -10,7 +10,7 @@ import {
   entry,
   importTable,
   type TestProps,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const createWorker = (props: object, stack = createStack()) =>
   new QueueFunction(stack, 'Orders', { entry, ...props });

@@ -14,9 +14,9 @@ import {
 } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { QueueFunction, type QueueFunctionProps } from '../../lib/infra/index.ts';
-import { arn, importQueues } from './company-stacks.ts';
-import { createApp, createStack, entry, synthesizeWorker, toTemplate } from './stacks.ts';
+import { QueueFunction, type QueueFunctionProps } from '../../../lib/infra/index.ts';
+import { arn, importQueues } from '../company-stacks.ts';
+import { createApp, createStack, entry, synthesizeWorker, toTemplate } from '../stacks.ts';
 
 type Connect = (queue: sqs.IQueue, stack: Stack) => unknown;
 

@@ -1,7 +1,7 @@
 import { CfnOutput, CfnResource, type aws_lambda as lambda, Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { createApp, createStack, entry, toTemplate } from './stacks.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { createApp, createStack, entry, toTemplate } from '../stacks.ts';
 
 describe('the environment of a function', () => {
   it('is measured as JSON, including variables that are added later', () => {

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { App, aws_lambda as lambda, aws_lambda_nodejs as nodejs, Stack } from 'aws-cdk-lib';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { createFunction } from '../../lib/infra/lambda/node-function.ts';
-import { getBuiltInEntry } from '../../lib/plan/own-files.ts';
-import { createLanekeeper, createStack, entry, toTemplate } from './stacks.ts';
+import { createFunction } from '../../../lib/infra/lambda/node-function.ts';
+import { getBuiltInEntry } from '../../../lib/plan/own-files.ts';
+import { createLanekeeper, createStack, entry, toTemplate } from '../stacks.ts';
 
 /** New CDK projects set this flag, which excludes `@smithy/*` from bundles. */
 const flags = { '@aws-cdk/aws-lambda-nodejs:sdkV3ExcludeSmithyPackages': true };

@@ -1,8 +1,8 @@
 import { aws_lambda as lambda } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { parseStackOutputs } from '../../lib/tools/operations/aws/stack-outputs.ts';
-import { formatValue, listPermissions } from './permissions.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { parseStackOutputs } from '../../../lib/tools/operations/aws/stack-outputs.ts';
+import { formatValue, listPermissions } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -14,7 +14,7 @@ import {
   memoize,
   ownTable,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 /** Its job and its consumer have tables of their own. The consumer and one `QueueFunction` submit jobs. */
 const getTemplate = memoize(() => {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { ensureEntryInProject } from '../../lib/infra/lambda/project-entry.ts';
+import { ensureEntryInProject } from '../../../lib/infra/lambda/project-entry.ts';
 
 describe('the entry of a function', () => {
   const root = mkdtempSync(join(tmpdir(), 'lanekeeper-entry-'));

@@ -2,9 +2,9 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
-import { listDataAccess } from './permissions.ts';
-import { copyJob, createLanekeeper, defaultStack, toTemplate } from './stacks.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { listDataAccess } from '../permissions.ts';
+import { copyJob, createLanekeeper, defaultStack, toTemplate } from '../stacks.ts';
 
 const { absent, arrayWith, objectLike, stringLikeRegexp: like } = Match;
 const hash = '?'.repeat(32);

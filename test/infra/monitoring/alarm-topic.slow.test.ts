@@ -1,10 +1,10 @@
 import { Fn, aws_iam as iam, aws_kms as kms, Stack, aws_sns as sns, Token } from 'aws-cdk-lib';
 import { Match } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { arn, env } from './company-stacks.ts';
-import { formatValue } from './permissions.ts';
-import { createApp, createLanekeeper, entry, toTemplate } from './stacks.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { arn, env } from '../company-stacks.ts';
+import { formatValue } from '../permissions.ts';
+import { createApp, createLanekeeper, entry, toTemplate } from '../stacks.ts';
 
 const createStack = () => new Stack(createApp(), 'Test', { env });
 const addWorker = (stack: Stack, alarmTopic: sns.ITopic, id = 'Orders') =>

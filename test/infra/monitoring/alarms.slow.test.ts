@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { RemovalPolicy, Stack, aws_sns as sns, aws_sqs as sqs } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { defineQueue, hours, minutes } from '../../lib/index.ts';
-import { QueueFunction } from '../../lib/infra/index.ts';
-import { describeAlarms, listAlarms } from './alarms.ts';
-import { formatValue } from './permissions.ts';
+import { defineQueue, hours, minutes } from '../../../lib/index.ts';
+import { QueueFunction } from '../../../lib/infra/index.ts';
+import { describeAlarms, listAlarms } from '../alarms.ts';
+import { formatValue } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -18,7 +18,7 @@ import {
   toTemplate,
   unmonitoredStack,
   workerStack,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 /** Has each setting that changes an alarm. */
 const mixedStack = memoize(() => {

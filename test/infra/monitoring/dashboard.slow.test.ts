@@ -1,6 +1,6 @@
 import { RemovalPolicy } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { createLanekeeper, defaultStack, temporaryStack } from './stacks.ts';
+import { createLanekeeper, defaultStack, temporaryStack } from '../stacks.ts';
 
 interface Widget {
   readonly type: string;

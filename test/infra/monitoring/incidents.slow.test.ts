@@ -4,12 +4,12 @@
  */
 import { Stack } from 'aws-cdk-lib';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { withMetrics } from '../../lib/aws/embedded-metrics.ts';
-import { type Backend, overrideBackend } from '../../lib/core/ports/backend.ts';
-import { type Duration, milliseconds, minutes } from '../../lib/core/time.ts';
-import { readLocalJobs } from '../../lib/local/start-local.ts';
-import { readOverview } from '../../lib/tools/operations/overview.ts';
-import { formatText } from '../../lib/tools/operations/text.ts';
+import { withMetrics } from '../../../lib/aws/embedded-metrics.ts';
+import { type Backend, overrideBackend } from '../../../lib/core/ports/backend.ts';
+import { type Duration, milliseconds, minutes } from '../../../lib/core/time.ts';
+import { readLocalJobs } from '../../../lib/local/start-local.ts';
+import { readOverview } from '../../../lib/tools/operations/overview.ts';
+import { formatText } from '../../../lib/tools/operations/text.ts';
 import {
   defineShop,
   endIncident,
@@ -18,9 +18,9 @@ import {
   incidents,
   type Shop,
   startShop,
-} from '../tools/operations/incidents.ts';
-import { CloudWatch } from './cloudwatch.ts';
-import { createLanekeeper, memoize, toTemplate } from './stacks.ts';
+} from '../../tools/operations/incidents.ts';
+import { CloudWatch } from '../cloudwatch.ts';
+import { createLanekeeper, memoize, toTemplate } from '../stacks.ts';
 
 interface Expectation {
   /** The alarms that must fire, and within how many minutes. No other one may fire. */

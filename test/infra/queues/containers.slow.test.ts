@@ -2,8 +2,8 @@ import { aws_iam as iam, aws_kms as kms } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { describe, expect, it } from 'vitest';
-import { mapValues } from '../../lib/core/values/json.ts';
-import { formatValue, listPermissions } from './permissions.ts';
+import { mapValues } from '../../../lib/core/values/json.ts';
+import { formatValue, listPermissions } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -12,7 +12,7 @@ import {
   memoize,
   ownTable,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 /** The roles `Task` and `Machine` may run the job, whether or not that also has a function. */
 function synthesize(runOn: 'lambda' | 'container') {

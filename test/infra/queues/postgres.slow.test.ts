@@ -11,14 +11,14 @@ import { Match } from 'aws-cdk-lib/assertions';
 import { Construct } from 'constructs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/on-aws.ts';
-import { type Duration, defineQueue, hours } from '../../lib/index.ts';
-import { createFunction } from '../../lib/infra/lambda/node-function.ts';
-import { formatTemplateValue, readEnvironment } from '../../lib/infra/template-values.ts';
-import { createPostgres } from '../../lib/postgres/index.ts';
-import { wakeUpGroup } from '../../lib/postgres/waker.ts';
-import { describeAlarms } from './alarms.ts';
-import { listPermissions } from './permissions.ts';
+import { onAws } from '../../../lib/aws/on-aws.ts';
+import { type Duration, defineQueue, hours } from '../../../lib/index.ts';
+import { createFunction } from '../../../lib/infra/lambda/node-function.ts';
+import { formatTemplateValue, readEnvironment } from '../../../lib/infra/template-values.ts';
+import { createPostgres } from '../../../lib/postgres/index.ts';
+import { wakeUpGroup } from '../../../lib/postgres/waker.ts';
+import { describeAlarms } from '../alarms.ts';
+import { listPermissions } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -28,7 +28,7 @@ import {
   memoize,
   type TestProps,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const like = Match.stringLikeRegexp;
 

@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { days, minutes, seconds } from '../../lib/index.ts';
+import { days, minutes, seconds } from '../../../lib/index.ts';
 import {
   type QueueLimitSettings,
   resolveFifoHandlerLimits,
   resolveQueueLimits,
-} from '../../lib/infra/queues/queue-limits.ts';
+} from '../../../lib/infra/queues/queue-limits.ts';
 
 const resolve = (settings: Partial<QueueLimitSettings> = {}) =>
   resolveQueueLimits({ label: 'job "copy"', ...settings });

@@ -1,7 +1,7 @@
 import { aws_iam as iam } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
 import { describe, expect, it } from 'vitest';
-import { formatValue } from './permissions.ts';
+import { formatValue } from '../permissions.ts';
 import {
   createLanekeeper,
   createStack,
@@ -9,7 +9,7 @@ import {
   memoize,
   temporaryStack,
   toTemplate,
-} from './stacks.ts';
+} from '../stacks.ts';
 
 const changedTemplate = memoize(() => {
   const stack = createStack();

@@ -1,11 +1,11 @@
 import { Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { onAws } from '../../lib/aws/index.ts';
-import { mapValues } from '../../lib/core/values/json.ts';
-import { minutes } from '../../lib/index.ts';
-import { readDeployedCatalog } from '../../lib/plan/deployed-catalog.ts';
-import { formatValue, listDataAccess } from './permissions.ts';
-import { copyJob, createLanekeeper, defineEmptyJob, memoize, toTemplate } from './stacks.ts';
+import { onAws } from '../../../lib/aws/index.ts';
+import { mapValues } from '../../../lib/core/values/json.ts';
+import { minutes } from '../../../lib/index.ts';
+import { readDeployedCatalog } from '../../../lib/plan/deployed-catalog.ts';
+import { formatValue, listDataAccess } from '../permissions.ts';
+import { copyJob, createLanekeeper, defineEmptyJob, memoize, toTemplate } from '../stacks.ts';
 
 const welcome = defineEmptyJob('welcome', { sharedQueue: 'mail', memorySize: 1_024 });
 const remind = defineEmptyJob('remind', { sharedQueue: 'mail', timeout: minutes(5) });

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { type Attempt, createJobs, minutes, seconds } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+import { type Attempt, createJobs, minutes, seconds } from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -16,8 +16,8 @@ import {
   createUnreliableStore,
   findCommand,
   submitCommands,
-} from '../support/count-job.ts';
-import { advanceClock, type CountJob } from './helpers.ts';
+} from '../../support/count-job.ts';
+import { advanceClock, type CountJob } from '../helpers.ts';
 
 /** Runs `interfere` during an attempt, and returns the abort reason before and after the next progress note. */
 async function recordAbortReasons(

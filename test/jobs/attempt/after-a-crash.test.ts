@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { hours, minutes } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { createJobId } from '../../lib/jobs/row/job-row.ts';
-import { completeWithInput, countJob, runRelay, runTimer } from '../support/count-job.ts';
-import { advanceClock, deliverLastCommand } from './helpers.ts';
-import { LeasedJob, networks } from './leased-job.ts';
-import { stepsJob, submitSteps } from './steps/helpers.ts';
+import { hours, minutes } from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { completeWithInput, countJob, runRelay, runTimer } from '../../support/count-job.ts';
+import { advanceClock, deliverLastCommand } from '../helpers.ts';
+import { LeasedJob, networks } from '../leased-job.ts';
+import { stepsJob, submitSteps } from '../steps/helpers.ts';
 
 /** Runs an attempt of which nothing arrives after its claim, and lets the timer find the expired lease. */
 async function crashOnce(codeVersion = 1) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { type Attempt, days, defineJob } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { type Attempt, days, defineJob } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 const order = defineJob({
   name: 'order',

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../lib/core/ports/store.ts';
-import { minutes } from '../../lib/index.ts';
-import { buildClaimWrite, claimJob, decideClaim } from '../../lib/jobs/attempt/claim.ts';
-import type { JobRow, RunningJob } from '../../lib/jobs/row/job-row.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { advanceUntilSettled } from '../support/count-job.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { minutes } from '../../../lib/index.ts';
+import { buildClaimWrite, claimJob, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
+import type { JobRow, RunningJob } from '../../../lib/jobs/row/job-row.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { advanceUntilSettled } from '../../support/count-job.ts';
 import {
   buildCrashWrite,
   claimRequest,
@@ -12,7 +12,7 @@ import {
   runningJob,
   testTime,
   toRow,
-} from '../support/job-rows.ts';
+} from '../../support/job-rows.ts';
 
 const start = testTime(0);
 /** The first moment at which the lease of `runningJob()` has expired by more than the clock skew. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { defineJob, type JobSettings, minutes, seconds } from '../../lib/index.ts';
-import { crashWorker, type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { defineJob, type JobSettings, minutes, seconds } from '../../../lib/index.ts';
+import { crashWorker, type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 
 const input = z.string();
 

@@ -1,28 +1,28 @@
 import { describe, expect, it } from 'vitest';
-import type { CommitResult, Row, Write } from '../../lib/core/ports/store.ts';
-import { hours, seconds } from '../../lib/core/time.ts';
-import { transient } from '../../lib/index.ts';
-import { claimJob } from '../../lib/jobs/attempt/claim.ts';
-import { applyCancelRequest, type Ending } from '../../lib/jobs/attempt/ending/end-attempt.ts';
-import { buildEnding } from '../../lib/jobs/attempt/ending/ending-write.ts';
-import { buildProgressWrite } from '../../lib/jobs/attempt/progress.ts';
+import type { CommitResult, Row, Write } from '../../../lib/core/ports/store.ts';
+import { hours, seconds } from '../../../lib/core/time.ts';
+import { transient } from '../../../lib/index.ts';
+import { claimJob } from '../../../lib/jobs/attempt/claim.ts';
+import { applyCancelRequest, type Ending } from '../../../lib/jobs/attempt/ending/end-attempt.ts';
+import { buildEnding } from '../../../lib/jobs/attempt/ending/ending-write.ts';
+import { buildProgressWrite } from '../../../lib/jobs/attempt/progress.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
-} from '../../lib/jobs/client/operator-actions.ts';
+} from '../../../lib/jobs/client/operator-actions.ts';
 import {
   createJobId,
   jobRowKey,
   parseJobRow,
   type RunningJob,
-} from '../../lib/jobs/row/job-row.ts';
-import { buildTransition } from '../../lib/jobs/row/job-writes.ts';
-import { interpretCommit } from '../../lib/jobs/row/write-results.ts';
-import { createWaitingEnding } from '../../lib/jobs/steps/waits/waits.ts';
-import { create, wake } from '../../lib/jobs/transitions.ts';
-import { MemoryStore } from '../../lib/local/dynamodb/memory-store.ts';
-import { SeededRandom } from '../../lib/local/seeded-random.ts';
-import { VirtualClock } from '../../lib/local/time/virtual-clock.ts';
+} from '../../../lib/jobs/row/job-row.ts';
+import { buildTransition } from '../../../lib/jobs/row/job-writes.ts';
+import { interpretCommit } from '../../../lib/jobs/row/write-results.ts';
+import { createWaitingEnding } from '../../../lib/jobs/steps/waits/waits.ts';
+import { create, wake } from '../../../lib/jobs/transitions.ts';
+import { MemoryStore } from '../../../lib/local/dynamodb/memory-store.ts';
+import { SeededRandom } from '../../../lib/local/seeded-random.ts';
+import { VirtualClock } from '../../../lib/local/time/virtual-clock.ts';
 import {
   buildCrashWrite,
   claimRequest,
@@ -30,7 +30,7 @@ import {
   incarnation,
   runningJob,
   testTime,
-} from '../support/job-rows.ts';
+} from '../../support/job-rows.ts';
 
 const id = createJobId('export', 'a');
 const minute = 60_000;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 describe.each(['lambda', 'container'] as const)('finished work on %s', (runOn) => {
   it.each([

@@ -1,6 +1,6 @@
 import type { SQSRecord } from 'aws-lambda';
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../lib/core/ports/store.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
 import {
   type Attempt,
   type Backend,
@@ -9,14 +9,14 @@ import {
   permanent,
   seconds,
   transient,
-} from '../../lib/index.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+} from '../../../lib/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   type CountRun,
@@ -26,9 +26,9 @@ import {
   findCommand,
   runRelay,
   submitCommands,
-} from '../support/count-job.ts';
-import { own } from '../support/tables.ts';
-import { advanceClock, type CountJob, getFailedIds } from './helpers.ts';
+} from '../../support/count-job.ts';
+import { own } from '../../support/tables.ts';
+import { advanceClock, type CountJob, getFailedIds } from '../helpers.ts';
 
 const text = { contentType: 'text/plain' };
 

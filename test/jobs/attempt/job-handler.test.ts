@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { Failure } from '../../lib/core/failures/failure.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
+import { Failure } from '../../../lib/core/failures/failure.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
 import {
   type Backend,
   createJobs,
@@ -10,19 +10,19 @@ import {
   permanent,
   seconds,
   transient,
-} from '../../lib/index.ts';
-import type { Usable } from '../../lib/jobs/tables/uses.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+} from '../../../lib/index.ts';
+import type { Usable } from '../../../lib/jobs/tables/uses.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
-import { type CountRun, completeWithInput, countJob, runRelay } from '../support/count-job.ts';
-import { definePlainTable, own } from '../support/tables.ts';
-import { advanceClock, type CountJob, endWait, getFailedIds } from './helpers.ts';
+} from '../../support/backend.ts';
+import { type CountRun, completeWithInput, countJob, runRelay } from '../../support/count-job.ts';
+import { definePlainTable, own } from '../../support/tables.ts';
+import { advanceClock, type CountJob, endWait, getFailedIds } from '../helpers.ts';
 
 /** Submits a job and returns its command. */
 async function submitJob(backend: TestBackend, job: CountJob, id = 'A1') {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { permanent, seconds } from '../../lib/index.ts';
-import { interpretRenewal } from '../../lib/jobs/attempt/lease.ts';
-import { runningJob, toRow } from '../support/job-rows.ts';
-import { LeasedJob, networks } from './leased-job.ts';
+import { permanent, seconds } from '../../../lib/index.ts';
+import { interpretRenewal } from '../../../lib/jobs/attempt/lease.ts';
+import { runningJob, toRow } from '../../support/job-rows.ts';
+import { LeasedJob, networks } from '../leased-job.ts';
 
 let job: LeasedJob;
 beforeEach(() => {

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { defineJob, hours, minutes, seconds, transient } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { type CountRun, completeWithInput } from '../support/count-job.ts';
-import { testTime } from '../support/job-rows.ts';
-import { listKeys } from './helpers.ts';
-import { LeasedJob, type Network, networks } from './leased-job.ts';
+import { defineJob, hours, minutes, seconds, transient } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { type CountRun, completeWithInput } from '../../support/count-job.ts';
+import { testTime } from '../../support/job-rows.ts';
+import { listKeys } from '../helpers.ts';
+import { LeasedJob, type Network, networks } from '../leased-job.ts';
 
 let job: LeasedJob;
 beforeEach(() => {

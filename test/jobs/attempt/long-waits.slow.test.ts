@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { days, defineJob, hours, minutes, seconds, unavailable } from '../../lib/index.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { type CountRun, completeWithInput, countJob } from '../support/count-job.ts';
+import { days, defineJob, hours, minutes, seconds, unavailable } from '../../../lib/index.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { type CountRun, completeWithInput, countJob } from '../../support/count-job.ts';
 
 const request = { key: 'a', input: { n: 1 } };
 const waitsForRetry = { status: 'waiting', reason: 'retry' };

@@ -8,13 +8,13 @@ import {
   defineJob,
   hours,
   minutes,
-} from '../../lib/index.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { MemoryBucket } from '../../lib/local/memory-bucket.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { subscribeHandler } from '../support/consumers.ts';
-import { getFile } from '../support/job-file.ts';
-import type { HandlerFactory } from '../support/queues.ts';
+} from '../../../lib/index.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { MemoryBucket } from '../../../lib/local/memory-bucket.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { subscribeHandler } from '../../support/consumers.ts';
+import { getFile } from '../../support/job-file.ts';
+import type { HandlerFactory } from '../../support/queues.ts';
 
 const large = 'x'.repeat(250_000);
 const text = { contentType: 'text/plain' };

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import type { Write } from '../../lib/core/ports/store.ts';
-import { type Attempt, seconds } from '../../lib/index.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { type Attempt, seconds } from '../../../lib/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
-import { advanceUntilSettled, countJob, submitCommands } from '../support/count-job.ts';
+} from '../../support/backend.ts';
+import { advanceUntilSettled, countJob, submitCommands } from '../../support/count-job.ts';
 
 /** Runs `work` as a job, and returns the note that its row shows when `work` has ended. */
 async function runAndReadNote(

@@ -1,16 +1,16 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend.ts';
-import type { Write } from '../../lib/core/ports/store.ts';
-import { createJobs, defineJob, minutes, seconds } from '../../lib/index.ts';
-import { jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+import type { Store } from '../../../lib/backend.ts';
+import type { Write } from '../../../lib/core/ports/store.ts';
+import { createJobs, defineJob, minutes, seconds } from '../../../lib/index.ts';
+import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
@@ -18,15 +18,15 @@ import {
   findCommand,
   runRelay,
   submitCommands,
-} from '../support/count-job.ts';
-import { own } from '../support/tables.ts';
+} from '../../support/count-job.ts';
+import { own } from '../../support/tables.ts';
 import {
   advanceClock,
   type CountJob,
   deliverLastCommand,
   endWait,
   getFailedIds,
-} from './helpers.ts';
+} from '../helpers.ts';
 
 const text = { contentType: 'text/plain' };
 

@@ -1,26 +1,26 @@
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend.ts';
-import type { Row, Write } from '../../lib/core/ports/store.ts';
-import { createJobs, minutes, type TelemetryEvent } from '../../lib/index.ts';
-import { buildRefusalWrite } from '../../lib/jobs/row/history.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+import type { Store } from '../../../lib/backend.ts';
+import type { Row, Write } from '../../../lib/core/ports/store.ts';
+import { createJobs, minutes, type TelemetryEvent } from '../../../lib/index.ts';
+import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
   findCommand,
   submitCommands,
-} from '../support/count-job.ts';
-import { createLargeInput, fullPathJob } from '../support/full-path-job.ts';
-import { incarnation, runningJob, testTime } from '../support/job-rows.ts';
-import { type CountJob, getFailedIds } from './helpers.ts';
+} from '../../support/count-job.ts';
+import { createLargeInput, fullPathJob } from '../../support/full-path-job.ts';
+import { incarnation, runningJob, testTime } from '../../support/job-rows.ts';
+import { type CountJob, getFailedIds } from '../helpers.ts';
 
 describe('the record of a refused write', () => {
   it('names the attempt, its action and the generation that won', () => {

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { type Backend, defineJob, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { subscribeHandler } from '../support/consumers.ts';
-import { getFile } from '../support/job-file.ts';
-import { createQueueHandler } from '../support/queues.ts';
+import { type Backend, defineJob, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { subscribeHandler } from '../../support/consumers.ts';
+import { getFile } from '../../support/job-file.ts';
+import { createQueueHandler } from '../../support/queues.ts';
 
 const exportJob = defineJob({
   name: 'export',

@@ -1,16 +1,16 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, seconds } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createContext, createSqsEvent, createTestBackend } from '../support/backend.ts';
+import { defineJob, seconds } from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createContext, createSqsEvent, createTestBackend } from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
   submitCommands,
-} from '../support/count-job.ts';
-import { deliverLastCommand, endWait, getFailedIds } from './helpers.ts';
+} from '../../support/count-job.ts';
+import { deliverLastCommand, endWait, getFailedIds } from '../helpers.ts';
 
 const uncounted = { status: 'waiting', reason: 'retry', failures: 0, crashes: 0, interruptions: 0 };
 

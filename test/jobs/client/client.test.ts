@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Store } from '../../lib/backend.ts';
-import { createJobs, defineJob, minutes, permanent, seconds } from '../../lib/index.ts';
-import { wrapRun } from '../../lib/jobs/define/define-job.ts';
-import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createTestBackend, type TestBackend } from '../support/backend.ts';
-import { prepareSubmission } from '../support/submissions.ts';
-import { advanceClock, deliverLastCommand } from './helpers.ts';
+import type { Store } from '../../../lib/backend.ts';
+import { createJobs, defineJob, minutes, permanent, seconds } from '../../../lib/index.ts';
+import { wrapRun } from '../../../lib/jobs/define/define-job.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend, type TestBackend } from '../../support/backend.ts';
+import { prepareSubmission } from '../../support/submissions.ts';
+import { advanceClock, deliverLastCommand } from '../helpers.ts';
 
 const exportJob = defineJob({
   name: 'export',

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs } from '../../lib/index.ts';
+import { createJobs } from '../../../lib/index.ts';
 import {
   decideOperatorAction,
   type OperatorAction,
-} from '../../lib/jobs/client/operator-actions.ts';
+} from '../../../lib/jobs/client/operator-actions.ts';
 import {
   createJobId,
   type JobRow,
   jobRowKey,
   type WaitReason,
-} from '../../lib/jobs/row/job-row.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { completeWithInput, countJob } from '../support/count-job.ts';
-import { queuedJob, runningJob, testTime } from '../support/job-rows.ts';
+} from '../../../lib/jobs/row/job-row.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { completeWithInput, countJob } from '../../support/count-job.ts';
+import { queuedJob, runningJob, testTime } from '../../support/job-rows.ts';
 
 const reason = 'a test';
 const cancel: OperatorAction = { kind: 'cancel', force: false, reason };

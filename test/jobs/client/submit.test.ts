@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { createJobs } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createTestBackend } from '../support/backend.ts';
+import { createJobs } from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createTestBackend } from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
   createUnreliableStore,
-} from '../support/count-job.ts';
+} from '../../support/count-job.ts';
 
 const job = countJob(completeWithInput);
 const request = { key: 'a', input: { n: 1 } };

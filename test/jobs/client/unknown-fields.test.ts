@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { done } from '../../lib/batch/answers.ts';
-import { createJobs, days, minutes } from '../../lib/index.ts';
-import { StoredFile } from '../../lib/jobs/client/result-file.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { prepareSubmission } from '../support/submissions.ts';
+import { done } from '../../../lib/batch/answers.ts';
+import { createJobs, days, minutes } from '../../../lib/index.ts';
+import { StoredFile } from '../../../lib/jobs/client/result-file.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { prepareSubmission } from '../../support/submissions.ts';
 import {
   define,
   findFailure,
@@ -13,7 +13,7 @@ import {
   runJob,
   startQueue,
   text,
-} from './user-values.ts';
+} from '../user-values.ts';
 
 const file = new StoredFile(createTestBackend(), {
   key: 'a',

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { declareJob, defineJob, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
-import { createTestBackend } from '../support/backend.ts';
+import { declareJob, defineJob, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
+import { createTestBackend } from '../../support/backend.ts';
 
 const ping = declareJob({
   name: 'ping',

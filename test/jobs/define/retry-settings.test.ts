@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, hours, permanent } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
+import { defineJob, hours, permanent } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
 
 describe('the retry settings of a job', () => {
   it('apply in the local environment', async () => {

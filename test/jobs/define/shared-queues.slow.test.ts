@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { simulateWithCheckers } from '../proofs/simulation/checkers/simulate.ts';
+import { defineJob, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { simulateWithCheckers } from '../../proofs/simulation/checkers/simulate.ts';
 
 const define = (name: string, sharedQueue: string) =>
   defineJob({

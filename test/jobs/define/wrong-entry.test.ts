@@ -1,14 +1,14 @@
 import type { Context } from 'aws-lambda';
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createHandler } from '../../lib/aws/create-handler.ts';
-import { type Definition, defineJob, defineQueue } from '../../lib/index.ts';
+import { createHandler } from '../../../lib/aws/create-handler.ts';
+import { type Definition, defineJob, defineQueue } from '../../../lib/index.ts';
 import {
   createContext,
   createRecord,
   createSqsEvent,
   createTestBackend,
-} from '../support/backend.ts';
+} from '../../support/backend.ts';
 
 const settings = { input: v.null(), async run() {} };
 const pay = defineJob({ ...settings, name: 'pay' });

@@ -8,9 +8,9 @@ import {
   seconds,
   transient,
   unavailable,
-} from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import type { CountRun } from '../support/count-job.ts';
+} from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import type { CountRun } from '../../support/count-job.ts';
 
 const waitSixHours: CountRun = async ({ retryLater }) => retryLater({ after: hours(6) });
 

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { replayEvents } from '../../lib/backend.ts';
-import { createJobs, defineJob } from '../../lib/index.ts';
-import { isJobRow } from '../../lib/jobs/row/job-row.ts';
-import { createTestBackend } from '../support/backend.ts';
+import { replayEvents } from '../../../lib/backend.ts';
+import { createJobs, defineJob } from '../../../lib/index.ts';
+import { isJobRow } from '../../../lib/jobs/row/job-row.ts';
+import { createTestBackend } from '../../support/backend.ts';
 
 const grouped = defineJob({
   name: 'grouped',

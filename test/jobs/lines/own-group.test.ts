@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { defineJob, type Job, minutes } from '../../lib/index.ts';
-import type { Usable } from '../../lib/jobs/tables/uses.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import type { CountRun } from '../support/count-job.ts';
+import { defineJob, type Job, minutes } from '../../../lib/index.ts';
+import type { Usable } from '../../../lib/jobs/tables/uses.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import type { CountRun } from '../../support/count-job.ts';
 
 const request = (key: string) => ({ key, input: { n: 1 } });
 const defineAlbumJob = (run: CountRun<Usable>) =>

@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { createJobs, defineJob, minutes, permanent } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { historyKey } from '../../lib/jobs/row/history.ts';
-import { createJobId } from '../../lib/jobs/row/job-row.ts';
-import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
-import { advanceUntilSettled, createUnreliableStore, runRelay } from '../support/count-job.ts';
-import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
+import { createJobs, defineJob, minutes, permanent } from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { historyKey } from '../../../lib/jobs/row/history.ts';
+import { createJobId } from '../../../lib/jobs/row/job-row.ts';
+import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
+import { advanceUntilSettled, createUnreliableStore, runRelay } from '../../support/count-job.ts';
+import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
 
 const padding = 'a person’s '.repeat(2_000);
 

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { overrideBackend } from '../../lib/core/ports/backend.ts';
-import type { Change, Key, Row } from '../../lib/core/ports/store.ts';
-import { type Duration, days, defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { reindexJobs } from '../../lib/jobs/maintenance/reindex.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
+import { overrideBackend } from '../../../lib/core/ports/backend.ts';
+import type { Change, Key, Row } from '../../../lib/core/ports/store.ts';
+import { type Duration, days, defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
+import { reindexJobs } from '../../../lib/jobs/maintenance/reindex.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
 
 /** Holds its group's turn until it gets a notification. */
 const payout = defineJob({

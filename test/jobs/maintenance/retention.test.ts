@@ -9,26 +9,26 @@ import {
   type JobSettings,
   permanent,
   seconds,
-} from '../../lib/index.ts';
-import { describeJobs } from '../../lib/jobs/define/deployed-jobs.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { buildExpiryWrite } from '../../lib/jobs/maintenance/retention.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { dueIn } from '../../lib/jobs/row/due.ts';
-import { buildRefusalWrite } from '../../lib/jobs/row/history.ts';
+} from '../../../lib/index.ts';
+import { describeJobs } from '../../../lib/jobs/define/deployed-jobs.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { buildExpiryWrite } from '../../../lib/jobs/maintenance/retention.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { dueIn } from '../../../lib/jobs/row/due.ts';
+import { buildRefusalWrite } from '../../../lib/jobs/row/history.ts';
 import {
   createJobId,
   type JobRow,
   jobRowKey,
   type RunningJob,
-} from '../../lib/jobs/row/job-row.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { readRefusedWrites } from '../../lib/tools/operations/jobs/history.ts';
-import { createContext, createTestBackend } from '../support/backend.ts';
-import { advanceUntilSettled, runRelay } from '../support/count-job.ts';
-import { getFile } from '../support/job-file.ts';
-import { prepareSubmission } from '../support/submissions.ts';
-import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
+} from '../../../lib/jobs/row/job-row.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { readRefusedWrites } from '../../../lib/tools/operations/jobs/history.ts';
+import { createContext, createTestBackend } from '../../support/backend.ts';
+import { advanceUntilSettled, runRelay } from '../../support/count-job.ts';
+import { getFile } from '../../support/job-file.ts';
+import { prepareSubmission } from '../../support/submissions.ts';
+import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
 
 const defineReport = (settings: Partial<JobSettings<string, string, string, undefined>> = {}) =>
   defineJob({

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { createJobs, defineJob, hours, seconds } from '../../lib/index.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createContext, createTestBackend, type TestBackend } from '../support/backend.ts';
-import { runRelay } from '../support/count-job.ts';
-import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
+import { createJobs, defineJob, hours, seconds } from '../../../lib/index.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createContext, createTestBackend, type TestBackend } from '../../support/backend.ts';
+import { runRelay } from '../../support/count-job.ts';
+import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
 
 const video = defineJob({
   name: 'video',

@@ -9,18 +9,18 @@ import {
   permanent,
   seconds,
   transient,
-} from '../../lib/index.ts';
-import { encodeChunks } from '../../lib/jobs/attempt/result-objects.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createHandlerOn } from '../../lib/queues/create-handler.ts';
+} from '../../../lib/index.ts';
+import { encodeChunks } from '../../../lib/jobs/attempt/result-objects.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import {
   createContext,
   createSqsEvent,
   createTestBackend,
   type TestBackend,
-} from '../support/backend.ts';
-import { completeWithInput, countJob, runRelay, submitCommands } from '../support/count-job.ts';
-import { advanceClock, deliverLastCommand, endWait, listKeys } from './helpers.ts';
+} from '../../support/backend.ts';
+import { completeWithInput, countJob, runRelay, submitCommands } from '../../support/count-job.ts';
+import { advanceClock, deliverLastCommand, endWait, listKeys } from '../helpers.ts';
 
 describe('the cost of a sweep', () => {
   it('does not grow with the number of jobs without orphans', async () => {

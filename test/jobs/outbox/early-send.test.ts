@@ -1,21 +1,21 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Sender } from '../../lib/backend.ts';
-import type { InvocationScope } from '../../lib/core/invocation/invocation-scope.ts';
-import { milliseconds } from '../../lib/core/time.ts';
-import { createJobs, defineJob, hours, minutes } from '../../lib/index.ts';
-import { startLocal } from '../../lib/local/index.ts';
-import { createTestBackend } from '../support/backend.ts';
+import type { Sender } from '../../../lib/backend.ts';
+import type { InvocationScope } from '../../../lib/core/invocation/invocation-scope.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
+import { createJobs, defineJob, hours, minutes } from '../../../lib/index.ts';
+import { startLocal } from '../../../lib/local/index.ts';
+import { createTestBackend } from '../../support/backend.ts';
 import {
   advanceUntilSettled,
   completeWithInput,
   countJob,
   createUnreliableStore,
   runRelay,
-} from '../support/count-job.ts';
-import { testTime } from '../support/job-rows.ts';
-import { advanceTo } from '../support/sqs-events.ts';
-import { prepareSubmission } from '../support/submissions.ts';
+} from '../../support/count-job.ts';
+import { testTime } from '../../support/job-rows.ts';
+import { advanceTo } from '../../support/sqs-events.ts';
+import { prepareSubmission } from '../../support/submissions.ts';
 
 const job = countJob(completeWithInput);
 const request = (key: string) => ({ key, input: { n: 1 } });

@@ -1,13 +1,13 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Row } from '../../lib/core/ports/store.ts';
-import { createJobs, days, defineJob } from '../../lib/index.ts';
-import { sweepHandler } from '../../lib/jobs/maintenance/sweeper.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { createContext, createTestBackend } from '../support/backend.ts';
-import { runRelay } from '../support/count-job.ts';
-import { getFile } from '../support/job-file.ts';
-import { advanceClock, deliverLastCommand, listKeys } from './helpers.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobs, days, defineJob } from '../../../lib/index.ts';
+import { sweepHandler } from '../../../lib/jobs/maintenance/sweeper.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createContext, createTestBackend } from '../../support/backend.ts';
+import { runRelay } from '../../support/count-job.ts';
+import { getFile } from '../../support/job-file.ts';
+import { advanceClock, deliverLastCommand, listKeys } from '../helpers.ts';
 
 const report = defineJob({
   name: 'report',

@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { classifyError } from '../../lib/core/failures/classify-error.ts';
-import { identifyError, nameError, parseErrorName } from '../../lib/core/failures/error-names.ts';
-import { defineJob, hours, minutes, permanent, seconds, unavailable } from '../../lib/index.ts';
-import { startLocalSource } from '../support/local-source.ts';
+import { classifyError } from '../../../lib/core/failures/classify-error.ts';
+import {
+  identifyError,
+  nameError,
+  parseErrorName,
+} from '../../../lib/core/failures/error-names.ts';
+import { defineJob, hours, minutes, permanent, seconds, unavailable } from '../../../lib/index.ts';
+import { startLocalSource } from '../../support/local-source.ts';
 
 describe('the id of an error', () => {
   const identify = (error: unknown) => identifyError(classifyError(error).failure);

@@ -2,14 +2,14 @@
 
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import type { Fields, Key, Row } from '../../lib/core/ports/store.ts';
-import { tables } from '../../lib/core/resources/resources.ts';
-import { defineJob, hours, minutes, seconds } from '../../lib/index.ts';
-import { eraseJob } from '../../lib/jobs/maintenance/erase.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { type LocalEnvironment, startLocal } from '../../lib/local/index.ts';
-import { findLineRows } from '../support/tasks.ts';
-import { listKeys } from './helpers.ts';
+import type { Fields, Key, Row } from '../../../lib/core/ports/store.ts';
+import { tables } from '../../../lib/core/resources/resources.ts';
+import { defineJob, hours, minutes, seconds } from '../../../lib/index.ts';
+import { eraseJob } from '../../../lib/jobs/maintenance/erase.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { type LocalEnvironment, startLocal } from '../../../lib/local/index.ts';
+import { findLineRows } from '../../support/tasks.ts';
+import { listKeys } from '../helpers.ts';
 
 async function put({ backend }: LocalEnvironment, { pk, sk, ...fields }: Row) {
   const key = { pk: String(pk), sk: String(sk) };

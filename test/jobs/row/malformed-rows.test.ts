@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Row } from '../../lib/core/ports/store.ts';
-import { createJobs } from '../../lib/index.ts';
-import { createJobId, jobRowKey } from '../../lib/jobs/row/job-row.ts';
-import { findJobRowDefect } from '../../lib/jobs/row/malformed-rows.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { completeWithInput, countJob } from '../support/count-job.ts';
-import { queuedJob, runningJob, toRow } from '../support/job-rows.ts';
+import type { Row } from '../../../lib/core/ports/store.ts';
+import { createJobs } from '../../../lib/index.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { findJobRowDefect } from '../../../lib/jobs/row/malformed-rows.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { completeWithInput, countJob } from '../../support/count-job.ts';
+import { queuedJob, runningJob, toRow } from '../../support/job-rows.ts';
 
 describe('the check of a job’s row', () => {
   it.each<[string, Row]>([

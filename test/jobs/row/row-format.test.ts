@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { unpackJob } from '../../lib/jobs/row/row-format.ts';
-import { incarnation, queuedJob, testTime, toRow } from '../support/job-rows.ts';
+import { unpackJob } from '../../../lib/jobs/row/row-format.ts';
+import { incarnation, queuedJob, testTime, toRow } from '../../support/job-rows.ts';
 
 const { id } = queuedJob();
 const content = { time: testTime(1), trace: 'parent', traceState: 'a=b' };

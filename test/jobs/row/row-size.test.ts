@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { milliseconds } from '../../lib/core/time.ts';
-import { countRowBytes } from '../../lib/core/values/dynamodb-json.ts';
-import { defineJob } from '../../lib/index.ts';
-import { checkRequest } from '../../lib/jobs/client/job-request.ts';
-import { createDraft, submitJob } from '../../lib/jobs/client/submit.ts';
-import { getDefinition } from '../../lib/jobs/define/get-definition.ts';
-import { createEngine } from '../../lib/jobs/outbox/early-send.ts';
-import { createTestBackend } from '../support/backend.ts';
-import { runRelay } from '../support/count-job.ts';
-import { advanceClock, deliverLastCommand } from './helpers.ts';
+import { milliseconds } from '../../../lib/core/time.ts';
+import { countRowBytes } from '../../../lib/core/values/dynamodb-json.ts';
+import { defineJob } from '../../../lib/index.ts';
+import { checkRequest } from '../../../lib/jobs/client/job-request.ts';
+import { createDraft, submitJob } from '../../../lib/jobs/client/submit.ts';
+import { getDefinition } from '../../../lib/jobs/define/get-definition.ts';
+import { createEngine } from '../../../lib/jobs/outbox/early-send.ts';
+import { createTestBackend } from '../../support/backend.ts';
+import { runRelay } from '../../support/count-job.ts';
+import { advanceClock, deliverLastCommand } from '../helpers.ts';
 
 const uuid = '0b9e6c1e-7a53-4c58-9d0a-3f6f1c2b8e47';
 const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;

@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
   test: {
-    include: ['test/aws/*.test.ts'],
+    include: ['test/aws/**/*.aws.test.ts'],
     // A suite waits for new tables, and uploads its objects over the person's own connection.
     testTimeout: 600_000,
     hookTimeout: 600_000,

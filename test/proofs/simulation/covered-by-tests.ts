@@ -25,7 +25,7 @@ const rollbackTest: TestReference = [
   'defers the job by 60 seconds after a rollback',
 ];
 const repairTest: TestReference = [
-  'test/jobs/engine/groups.test.ts',
+  'test/jobs/lines/groups.test.ts',
   'go on, with a report, after an entry was deleted by hand',
 ];
 const edgeCaseFile = 'test/jobs/engine/edge-cases.test.ts';
@@ -46,12 +46,12 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   // It has only one deployment.
   'guard code-version': rollbackTest,
   'result jobs/attempt/run-job retry': [
-    'test/jobs/engine/limit-deployments.test.ts',
+    'test/jobs/lines/limit-deployments.test.ts',
     'runs 2 of 100 queued jobs at once in a %s, and counts no failure',
   ],
   'result jobs/attempt/claim newer-code': rollbackTest,
   'result jobs/attempt/claim newer-schema': [
-    'test/jobs/job-handler.test.ts',
+    'test/jobs/attempt/job-handler.test.ts',
     'defers a command if a newer deployment wrote the job’s row, at generation %i',
   ],
   'result jobs/row/write-results newer-schema': [
@@ -59,11 +59,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
   'result jobs/telemetry job-message-invalid': [
-    'test/jobs/job-handler.test.ts',
+    'test/jobs/attempt/job-handler.test.ts',
     'dead-letters a command that has %s, and claims nothing',
   ],
   'result jobs/telemetry job-message-deferred': [
-    'test/jobs/job-handler.test.ts',
+    'test/jobs/attempt/job-handler.test.ts',
     'defers the command of an unknown job without counting a failure',
   ],
 
@@ -134,11 +134,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
 
   // Its handlers and clients do not make these mistakes.
   'result jobs/telemetry progress-skipped': [
-    'test/jobs/progress.test.ts',
+    'test/jobs/attempt/progress.test.ts',
     'are skipped with one warning if they are %s',
   ],
   'result jobs/attempt/claim malformed': [
-    'test/jobs/uncounted-attempts.test.ts',
+    'test/jobs/attempt/uncounted-attempts.test.ts',
     'is dead-lettered if its row has %j, and its group goes on',
   ],
   'guard job': foreignRowTest,
@@ -166,7 +166,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'guard entry-exists': repairTest,
   'result jobs/telemetry wait-repaired': repairTest,
   'result jobs/maintenance/reindex committed': [
-    'test/jobs/reindex.test.ts',
+    'test/jobs/maintenance/reindex.test.ts',
     'only counts in a dry run',
   ],
 
@@ -184,7 +184,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'accepts only the receipt handle of the last receive',
   ],
   'result jobs/telemetry job-overdue': [
-    'test/jobs/engine/groups.test.ts',
+    'test/jobs/lines/groups.test.ts',
     'go on when a holder whose kind was removed from a shared queue is cancelled',
   ],
   'result jobs/maintenance/sweeper engine-late': [
@@ -192,11 +192,11 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'is reported if the sweeper has not managed it for a day',
   ],
   'result jobs/maintenance/sweeper cleanup-failed': [
-    'test/jobs/sweeper-failures.test.ts',
+    'test/jobs/maintenance/sweeper-failures.test.ts',
     'reports a job and sweeps the others if %s fails',
   ],
   'result jobs/attempt/ending/end-attempt unconfirmed': [
-    'test/jobs/job-edge-cases.test.ts',
+    'test/jobs/attempt/job-edge-cases.test.ts',
     'counts no failure if all responses are lost, and the redelivered command finds the job ended',
   ],
 };

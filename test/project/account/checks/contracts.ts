@@ -16,14 +16,14 @@ export const contracts: readonly Assumption[] = [
       'DynamoDB applies conditions, transactions, queries and its limits as our store in memory does',
     source: 'DynamoDB developer guide',
     code: 'lib/aws/dynamodb/dynamo-store.ts',
-    ...useSuites(['contracts', 'table-keys'], '(contract for|keys in|tables in) DynamoDB'),
+    ...useSuites(['contracts', 'dynamodb/table-keys'], '(contract for|keys in|tables in) DynamoDB'),
   },
   {
     id: 'stream',
     claim: 'A stream has each change of a row once and in order, and nothing for a refused write',
     source: 'DynamoDB developer guide, "Change data capture for DynamoDB Streams"',
     code: 'lib/jobs/outbox/relay.ts',
-    ...useSuites(['stream-source'], 'contract for DynamoDB Streams'),
+    ...useSuites(['dynamodb/stream-source'], 'contract for DynamoDB Streams'),
   },
   {
     id: 'bucket',
@@ -40,21 +40,21 @@ export const contracts: readonly Assumption[] = [
       'A FIFO queue keeps order, drops duplicates, and delivers nothing past a hidden message of a group',
     source: "SQS developer guide, and the answers that LocalStack's tests recorded from AWS",
     code: 'lib/batch/visibility.ts',
-    ...useSuites(['sqs', 'start-worker'], 'contract for SQS'),
+    ...useSuites(['sqs/sqs', 'sqs/start-worker'], 'contract for SQS'),
   },
   {
     id: 'sns',
     claim: 'A FIFO topic keeps order and drops duplicates',
     source: 'SNS developer guide, "Message ordering and deduplication"',
     code: 'lib/aws/targets/sns.ts',
-    ...useSuites(['sns'], 'contract for SNS'),
+    ...useSuites(['targets/sns'], 'contract for SNS'),
   },
   {
     id: 'bus',
     claim: 'EventBridge delivers events unchanged, up to its size limit',
     source: 'API reference of PutEvents',
     code: 'lib/aws/targets/event-bridge.ts',
-    ...useSuites(['event-bridge'], 'contract for EventBridge'),
+    ...useSuites(['targets/event-bridge'], 'contract for EventBridge'),
   },
 ];
 
