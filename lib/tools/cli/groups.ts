@@ -28,6 +28,8 @@ export const groupsShow = defineCommand({
     const jobs = line ? [...line.holders, ...listItems(line.waiting)] : [];
     const sentences = causes.map((cause) => [cause.title, cause.detail].map(formatText).join('. '));
     const error = jobs[0]?.error ?? causes[0]?.message?.error;
+    const errorText = causes[0]?.message?.message;
+    if (errorText) sentences.push(`${error}: ${errorText}`);
     const message = sentences.join(' ');
     printResult(
       { name, group, isBlocked, error, message, jobs: jobs.map(toJobJson) },
@@ -93,6 +95,6 @@ function findGroup(source: Source, name: string, key: string) {
       .map((each) => each.name),
   ];
   if ([...known, ...listGroupNames(source.catalog)].includes(name))
-    return readGroup(source, { name, key });
+    return readGroup(source, { name, key }, true);
   throw unknownNameError('job with groups or queue', name, known);
 }

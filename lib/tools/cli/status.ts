@@ -89,9 +89,9 @@ function renameFields({ failures, groups, schedules }: Status) {
 }
 
 function formatTotals({ jobs, queues }: Overview, now: Instant) {
-  const jobRows = jobs.map(({ name, running, retrying, waiting, waitingSince, failed }) => ({
+  const jobRows = jobs.map(({ name, active, retrying, waiting, waitingSince, failed }) => ({
     job: name,
-    running: formatTotal(running),
+    active: formatTotal(active),
     retrying: formatTotal(retrying),
     waiting: formatTotal(waiting),
     'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),

@@ -38,7 +38,7 @@ export async function checkAlarms(
     const causes = isTimer ? ['timer'] : (explanations[kind] ?? []);
     if (!isAbout(name) || alerts.some((each) => causes.includes(each.kind) && isAbout(each.name)))
       return [];
-    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(alarm);
+    return isTimer ? reportStoppedTimer(source, alarm) : reportAlarm(alarm, kind, subject);
   });
 }
 
@@ -51,10 +51,18 @@ function reportStoppedTimer(source: Source, { name, since }: FiringAlarm): Alert
   };
 }
 
-function reportAlarm({ name, since, description }: FiringAlarm): Alert {
+function reportAlarm(
+  { name, since, description }: FiringAlarm,
+  kind: string,
+  subject: string,
+): Alert {
   const title = say`The alarm ${name} is firing`;
   // The description sends the reader to `status`, which is where they are.
   const meaning = description.replace(/ "lanekeeper status[^"]*" says more\./, '');
-  const detail = say`It began at ${time(since)}, and nothing else here explains it. After a repair, it takes up to 20 minutes to clear. Otherwise it means: ${meaning}`;
+  const advice = {
+    Failing: `the function ${subject} probably crashes or can't start. Its log in CloudWatch says why.`,
+    Waiting: `the function ${subject} fails, has too few workers, or works through one long group.`,
+  }[kind];
+  const detail = say`It began at ${time(since)}, and nothing else here explains it. After a repair, it takes up to 20 minutes to clear. Otherwise ${advice ?? `it means: ${meaning}`}`;
   return { kind: 'alarm', title, detail };
 }

@@ -118,7 +118,7 @@ function countJobs({ name, active, waking, behind, retrying, failed }: NameIndex
     mapSection(section, (entries) => entries.filter(({ isRetrying }) => !isRetrying).length);
   return {
     name,
-    running: countHealthy(active),
+    active: countHealthy(active),
     retrying: countItems(retrying),
     waiting: countHealthy(joinSections([waking, behind])),
     // A job of `behind` that is in no line waits for its children.

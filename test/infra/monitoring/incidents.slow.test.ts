@@ -85,7 +85,7 @@ const expectations: Readonly<Record<keyof typeof incidents, Expectation>> = {
   },
   'a function cannot start': {
     alarms: { 'invoice/Failing': 5, 'invoice/Waiting': 17 },
-    says: /invoice\/Failing is firing/,
+    says: /invoice\/Failing is firing.* the function invoice probably crashes or can't start/,
   },
 };
 

@@ -151,6 +151,7 @@ describe('the sentence on a job', () => {
     expect(toWords((await read('retrying')).sentence)).toContain(
       'It should have continued 10 min ago, so check that the timer runs.',
     );
+    expect(toWords((await read('retrying')).job.activity)).toMatch(/^Retries 10 min late, after/);
   });
 
   it('says that nothing runs a job whose name was removed from the config', async () => {

@@ -66,7 +66,7 @@ describe('the overview', () => {
 
     expect(alerts).toEqual([]);
     expect(jobs).toMatchObject([
-      { name: 'payout', running: { value: 0 }, retrying: { value: 1 }, waiting: { value: 2 } },
+      { name: 'payout', active: { value: 0 }, retrying: { value: 1 }, waiting: { value: 2 } },
       { name: 'transfer', failed: { value: 1 } },
     ]);
   });

@@ -115,6 +115,7 @@ describe('lanekeeper groups', () => {
     expect(parseJsonLines(blocked.stdout)).toMatchObject([
       { name: 'webhooks', group: 'cust-2', isBlocked: true, error: 'RangeError' },
     ]);
+    expect(blocked.stdout).toMatch(/ RangeError: \w/);
     expect([code, handled]).toEqual([0, expected]);
   });
 

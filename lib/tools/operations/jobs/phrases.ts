@@ -2,11 +2,10 @@
 
 import { parseErrorName } from '../../../core/failures/error-names.ts';
 import type { JobId } from '../../../core/ids.ts';
-import { elapsed, type Instant, seconds } from '../../../core/time.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../../jobs/steps/records.ts';
-import { formatDistance, formatKey } from '../format.ts';
+import { formatKey } from '../format.ts';
 import { code, link, listParts, say, type Text, type TextPart } from '../text.ts';
 import type { LineName } from './views.ts';
 
@@ -49,13 +48,6 @@ export function linkLimit(job: JobState): TextPart | undefined {
   if (limit === undefined) return undefined;
   const text = limit.key === '' ? limit.name : `${limit.name} for ${limit.key}`;
   return link(text, { kind: 'limit', ...limit });
-}
-
-/** Says when a job's wait ends, such as "in 4 min" or "now". */
-export function formatWakeUp({ wakeAt }: JobState, now: Instant): string {
-  return wakeAt !== undefined && elapsed(now, wakeAt) >= seconds(1)
-    ? formatDistance(wakeAt, now)
-    : 'now';
 }
 
 /** For example "Its steps reserve and transfer are saved", without a full stop. */

@@ -15,7 +15,7 @@ import { formatAge, formatCount, formatDistance } from '../format.ts';
 import type { JobSource } from '../source.ts';
 import { code, listParts, say, type Text, time } from '../text.ts';
 import { listNextWaits } from './actions/skip-wait.ts';
-import { findGroup, formatWakeUp, linkGroup, linkLimit, nameFailure } from './phrases.ts';
+import { findGroup, linkGroup, linkLimit, nameFailure } from './phrases.ts';
 import type { JobSummary } from './views.ts';
 
 export interface State {
@@ -227,6 +227,12 @@ function describeParent(job: WaitingJob, now: Instant): State {
 function describeWakeUp(job: JobRow): string {
   const [, first] = listNextWaits(job)[0] ?? [];
   return first?.waitsFor === undefined ? 'its sleep ends' : 'the wait times out';
+}
+
+function formatWakeUp({ wakeAt }: JobRow, now: Instant): string {
+  if (wakeAt === undefined) return 'now';
+  if (wakeAt - now >= 1_000) return formatDistance(wakeAt, now);
+  return elapsed(wakeAt, now) < overdueAfter ? 'now' : `${formatAge(elapsed(wakeAt, now))} late`;
 }
 
 function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {

@@ -243,8 +243,8 @@ export interface LimitLine extends LineView {
 /** A row of the overview. A job is in one column at most. */
 export interface JobTotals {
   readonly name: string;
-  /** Includes those that are queued. */
-  readonly running: Section<number>;
+  /** Queued or running. */
+  readonly active: Section<number>;
   readonly retrying: Section<number>;
   readonly waiting: Section<number>;
   /** When the longest wait for a group or a limit began. */

@@ -42,7 +42,7 @@ export function OverviewPage() {
 
 const jobColumns: readonly Column<JobTotals>[] = [
   { title: 'Name', render: ({ name }) => <NameLink to={{ kind: 'jobs', name }} text={name} /> },
-  { title: 'Running', class: 'number', render: (job) => <Count section={job.running} /> },
+  { title: 'Active', class: 'number', render: (job) => <Count section={job.active} /> },
   {
     title: 'Retrying',
     class: 'number',
