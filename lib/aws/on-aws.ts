@@ -9,7 +9,7 @@ import { getOpenLocals } from '../core/ports/open-locals.ts';
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
 import { environmentVariables } from '../core/resources/resources.ts';
 import { checkSettingNames } from '../core/setting-names.ts';
-import { jsonLinesObserver } from '../core/telemetry/log-lines.ts';
+import { consoleObserver } from '../core/telemetry/log-lines.ts';
 import { seconds } from '../core/time.ts';
 import { createClientConfig, withPool } from './clients.ts';
 import { parseDeployedJobs } from './deployed-jobs.ts';
@@ -72,8 +72,6 @@ export function onAws(settings: AwsSettings = {}): Backend {
   return { clock, random, observe, findLocal, ...onDev(devUrl, settings) };
 }
 
-const logToStdout = jsonLinesObserver((line) => void process.stdout.write(`${line}\n`));
-
 class AwsBackend implements Backend {
   readonly clock: Clock = systemClock;
   readonly random: Random = createSystemRandom();
@@ -96,7 +94,7 @@ class AwsBackend implements Backend {
 
   constructor(settings: AwsSettings) {
     this.#givenSettings = settings;
-    this.observe = withMetrics(settings.observe ?? logToStdout);
+    this.observe = withMetrics(settings.observe ?? consoleObserver);
   }
 
   get functionLimits(): FunctionLimits | undefined {

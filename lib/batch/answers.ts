@@ -1,4 +1,5 @@
 import { type Failure, fatal, settingFailure } from '../core/failures/failure.ts';
+import { isError } from '../core/failures/failure-text.ts';
 import type { brand } from '../core/ids.ts';
 import { durations } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
@@ -198,10 +199,6 @@ function requireBatchResult(result: unknown = plainDone): BatchResult {
     result,
   );
 }
-
-/** `instanceof` misses errors from another realm, such as Node's own errors under Jest. */
-const isError = (value: unknown): boolean =>
-  value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 
 const isMessageAnswer = (value: unknown): value is CheckedAnswer =>
   isAnswer<CheckedAnswer>(value, ['done', 'done-with-writes', 'retry-later']);

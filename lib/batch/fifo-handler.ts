@@ -1,4 +1,5 @@
 import { fatal } from '../core/failures/failure.ts';
+import { findPorts } from '../core/invocation/context-ports.ts';
 import { type HandlerContext, hasTimeLeft } from '../core/invocation/handler-context.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import { checkSettingNames, isClassInstance } from '../core/setting-names.ts';
@@ -12,7 +13,6 @@ import { type BodyParser, bodyParserNames, checkBodyParser, createParser } from 
 import { checkHandleFunction } from './shared-call.ts';
 import { createSqsHandler, type ProcessMessage, type SqsHandler } from './sqs-handler.ts';
 import { completeTestEvent, type Message } from './sqs-messages.ts';
-import { findObserver } from './telemetry.ts';
 
 /** Options of {@link fifoHandler}: your code, how it gets its bodies, and how its batches run. */
 export type FifoHandlerSettings<Body> = BatchSettings &
@@ -58,7 +58,7 @@ export function fifoHandler<Body>(
   checkFifoSettings(settings, secondArgument);
   const handler = createObservedHandler(settings, settings.observe ?? consoleObserver);
   return (event, lambdaContext) => {
-    const observe = settings.observe ? undefined : findObserver(lambdaContext);
+    const observe = settings.observe ? undefined : findPorts(lambdaContext).observe;
     const handle = observe ? createObservedHandler(settings, observe) : handler;
     return handle(completeTestEvent(event), lambdaContext);
   };

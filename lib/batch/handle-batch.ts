@@ -5,8 +5,8 @@
 import type { SQSRecord } from 'aws-lambda';
 import { type ClassifyError, classifyError } from '../core/failures/classify-error.ts';
 import { Failure } from '../core/failures/failure.ts';
+import { findClock } from '../core/invocation/context-ports.ts';
 import { hasTimeLeft, type MessageContext } from '../core/invocation/handler-context.ts';
-import { findClock } from '../core/invocation/system-clock.ts';
 import type { Observer } from '../core/ports/backend.ts';
 import type { Clock } from '../core/ports/clock.ts';
 import { durations } from '../core/resources/resources.ts';

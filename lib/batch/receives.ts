@@ -39,6 +39,9 @@ export function lengthenDelay(
  *
  * While they have most of their receives left, they all return after `delay`. Later, each returns some time after the
  * one before it. SQS then delivers them one at a time, so a message doesn't lose a receive whenever an earlier one runs.
+ *
+ * With a `maxReceiveCount` of 10, the gap before a message is 0 at its first receive, 3 seconds at its second, 70 seconds
+ * at its fifth, and half an hour at its ninth. With 1,000, it is 2 seconds at the 100th receive and 70 at the 500th.
  */
 export function spaceOutFollowers(
   delay: Duration,
@@ -47,7 +50,7 @@ export function spaceOutFollowers(
 ): readonly Duration[] {
   let total = delay;
   return followers.map((record) => {
-    const gap = growDelay(measureUsedShare(record, maxReceiveCount)) - growDelay(0);
+    const gap = growDelay(measureUsedShare(record, maxReceiveCount)) - durations.followerDelay;
     total = add(total, seconds(Math.floor(gap / seconds(1))));
     return total;
   });
@@ -59,7 +62,7 @@ function measureUsedShare(record: SQSRecord, maxReceiveCount: number): number {
   return receiveCount >= maxReceiveCount - 1 ? 1 : (receiveCount - 1) / (maxReceiveCount - 2);
 }
 
-/** Grows exponentially from 3 seconds at 0 to the longest invocation at 1. */
+/** Grows exponentially with the share: 3 seconds at 0, 73 seconds at a half, and the longest invocation, 30 minutes, at 1. */
 function growDelay(share: number): Duration {
   const { followerDelay: shortest, maxFunctionTimeout: longest } = durations;
   return multiply(shortest, (longest / shortest) ** share);

@@ -2,6 +2,7 @@ import type { Context } from 'aws-lambda';
 import type { TraceContext } from '../core/cloud-event.ts';
 import { classifyError } from '../core/failures/classify-error.ts';
 import { type Failure, fatal, transient } from '../core/failures/failure.ts';
+import { findClock } from '../core/invocation/context-ports.ts';
 import {
   type ClosableContext,
   createMessageContext,
@@ -14,7 +15,6 @@ import {
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { onAbort } from '../core/invocation/on-abort.ts';
 import { Pace } from '../core/invocation/pace.ts';
-import { findClock } from '../core/invocation/system-clock.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Clock } from '../core/ports/clock.ts';
 import { marginLeavesTimeRule } from '../core/resources/queue-limits.ts';

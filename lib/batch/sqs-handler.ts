@@ -1,8 +1,8 @@
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { type Failure, fatal } from '../core/failures/failure.ts';
+import { findClock } from '../core/invocation/context-ports.ts';
 import { type Handler, traceInvocation } from '../core/invocation/handler.ts';
 import type { MessageContext } from '../core/invocation/handler-context.ts';
-import { findClock } from '../core/invocation/system-clock.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Visibility } from '../core/ports/visibility.ts';
 import { type BatchEnvironment, type BatchSettings, resolveBatchPolicy } from './options.ts';

@@ -1,4 +1,3 @@
-import type { Context } from 'aws-lambda';
 import { assertNever } from '../core/assert-never.ts';
 import type { TraceContext } from '../core/cloud-event.ts';
 import type { Backend, Carrier, Observer } from '../core/ports/backend.ts';
@@ -79,15 +78,4 @@ export function traceMessage(
     () => ({ ...describeMessage(message), kind: 'message', attempt, record }),
     run,
   );
-}
-
-const observerField = Symbol.for('lanekeeper.observer');
-
-/** Adds the observer of `startLocal` or `startWorker` to a Lambda context, for a `fifoHandler` that has none of its own. */
-export function withObserver(lambdaContext: Context, observe: Observer): Context {
-  return Object.assign({ [observerField]: observe }, lambdaContext);
-}
-
-export function findObserver(lambdaContext: Context): Observer | undefined {
-  return Object(lambdaContext)[observerField];
 }

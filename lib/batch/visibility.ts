@@ -1,4 +1,3 @@
-import type { Context } from 'aws-lambda';
 import { type Failure, transient } from '../core/failures/failure.ts';
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type { WorkerLink } from '../core/invocation/worker-link.ts';
@@ -130,15 +129,4 @@ export function planVisibility(
 
 function buildChange({ record }: Message<string>, delay: Duration): VisibilityChange {
   return { receiptHandle: record.receiptHandle, timeout: min(delay, longestDelay) };
-}
-
-const visibilityField = Symbol.for('lanekeeper.visibility');
-
-/** Adds the local environment's SQS to a Lambda context, where the `backoff` of a `fifoHandler` finds it. */
-export function withVisibility(lambdaContext: Context, visibility: Visibility): Context {
-  return Object.assign({ [visibilityField]: visibility }, lambdaContext);
-}
-
-export function findVisibility(lambdaContext: Context): Visibility | undefined {
-  return Object(lambdaContext)[visibilityField];
 }

@@ -2,7 +2,7 @@ import { fatal } from './failures/failure.ts';
 import { formatIsoTime, type Instant, parseIsoTime } from './time.ts';
 import type { Json } from './values/json.ts';
 
-/** An event from a job's row. jobs/row-format.ts packs it for DynamoDB. */
+/** An event from a job's row. jobs/row/row-format.ts packs it for DynamoDB. */
 export interface StoredEvent extends Partial<TraceContext> {
   /** `<job id>:<incarnation>:<sequence>`. The incarnation tells a job from a deleted one with the same id. */
   readonly id: string;

@@ -2,8 +2,9 @@ import { ownOutage } from '../core/failures/own-errors.ts';
 import type { JobId } from '../core/ids.ts';
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import type { Backend, DeployedJobs } from '../core/ports/backend.ts';
-import { commitWithRetry } from '../core/ports/commit.ts';
+import { commitWithRetry, tryCommit } from '../core/ports/commit.ts';
 import type { SendResult } from '../core/ports/sender.ts';
+import type { Write } from '../core/ports/store.ts';
 import { targets } from '../core/resources/resources.ts';
 import type { Instant } from '../core/time.ts';
 import { createCommand, createWakeUp } from './outbox/messages.ts';
@@ -40,6 +41,15 @@ export function sendWakeUp(
   wakeAt: Instant,
 ): Promise<SendResult> {
   return send(targets.wakeUps, createWakeUp({ id, wakeAt }, clock.now()));
+}
+
+/**
+ * Commits writes within the engine's scope. Returns false if a condition refused them.
+ *
+ * @throws Failure `outage` if DynamoDB never responded
+ */
+export async function tryWrites(engine: Engine, writes: readonly Write[]): Promise<boolean> {
+  return (await tryCommit(engine, writes, engine.scope)).kind === 'committed';
 }
 
 /** What to tell the caller of {@link updateJob}, and the transition that this needs, if any. */

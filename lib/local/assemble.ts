@@ -8,6 +8,7 @@ import type { Clock } from '../core/ports/clock.ts';
 import { durations, tables, targets } from '../core/resources/resources.ts';
 import type { TelemetryEvent } from '../core/telemetry/telemetry-event.ts';
 import { type Duration, fromDate, type Instant } from '../core/time.ts';
+import { jobDurations } from '../jobs/limits.ts';
 import { sweepHandler } from '../jobs/maintenance/sweeper.ts';
 import { needsRelay, relayHandler } from '../jobs/outbox/relay.ts';
 import { timerHandler } from '../jobs/outbox/timer-handler.ts';
@@ -240,7 +241,7 @@ function createBuiltInFunctions(services: Services, schedules: readonly Schedule
     return async (event, context) => (schedules.length > 0 ? handler(event, context) : undefined);
   }
   // What runs every minute has two workers, because one invocation can overlap with the next.
-  const everyMinute = { count: 2, timeout: durations.timerTimeout };
+  const everyMinute = { count: 2, timeout: jobDurations.timerTimeout };
   return {
     relay: create('relay', relayHandler, { count: workers * parallelizationFactor }),
     sweeper: create('cleanup', sweepHandler),

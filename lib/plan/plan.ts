@@ -7,7 +7,7 @@ import {
   jobRows,
   listCommandTargets,
 } from './access/job-access.ts';
-import { allowHandling, allowMessageRows } from './access/queue-access.ts';
+import { allowFailureRows, allowHandling, allowInbox } from './access/queue-access.ts';
 import {
   allowSends,
   allowTable,
@@ -151,7 +151,8 @@ function findHandlerAccess(worker: WorkerDescription, jobs: Project['jobs']): Ac
     tables: [tables.messages, ...(usedJobs.length > 0 || fillsGaps ? [tables.jobs] : [])],
     targets: listCommandTargets(usedJobs),
     statements: [
-      ...allowMessageRows(kind === 'consumer' ? [name] : []),
+      allowFailureRows(),
+      allowInbox(kind === 'consumer' ? [name] : []),
       ...allowCalls(usedJobs, formatWorker(worker)),
       ...(fillsGaps ? [allowTable(tables.jobs, ['read'], jobRows)] : []),
     ],

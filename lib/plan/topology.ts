@@ -2,13 +2,10 @@
 // `startLocal` and `dev` all create what is listed here, so this is the place to add a kind of queue.
 
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
-import {
-  busConsumerName,
-  durations,
-  postgresRelayLimits,
-  targets,
-} from '../core/resources/resources.ts';
+import { busConsumerName, durations, targets } from '../core/resources/resources.ts';
 import { add, type Duration, seconds } from '../core/time.ts';
+import { jobDurations } from '../jobs/limits.ts';
+import { postgresRelayLimits } from '../postgres/waker.ts';
 import { buildFunctionLimits, containerLimits } from './access/queue-access.ts';
 import type { Targets } from './access/statements.ts';
 import type {
@@ -138,7 +135,7 @@ function planPostgresQueues({ interval, runOn, outsideTargets }: PostgresDescrip
   const { timeout, visibility } = postgresRelayLimits;
   const queue = planQueue({ kind: 'postgres', name: targets.postgres, runOn, timeout });
   // By the time a wake-up is this old, the schedule has sent a newer one.
-  const retention = add(interval, durations.wakeUpRetention);
+  const retention = add(interval, jobDurations.wakeUpRetention);
   const limits = { ...queue.limits, ...(runOn === 'lambda' && { visibility }), retention };
   return [
     { ...queue, limits, wakeUpInterval: interval },
@@ -148,7 +145,7 @@ function planPostgresQueues({ interval, runOn, outsideTargets }: PostgresDescrip
 
 /** It needs no dead-letter queue, because the timer also finds each job in the table. */
 export function planWakeUpQueue(): PlannedQueue {
-  const { timerTimeout: timeout, wakeUpRetention: retention } = durations;
+  const { timerTimeout: timeout, wakeUpRetention: retention } = jobDurations;
   const queue = planQueue({ kind: 'timer', name: targets.wakeUps, fifo: false, timeout });
   const limits = { ...queue.limits, visibility: timeout, retention };
   return { ...queue, limits, hasDeadLetters: false };

@@ -7,7 +7,7 @@ import { getRemainingTime } from '../core/invocation/handler-context.ts';
 import type { InvocationScope } from '../core/invocation/invocation-scope.ts';
 import { findWorkerLink } from '../core/invocation/worker-link.ts';
 import type { Backend } from '../core/ports/backend.ts';
-import { postgresRelayLimits, targets } from '../core/resources/resources.ts';
+import { targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import {
   addDuration,
@@ -24,7 +24,7 @@ import type { PostgresDefinition } from './create-postgres.ts';
 import type { Database } from './database.ts';
 import { prepareSends } from './deliver.ts';
 import { Drain } from './drain.ts';
-import { createRelayWakeUp } from './waker.ts';
+import { createRelayWakeUp, postgresRelayLimits } from './waker.ts';
 
 const timing = {
   /** The time at the end of an invocation in which no send begins. */

@@ -5,9 +5,16 @@ import type { OutgoingMessage } from '../core/ports/sender.ts';
 import { targets } from '../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../core/telemetry/instrument.ts';
 import type { Instant } from '../core/time.ts';
+import { seconds } from '../core/time.ts';
 import { createEarlySend } from '../jobs/outbox/early-send.ts';
 import type { Send } from '../jobs/outbox/send-batches.ts';
 import type { Host } from './database.ts';
+
+/**
+ * The function of the PostgreSQL relay, and its queue. All wake-ups wait behind that of a crashed invocation, so the
+ * visibility timeout is far below the usual six timeouts.
+ */
+export const postgresRelayLimits = { timeout: seconds(30), visibility: seconds(40) } as const;
 
 /** All wake-ups have one group, so that SQS starts one relay at a time, which needs one connection. */
 export const wakeUpGroup = 'relay' as GroupId;

@@ -33,7 +33,7 @@ type Start =
  * One crash alone never makes a message poison, because another message may have caused it, or DynamoDB may have been
  * down at the end. The message runs alone next, and a run that ends clears its crashes.
  */
-export async function startRun(
+export async function recordStart(
   delivery: Delivery,
   { failures, crashes }: FailureRow,
 ): Promise<Start> {

@@ -3,6 +3,7 @@
  * `messages`. The handler counts the attempts there, and an operator sees why a group waits, and can retry or skip its
  * first message. The row is deleted when the message leaves its queue. A message that never fails has none.
  */
+
 import { isAcknowledged, type Outcome } from '../batch/run-batch.ts';
 import { type Message, queueName, readReceiveCount } from '../batch/sqs-messages.ts';
 import { isOwnOutage } from '../core/failures/classify-own-error.ts';
@@ -11,6 +12,7 @@ import { createFailureText, type FailureText } from '../core/failures/failure-te
 import { sha256 } from '../core/ids.ts';
 import { commitWithRetry } from '../core/ports/commit.ts';
 import type { Condition, Key, Row, Write } from '../core/ports/store.ts';
+import { absentOrAtMost } from '../core/ports/store.ts';
 import { durations, shards, tables } from '../core/resources/resources.ts';
 import { addDuration, type Instant, timeToLive, zero } from '../core/time.ts';
 import type { DeliveryPolicy } from './options.ts';
@@ -27,8 +29,8 @@ export interface FailureRow {
   readonly failing?: Failing;
   /** Set by an operator. The message then becomes a dead letter without running. */
   readonly skipReason?: string;
-  /** When DynamoDB may delete the row, in seconds since 1970. Only a row that is stored has it. */
-  readonly ttl?: number;
+  /** False for a message that has no row in DynamoDB, so that none is deleted after its success. */
+  readonly isStored: boolean;
 }
 
 /** What operators see of a message that fails. */
@@ -54,7 +56,9 @@ export function failureRowKey(queue: string, messageId: string): Key {
   return { pk: `failures#${queue}#${shard}`, sk: messageId };
 }
 
-export const parseFailureRow = (row?: Row) => ({ failures: 0, crashes: 0, ...row }) as FailureRow;
+export function parseFailureRow(row?: Row): FailureRow {
+  return { failures: 0, crashes: 0, ...row, isStored: row !== undefined };
+}
 
 /** The first receive needs no read. Returns `undefined` if DynamoDB can't be read. A failure is then not counted. */
 export async function readFailureRow(
@@ -66,21 +70,15 @@ export async function readFailureRow(
   return backend.store.read(tables.messages, key).then(parseFailureRow, () => undefined);
 }
 
-/**
- * Records how a run has ended.
- *
- * @param row - with the number of crashes that is to be saved
- * @param isStored - whether DynamoDB has a row for the message
- */
+/** Records how a run has ended. `row.crashes` is saved as it is, so pass 0 after a run of the handler. */
 export async function saveOutcome(
   delivery: Delivery,
   row: FailureRow,
   outcome: Outcome,
-  isStored: boolean,
 ): Promise<void> {
   if (outcome.kind === 'failed' && isMessageAtFault(outcome.failure))
     return saveFailure(delivery, row, outcome);
-  if (!isStored) return;
+  if (!row.isStored) return;
   // The row of a skipped message stays, so that a duplicate of it doesn't run either.
   if (isAcknowledged(outcome) && row.skipReason === undefined)
     return commitQuietly(delivery, { ...locateRow(delivery), when: [], kind: 'delete' });
@@ -122,14 +120,7 @@ function saveFailure(
   };
   // A worker that was frozen must not lower the count of those that have had the message since.
   const guard = 'failures';
-  const isAbsent: Condition = { kind: 'absent', field: 'failures', guard };
-  const isNotHigher: Condition = {
-    kind: 'less',
-    field: 'failures',
-    value: set.failures + 1,
-    guard,
-  };
-  const when: Condition[] = [{ kind: 'any', alternatives: [[isAbsent], [isNotHigher]], guard }];
+  const when = [absentOrAtMost('failures', set.failures, { guard })];
   // An outage that follows another error has its own `retry.maxUnavailable`.
   const remove = attempt !== undefined && failure.action !== 'wait' ? ['unavailableSince'] : [];
   return updateFailureRow(delivery, set as unknown as Row, { when, remove });

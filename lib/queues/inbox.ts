@@ -73,22 +73,22 @@ async function commitPrepared(
   prepared: readonly PreparedWrite[],
 ): Promise<CompletionResult> {
   const { backend, context, inbox } = delivery;
-  const writes = prepared.map(({ write }) => write);
-  const isRecorded = inbox !== undefined || writes.length > 0;
-  const inboxWrites = isRecorded
-    ? [buildInboxWrite(inboxLocation(delivery, message), backend.clock.now(), inbox?.retention)]
-    : [];
-  const all = [...inboxWrites, ...writes];
-  if (all.length === 0) return { kind: 'committed' };
+  if (inbox === undefined && prepared.length === 0) return { kind: 'committed' };
+
+  const location = inboxLocation(delivery, message);
+  const inboxWrite = buildInboxWrite(location, backend.clock.now(), inbox?.retention);
+  const writes = [inboxWrite, ...prepared.map(({ write }) => write)];
   const send = (transaction: readonly Write[]) =>
     tryCommit(backend, transaction, context.invocationScope);
-  const commit = await commitWithSubmissions(all, send);
+  const commit = await commitWithSubmissions(writes, send);
   if (commit.kind === 'committed') return { kind: 'committed' };
-  // After a lost response, the inbox entry that refuses the commit is the one that it has just written.
-  if (commit.wasResent && commit.index === 0) return { kind: 'committed' };
-  const refused = prepared[commit.index - inboxWrites.length];
-  if (refused === undefined) return { kind: 'duplicate' };
-  const { message: text, facts } = describeRefusal('done', refused);
+
+  const refused = writes[commit.index];
+  // After a lost response, the row in the inbox is the one that our own first send has written.
+  if (refused === inboxWrite)
+    return commit.wasResent ? { kind: 'committed' } : { kind: 'duplicate' };
+  const userWrite = prepared.find(({ write }) => write === refused);
+  const { message: text, facts } = describeRefusal('done', userWrite);
   return { kind: 'failed', failure: transient('condition-failed', text, { facts }) };
 }
 
@@ -107,12 +107,10 @@ function inboxLocation({ inbox }: DeliveryPolicy, message: Message<unknown>): In
   };
 }
 
-export const findInboxId = (inbox: DeliveryPolicy['inbox'], message: Message<unknown>): string =>
-  inbox?.id === undefined ? message.id : checkInboxId(inbox.id(message));
-
 /** Messages with the same id are duplicates, so a missing id would make different messages look the same. */
-function checkInboxId(id: unknown): string {
-  return checkKeyText(id, 'inbox-id-invalid', 'the result of inbox.id');
+export function findInboxId(inbox: DeliveryPolicy['inbox'], message: Message<unknown>): string {
+  if (inbox?.id === undefined) return message.id;
+  return checkKeyText(inbox.id(message), 'inbox-id-invalid', 'the result of inbox.id');
 }
 
 export const inboxKey = ({ consumer, id }: InboxLocation): Key => ({

@@ -25,10 +25,19 @@ import {
   timeoutFailure,
 } from '../core/invocation/handler-context.ts';
 import { elapsed, type Instant } from '../core/time.ts';
-import { isSuspect, startRun } from './crashes.ts';
+import { isSuspect, recordStart } from './crashes.ts';
 import { type FailureRow, readFailureRow, saveOutcome } from './failure-rows.ts';
 import { type Completion, commitMessage, findInboxId, isDuplicate } from './inbox.ts';
 import type { DeliveryPolicy } from './options.ts';
+
+/*
+ * The way of one message through a queue or a consumer, after batch/run-batch.ts has started it:
+ * 1. `processMessage` reads its earlier failures (failure-rows.ts), and asks crashes.ts whether it may run.
+ * 2. `parseAndHandle` skips a duplicate, and calls the user's code.
+ * 3. `completeMessage` commits a success (inbox.ts). `handleFailure` chooses a delay, or gives the message up.
+ * 4. `keepWithinReceives` sees to it that SQS doesn't give up first.
+ * 5. `saveOutcome` updates the row that step 1 has read.
+ */
 
 /** One message, and everything that is needed to process it. */
 export interface Delivery extends DeliveryPolicy {
@@ -89,33 +98,36 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
   if (deferral !== undefined) return deferral;
 
   const row = await readFailureRow(delivery, message);
-  // If the failures can't be read, `attempt` stays SQS's receive count.
+  // Without the row nothing is counted or saved, and `attempt` stays SQS's receive count.
   if (row === undefined) return decideOutcome(delivery, attemptMessage);
-  const isStored = row.ttl !== undefined;
-  const next = applyRow(delivery, row, row.failures + row.crashes + 1);
+
+  const next = addPastFailures(delivery, row, row.failures + row.crashes + 1);
   if (row.skipReason !== undefined) {
     const failure = fatal('skipped', `an operator has skipped this message: ${row.skipReason}`);
-    return endRun(next, row, isStored, () => sendToDeadLetterQueue(next, failure));
+    return runAndSave(next, row, () => sendToDeadLetterQueue(next, failure));
   }
-
-  const start = await startRun(delivery, row);
+  const start = await recordStart(delivery, row);
   switch (start.kind) {
-    case 'run':
-      return endRun(next, { ...row, crashes: 0 }, isStored || start.isRecorded, attemptMessage);
+    case 'run': {
+      // If this run gets to save its outcome, it has not crashed.
+      const isStored = row.isStored || start.isRecorded;
+      return runAndSave(next, { ...row, crashes: 0, isStored }, attemptMessage);
+    }
     case 'wait':
       return decideOutcome(next, async () => start.outcome);
     case 'give-up': {
+      const last = addPastFailures(delivery, row, start.attempts);
       // A message that blocks its group must run again, or no fix could get it through. It stays a suspect.
       const crashes = delivery.poison === 'block' ? 1 : row.crashes;
-      const giveUp = (last: Delivery) => applyPoisonPolicy(last, start.failure);
-      return endRun(applyRow(delivery, row, start.attempts), { ...row, crashes }, isStored, giveUp);
+      return runAndSave(last, { ...row, crashes }, () => applyPoisonPolicy(last, start.failure));
     }
     default:
       return assertNever(start);
   }
 }
 
-function applyRow(delivery: Delivery, row: FailureRow, attempt: number): Delivery {
+/** Returns the delivery with what the row knows of earlier attempts. `attempt` is the number that the handler sees. */
+function addPastFailures(delivery: Delivery, row: FailureRow, attempt: number): Delivery {
   const { backend, message } = delivery;
   // Earlier receives may have been spent behind another message, so an outage that the row doesn't know begins now.
   const isFirstReceive = readReceiveCount(message.record) === 1;
@@ -123,21 +135,18 @@ function applyRow(delivery: Delivery, row: FailureRow, attempt: number): Deliver
   return { ...delivery, message: { ...message, attempt }, failures, unavailableSince };
 }
 
+/** What is done with the message in this receive: an attempt, or the end of one that is skipped or given up. */
 type Run = (delivery: Delivery) => Promise<Outcome>;
 
 /** Runs the message, and saves the outcome in its row. */
-async function endRun(
-  delivery: Delivery,
-  row: FailureRow,
-  isStored: boolean,
-  run: Run,
-): Promise<Outcome> {
+async function runAndSave(delivery: Delivery, row: FailureRow, run: Run): Promise<Outcome> {
   const outcome = await decideOutcome(delivery, run);
-  await saveOutcome(delivery, row, outcome, isStored);
+  await saveOutcome(delivery, row, outcome);
   if (outcome.kind !== 'failed' || row.failing === undefined) return outcome;
   return { ...outcome, failingFor: elapsed(row.failing.since, delivery.backend.clock.now()) };
 }
 
+/** Never throws: after an error of our own, such as an unsent dead letter, the message returns later. */
 async function decideOutcome(delivery: Delivery, run: Run): Promise<Outcome> {
   try {
     return await keepWithinReceives(delivery, await run(delivery));

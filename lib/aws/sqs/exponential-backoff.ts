@@ -1,6 +1,6 @@
 import { type Backoff, shortestDelay } from '../../batch/backoff.ts';
-import { findVisibility } from '../../batch/visibility.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
+import { findPorts } from '../../core/invocation/context-ports.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Duration, formatDuration, min, multiply } from '../../core/time.ts';
@@ -51,7 +51,7 @@ export function exponentialBackoff(settings: BackoffSettings): Backoff {
   });
   return {
     '~chooseDelay': (receiveCount) => min(maxDelay, multiply(minDelay, 2 ** (receiveCount - 1))),
-    '~findVisibility': (lambdaContext) => findVisibility(lambdaContext) ?? onAws,
+    '~findVisibility': (lambdaContext) => findPorts(lambdaContext).visibility ?? onAws,
   };
 }
 

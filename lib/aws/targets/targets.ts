@@ -1,12 +1,12 @@
 // A target is a named destination for events, commands or dead letters: an SQS queue, an SNS topic or an event bus.
 // `LANEKEEPER_TARGETS` gives each name an address, and the form of the address decides which service is called.
-// `lib/jobs/outbox/targets.ts` chooses the name for each event, and `lib/infra/lanekeeper.ts` sets the addresses.
+// `lib/plan` decides which targets a function has, and `lib/infra/lambda/addresses.ts` gives them their addresses.
 //
 // To support another service as a target:
 // 1. Write its Transport next to this file, like `sns.ts`, and add its permanent errors to `contentErrors`.
 // 2. Add it to `Target`, `parseTarget` and `createTransport` below.
-// 3. Add its check to `checkTarget` in `../../tools/doctor/check-targets.ts`.
-// 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/infra/access/grants.ts` and its users.
+// 3. Add its check to `checkTarget` in `lib/tools/doctor/check-targets.ts`.
+// 4. Make its SDK client an optional peer dependency. For CDK, extend `Targets` in `lib/plan/access/statements.ts` and its users.
 
 import { assertNever } from '../../core/assert-never.ts';
 import { fatal, isFailure } from '../../core/failures/failure.ts';

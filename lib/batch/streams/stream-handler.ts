@@ -1,5 +1,6 @@
 import { classifyError } from '../../core/failures/classify-error.ts';
 import { settingFailure } from '../../core/failures/failure.ts';
+import { findClock } from '../../core/invocation/context-ports.ts';
 import type { Handler } from '../../core/invocation/handler.ts';
 import { traceInvocation } from '../../core/invocation/handler.ts';
 import {
@@ -7,7 +8,6 @@ import {
   hasTimeLeft,
   type MessageContext,
 } from '../../core/invocation/handler-context.ts';
-import { findClock } from '../../core/invocation/system-clock.ts';
 import type { Observer } from '../../core/ports/backend.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
 import { consoleObserver } from '../../core/telemetry/log-lines.ts';

@@ -112,7 +112,7 @@ export function redactMessage(error: unknown): string {
 }
 
 /** `instanceof` alone misses the errors of another realm, such as those from `node:vm`. */
-const isError = (value: unknown): value is Error =>
+export const isError = (value: unknown): value is Error =>
   value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 
 /** V8 quotes invalid JSON in full if it is short, and otherwise ten characters on either side of the mistake. */

@@ -1,4 +1,3 @@
-import type { Context } from 'aws-lambda';
 import type { Clock } from '../ports/clock.ts';
 import type { Instant } from '../time.ts';
 
@@ -25,15 +24,3 @@ export const systemClock: Clock = {
     });
   },
 };
-
-const clockField = Symbol.for('lanekeeper.clock');
-
-/** Adds a clock to a Lambda context. That is how a `fifoHandler` gets the clock of the local environment. */
-export function withClock(lambdaContext: Context, clock: Clock): Context {
-  return Object.assign({ [clockField]: clock }, lambdaContext);
-}
-
-/** Returns the clock that {@link withClock} added, or else the real one. */
-export function findClock(lambdaContext: Context): Clock {
-  return Object(lambdaContext)[clockField] ?? systemClock;
-}

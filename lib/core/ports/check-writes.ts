@@ -1,5 +1,4 @@
 import { type Failure, fatal } from '../failures/failure.ts';
-import { checkRequestFields } from '../setting-names.ts';
 import { rowFormat } from '../values/dynamodb-json.ts';
 import { isNumeric } from '../values/dynamodb-number.ts';
 import { checkValue } from '../values/values.ts';
@@ -14,7 +13,7 @@ const maxConditions = 100;
  * Rejects writes that DynamoDB would reject whatever the table contains, or would store with a loss. So every store
  * throws the same errors.
  *
- * @throws Failure `writes-too-many`, `writes-collide`, `write-invalid`, `setting-unknown`, `key-invalid`, `key-empty`
+ * @throws Failure `writes-too-many`, `writes-collide`, `write-invalid`, `key-invalid`, `key-empty`
  * or `key-too-long`
  */
 export function checkWrites(writes: readonly Write[]): void {
@@ -30,28 +29,16 @@ export function checkWrites(writes: readonly Write[]): void {
     throw fatal('writes-collide', 'a commit must not have two writes to the same row');
 }
 
-const changeFields: Readonly<Record<Write['kind'], object>> = {
-  put: { fields: true },
-  update: { set: true, add: true, remove: true, append: true },
-  delete: {},
-  check: {},
-};
-
+/** The values come from the user. The shape of the write doesn't: prepare-writes.ts or a projection has built it. */
 function checkUserWrite(write: Write): void {
   const subject = `a write to table "${write.table}"`;
   const invalid = (problem: string) => fatal('write-invalid', `${subject} ${problem}`);
-  if (!Object.hasOwn(changeFields, write.kind))
-    throw invalid(`needs the kind 'put', 'update', 'delete' or 'check', got "${write.kind}"`);
-  const names = { kind: true, table: true, key: true, when: true, ...changeFields[write.kind] };
-  checkRequestFields<object>(subject, write, names);
   for (const [name, part] of Object.entries(write))
     if (part !== undefined)
       checkValue(part, { code: 'write-invalid', subject, name, format: rowFormat });
 
-  if (!isRecord(write.key)) throw invalid('needs an object as key');
-  if (write.kind === 'put' && !isRecord(write.fields)) throw invalid('needs an object as fields');
   if (write.kind === 'update') checkUpdateTypes(write, invalid);
-  const count = countConditions(write.when, invalid);
+  const count = countConditions(write.when);
   if (count > maxConditions)
     throw invalid(`can have at most ${maxConditions} conditions, got ${count}`);
 }
@@ -70,35 +57,11 @@ function checkUpdateTypes(update: Update, invalid: CreateFailure): void {
     throw invalid('needs an array of field names as remove');
 }
 
-/** Checks the conditions while it counts them, because a misspelled one could always hold. */
-function countConditions(conditions: readonly Condition[], invalid: CreateFailure): number {
-  if (!Array.isArray(conditions))
-    throw invalid('needs an array of conditions as when. Pass [] if it has none');
+function countConditions(conditions: readonly Condition[]): number {
   let count = 0;
-  for (const condition of conditions as readonly Condition[]) {
-    if (!isCondition(condition))
-      throw invalid(
-        "has an invalid condition. 'absent' and 'present' may have a field, comparisons need a field and a value, and 'any' needs alternatives",
-      );
-    if (condition.kind !== 'any') count += 1;
-    else for (const inner of condition.alternatives) count += countConditions(inner, invalid);
-  }
+  for (const each of conditions)
+    count += each.kind === 'any' ? countConditions(each.alternatives.flat()) : 1;
   return count;
-}
-
-function isCondition(condition: unknown): boolean {
-  const { kind, guard: _, ...rest } = Object(condition);
-  const names = Object.keys(rest).filter((name) => rest[name] !== undefined);
-  const hasOnly = (...allowed: string[]) => names.every((name) => allowed.includes(name));
-  if (kind === 'any') return hasOnly('alternatives') && Array.isArray(rest.alternatives);
-  if (kind === 'absent' || kind === 'present')
-    return hasOnly() || (hasOnly('field') && isFieldName(rest.field));
-  return (
-    ['equals', 'differs', 'less', 'at-most', 'greater', 'at-least'].includes(kind) &&
-    hasOnly('field', 'value') &&
-    isFieldName(rest.field) &&
-    rest.value !== undefined
-  );
 }
 
 const isRecord = (value: unknown): boolean =>

@@ -1,4 +1,5 @@
 import type { Duration, Instant } from '../time.ts';
+import { elapsed } from '../time.ts';
 
 /** The library's only source of time, so that tests can control it. */
 export interface Clock {
@@ -8,6 +9,11 @@ export interface Clock {
   sleep(duration: Duration, signal?: AbortSignal): Promise<void>;
   /** Calls `callback` once at the given time. Returns a function that cancels it. */
   alarm(time: Instant, callback: () => void): () => void;
+}
+
+/** One `sleep` would not do, because Node's timers can fire a millisecond early. */
+export async function sleepUntil(clock: Clock, time: Instant): Promise<void> {
+  while (clock.now() < time) await clock.sleep(elapsed(clock.now(), time));
 }
 
 /** The library's only source of randomness, for jitter and unique ids. */

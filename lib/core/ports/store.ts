@@ -67,6 +67,16 @@ export type Condition = { readonly guard: string } & (
   | { readonly kind: 'any'; readonly alternatives: readonly (readonly Condition[])[] }
 );
 
+export function absentOrAtMost(
+  field: string,
+  limit: number,
+  { guard }: Pick<Condition, 'guard'>,
+): Condition {
+  const isAbsent: Condition = { kind: 'absent', field, guard };
+  const isAtMost: Condition = { kind: 'less', field, value: limit + 1, guard };
+  return { kind: 'any', alternatives: [[isAbsent], [isAtMost]], guard };
+}
+
 /** What a write does. An update that writes a field creates a missing row, unless it has the condition `present`. */
 export type Change =
   | { readonly kind: 'put'; readonly fields: Fields }

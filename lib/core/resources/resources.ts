@@ -13,7 +13,7 @@ export interface IndexDefinition {
   readonly projects: readonly string[];
 }
 
-/** Lists every job for which something is still to do, by when that is due. jobs/due.ts has its partitions. */
+/** Lists every job for which something is still to do, by when that is due. jobs/row/due.ts has its partitions. */
 export const dueIndex = {
   index: 'due',
   key: { pk: 'dueKey', sk: 'dueAt' },
@@ -37,7 +37,7 @@ export const groupIndex = {
   projects: [],
 } as const;
 
-/** Lists the jobs that are retrying or have failed, by when that began. jobs/errors.ts has its partitions. */
+/** Lists the jobs that are retrying or have failed, by when that began. jobs/row/errors.ts has its partitions. */
 export const errorsIndex = {
   index: 'errors',
   key: { pk: 'errorKey', sk: 'errorAt' },
@@ -171,34 +171,8 @@ export const durations = {
 
   /** The SQS message of a job that can't run yet, for example because another worker owns it, returns within this time. */
   longestDeferral: seconds(60),
-  /** How often a running attempt reads its job's row. With `requestTimeout`, it hears of a cancel within 30 seconds. */
-  cancelCheckInterval: seconds(25),
-  /** The sweeper checks a job again after this time, to find uploads that were still in flight. */
-  resweepDelay: days(1),
   /** No request or upload of a job is this late, and the key's next incarnation sorts higher on any clock. */
   minRetention: days(1),
-
-  /** The shortest interval of an EventBridge rule. The timer and the function for schedules run this often. */
-  timerInterval: minutes(1),
-  /** What is due within this time can't be left to the next run: the interval, and 5 seconds in case that run is late. */
-  timerLookAhead: seconds(65),
-  timerTimeout: seconds(90),
-  /** By then the timer has found the job in the index, so an older wake-up message would only be in the way. */
-  wakeUpRetention: minutes(5),
-  /** The timer leaves the follow-up of a write to the relay for this long. */
-  relayGrace: minutes(2),
-  /** The timer first looks at a queued job after this time, in case its command was lost. */
-  commandGrace: minutes(3),
-  /** How often the timer checks the lines of waiting jobs for damage, and how long a job must have waited. */
-  auditInterval: hours(1),
-} as const;
-
-/** How often these may happen to a job before it fails. Both count from zero again after each saved step or wait. */
-export const jobLimits = {
-  /** Another job in the process may have caused the first crash. On Lambda the job then runs alone, so later ones are its own. */
-  crashes: 5,
-  /** How often `run` may stop at its abort signal. */
-  interruptions: 100,
 } as const;
 
 /** Limits in bytes. Those for a job ensure that the write that ends it always fits into DynamoDB's 400 KB. */
@@ -227,9 +201,3 @@ export const sizeLimits = {
   /** EventBridge's limit per event and per request before 2026, which some partitions still have. */
   eventBridgeEvent: (256 * 1024) as number,
 } as const;
-
-/**
- * The function of the PostgreSQL relay, and its queue. All wake-ups wait behind that of a crashed invocation, so the
- * visibility timeout is far below the usual six timeouts.
- */
-export const postgresRelayLimits = { timeout: seconds(30), visibility: seconds(40) } as const;

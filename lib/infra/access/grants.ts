@@ -90,6 +90,17 @@ export function allow(
   return rest.length === 0 ? grant : grant.combine(allow(grantee, actions, rest, conditions));
 }
 
+/** Returns the statement of a resource's policy that admits an AWS service, such as `sns`. */
+export function admitService(
+  service: string,
+  actions: string[],
+  resource: string,
+  conditions: iam.Conditions,
+): iam.PolicyStatement {
+  const principals = [new iam.ServicePrincipal(`${service}.amazonaws.com`)];
+  return new iam.PolicyStatement({ principals, actions, resources: [resource], conditions });
+}
+
 export function combineGrants(grants: readonly iam.Grant[]): iam.Grant {
   return grants.reduce((all, grant) => all.combine(grant));
 }

@@ -2,12 +2,9 @@
 
 import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import { assertRules } from '../../core/resources/queue-limits.ts';
-import {
-  busConsumerName,
-  durations,
-  environmentVariables,
-} from '../../core/resources/resources.ts';
+import { busConsumerName, environmentVariables } from '../../core/resources/resources.ts';
 import { checkSettingNames, type SettingNames } from '../../core/setting-names.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import { formatWorker, type Plan, type PlannedWorker } from '../../plan/plan.ts';
 import { functionOptionNames } from '../lambda/function-options.ts';
 import type {
@@ -194,9 +191,9 @@ function checkWorker(
 function checkBuiltIn(name: string, settings: Partial<QueueFunctionProps>): void {
   checkFunction(`functions.${name}.`, settings, { ...functionOptionNames, ...sizeNames });
   if (name !== 'timer' && name !== 'schedules') return;
-  const timeout = settings.timeout?.toMilliseconds() ?? durations.timerTimeout;
-  const message = `functions.${name}.timeout must be at least ${durations.timerTimeout / 1_000} s, so that a run can finish the work of its minute, got ${timeout / 1_000} s`;
-  assertRules([{ holds: timeout >= durations.timerTimeout, message }]);
+  const timeout = settings.timeout?.toMilliseconds() ?? jobDurations.timerTimeout;
+  const message = `functions.${name}.timeout must be at least ${jobDurations.timerTimeout / 1_000} s, so that a run can finish the work of its minute, got ${timeout / 1_000} s`;
+  assertRules([{ holds: timeout >= jobDurations.timerTimeout, message }]);
 }
 
 /** `timeout` and `memorySize` belong in the definition, because tests and `lanekeeper dev` don't read the stack. */

@@ -12,6 +12,7 @@ import {
 } from 'aws-cdk-lib';
 import type { Construct, IConstruct } from 'constructs';
 import { assertRules, type Rule } from '../../core/resources/queue-limits.ts';
+import { admitService } from '../access/grants.ts';
 import { findAwsManagedAlias } from '../access/keys.ts';
 import { addRules, isKnown, listLocationRules } from '../checks/existing-resources.ts';
 
@@ -28,12 +29,7 @@ export function grantAlarmTopic(scope: Construct, topic: sns.ITopic): void {
     arnFormat: ArnFormat.COLON_RESOURCE_NAME,
   });
   const allowAlarms = (actions: string[], resource: string) =>
-    new iam.PolicyStatement({
-      principals: [new iam.ServicePrincipal('cloudwatch.amazonaws.com')],
-      actions,
-      resources: [resource],
-      conditions: { ArnLike: { 'aws:SourceArn': anyAlarm } },
-    });
+    admitService('cloudwatch', actions, resource, { ArnLike: { 'aws:SourceArn': anyAlarm } });
   addToExistingPolicy(topic, allowAlarms(['sns:Publish'], topic.topicArn));
 
   const key = topic.masterKey;

@@ -1,7 +1,7 @@
 import { aws_cloudwatch as cloudwatch, Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { durations } from '../../core/resources/resources.ts';
 import { metricsNamespace, thresholds } from '../../core/telemetry/metric-names.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import type { Deployment } from '../deployment.ts';
 import { readAlarmName } from './alarms.ts';
 import { getConstructName } from './metrics.ts';
@@ -96,7 +96,7 @@ function drawFunctions({ workers }: Deployment): cloudwatch.IWidget[] {
 function drawRelay({ relay }: Deployment): cloudwatch.IWidget[] {
   if (relay === undefined) return [];
   const lag = relay.function.metric('IteratorAge', { statistic: 'max' });
-  const mark = { value: durations.relayGrace, label: 'the timer steps in' };
+  const mark = { value: jobDurations.relayGrace, label: 'the timer steps in' };
   return [drawGraph('Relay: lag', [lag], [mark])];
 }
 

@@ -1,5 +1,6 @@
-import { aws_iam as iam, aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
+import { aws_kms as kms, Names, Stack, aws_sns as sns } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { admitService } from '../access/grants.ts';
 import type { SharedProps } from '../props.ts';
 import type { HandlerQueue } from './handler-queue.ts';
 
@@ -26,12 +27,7 @@ export function createFifoTopic(scope: Construct, id: string, props: SharedProps
  */
 export function subscribe({ queue, deadLetters }: HandlerQueue, topic: sns.ITopic): void {
   const allowSns = (actions: string[], resource: string, sourceArn: string) =>
-    new iam.PolicyStatement({
-      principals: [new iam.ServicePrincipal('sns.amazonaws.com')],
-      actions,
-      resources: [resource],
-      conditions: { ArnLike: { 'aws:SourceArn': sourceArn } },
-    });
+    admitService('sns', actions, resource, { ArnLike: { 'aws:SourceArn': sourceArn } });
   // CDK's `SqsSubscription` would name the topic in the key's policy. That is circular if the key encrypts the topic.
   const anyTopic = Stack.of(topic).formatArn({ service: 'sns', resource: '*' });
   for (const key of new Set([queue.encryptionMasterKey, deadLetters.encryptionMasterKey]))

@@ -1,9 +1,10 @@
 // What the relay of `lanekeeper/postgres` needs beyond a worker: its schedule, and the targets that the app provides.
 
-import { Duration, aws_events as events, aws_iam as iam, Stack } from 'aws-cdk-lib';
+import { Duration, aws_events as events, Stack } from 'aws-cdk-lib';
 import { settingFailure } from '../../core/failures/failure.ts';
 import type { Duration as Interval } from '../../core/time.ts';
 import { wakeUpGroup } from '../../postgres/waker.ts';
+import { admitService } from '../access/grants.ts';
 import type { OutsideTarget } from '../access/resources.ts';
 import { mayBeFifo } from '../checks/existing-resources.ts';
 import type { LanekeeperProps } from '../props.ts';
@@ -20,21 +21,14 @@ export function scheduleWakeUps(worker: HandlerQueue, interval: Interval): void 
     schedule: events.Schedule.rate(Duration.millis(interval)),
     targets: [{ bind: () => target }],
   });
-  const allowRules = (actions: string[], resource: string, conditions: iam.Conditions) =>
-    new iam.PolicyStatement({
-      principals: [new iam.ServicePrincipal('events.amazonaws.com')],
-      actions,
-      resources: [resource],
-      conditions,
-    });
   queue.addToResourcePolicy(
-    allowRules(['sqs:SendMessage'], queue.queueArn, {
+    admitService('events', ['sqs:SendMessage'], queue.queueArn, {
       ArnEquals: { 'aws:SourceArn': rule.ruleArn },
     }),
   );
   // The rule depends on the queue, and that on its key. So the key's policy can't name the rule.
   queue.encryptionMasterKey?.addToResourcePolicy(
-    allowRules(['kms:Decrypt', 'kms:GenerateDataKey'], '*', {
+    admitService('events', ['kms:Decrypt', 'kms:GenerateDataKey'], '*', {
       StringEquals: { 'aws:SourceAccount': Stack.of(worker).account },
     }),
   );

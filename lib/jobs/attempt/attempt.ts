@@ -6,13 +6,13 @@ import type { InvocationScope } from '../../core/invocation/invocation-scope.ts'
 import type { Backend } from '../../core/ports/backend.ts';
 import type { ObjectInfo } from '../../core/ports/bucket.ts';
 import { type CommitResult, isContentionFailure } from '../../core/ports/store.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, seconds } from '../../core/time.ts';
 import { buildRefusalWrite } from '../row/history.ts';
 import { jobRowKey, type RunningJob } from '../row/job-row.ts';
 import { interpretRow, type Superseded, type WriteResult } from '../row/write-results.ts';
 import { listRecords } from '../steps/records.ts';
-import { emitRefusedWrite } from '../telemetry.ts';
+import { emitForJob } from '../telemetry.ts';
 import type { Ending } from './ending/end-attempt.ts';
 import { Lease } from './lease.ts';
 import {
@@ -21,6 +21,9 @@ import {
   endingLeavesOrphans,
   uploadCandidate,
 } from './result-objects.ts';
+
+/** How often a running attempt reads its job's row. With `requestTimeout`, it hears of a cancel within 30 seconds. */
+const cancelCheckInterval = seconds(25);
 
 /** On Lambda, waiting costs money and holds up the batch. So these only bridge a short spell of trouble. */
 const maxSaveTries = 3;
@@ -165,7 +168,7 @@ export class AttemptState implements InvocationScope {
 
   /** Reads the job's row at intervals, so that the abort signal fires if the job was cancelled or lost. */
   watchRow(): void {
-    this.schedule(durations.cancelCheckInterval, async () => {
+    this.schedule(cancelCheckInterval, async () => {
       this.watchRow();
       // Reads must not pile up behind a write that waits for the end of an outage.
       if (this.#isReading) return;
@@ -242,7 +245,7 @@ export class AttemptState implements InvocationScope {
     if (action === undefined) return;
     this.#pendingRecord = this.#recordRefusedWrite(superseded, action);
     const { currentGeneration } = superseded;
-    emitRefusedWrite(this.backend, this.#job, { action, currentGeneration });
+    emitForJob(this.backend, this.#job, { kind: 'write-refused', action, currentGeneration });
   }
 
   /** Waits for the row that shows the refused write in `lanekeeper jobs show`, but not beyond the deadline. */

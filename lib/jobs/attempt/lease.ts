@@ -17,7 +17,7 @@ import {
 } from '../../core/time.ts';
 import { jobRowKey, type RunningJob, sameOwnerConditions } from '../row/job-row.ts';
 import { interpretCommit, type Superseded } from '../row/write-results.ts';
-import { emitDelayedWrite, emitExpiredLease } from '../telemetry.ts';
+import { emitForJob } from '../telemetry.ts';
 import type { AttemptState } from './attempt.ts';
 
 /**
@@ -166,7 +166,7 @@ export class Lease {
     );
     this.abandon();
     context.abort(this.#expiry);
-    emitExpiredLease(backend, job);
+    emitForJob(backend, job, { kind: 'lease-expired' });
   }
 
   #isHeld(): boolean {
@@ -193,7 +193,8 @@ export class Lease {
 
   #warnOnce(error: unknown): void {
     const { backend, job } = this.#attempt;
-    if (!this.#hasWarned) emitDelayedWrite(backend, job, classifyOwnError(error).failure);
+    const { failure } = classifyOwnError(error);
+    if (!this.#hasWarned) emitForJob(backend, job, { kind: 'write-delayed', failure });
     this.#hasWarned = true;
   }
 }

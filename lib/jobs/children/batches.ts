@@ -2,10 +2,10 @@
  * A parent creates its children in *batches* of 20, each in one transaction. A batch is also a row, which lists its
  * children and gets the outcome of each. So 100,000 children never write to the same row, nor to their parent's.
  */
+
 import { type JobId, sha256 } from '../../core/ids.ts';
-import type { Row, Store, Write } from '../../core/ports/store.ts';
+import type { Key, Row, Store, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import type { EntryKey } from '../row/entry-keys.ts';
 import type { JobRow } from '../row/job-row.ts';
 
 /** With this many, the row stays below 1 KB, so a child's report costs one write unit. */
@@ -35,7 +35,7 @@ export const countBatches = (parent: JobRow, step: string): number =>
 export const batchPartition = ({ id, incarnation }: Identity): string =>
   `children#${id}#${incarnation}`;
 
-export function batchKey(parent: Identity, step: string, number: number): EntryKey {
+export function batchKey(parent: Identity, step: string, number: number): Required<Key> {
   return { pk: batchPartition(parent), sk: `${step}#${String(number).padStart(4, '0')}` };
 }
 
@@ -43,7 +43,7 @@ export function batchKey(parent: Identity, step: string, number: number): EntryK
 export const outcomeField = (index: number): string => `ok${index}`;
 
 /** The children of a batch have the same name, so the row needs only the hashes of their ids. */
-export function buildBatchWrite(key: EntryKey, children: readonly JobRow[]): Write {
+export function buildBatchWrite(key: Key, children: readonly JobRow[]): Write {
   const fields = { name: children[0]?.name, hashes: children.map(({ id }) => id.slice(-32)) };
   return { table: tables.jobs, key, when: [], kind: 'put', fields };
 }

@@ -6,20 +6,20 @@
  *
  * We fail one of the children. Its parent then fails too, and the other transfer goes on.
  */
+
 import { fatal } from '../../core/failures/failure.ts';
 import { createFailureText } from '../../core/failures/failure-text.ts';
 import type { JobId } from '../../core/ids.ts';
-import { tryCommit } from '../../core/ports/commit.ts';
 import type { Store } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Engine } from '../engine.ts';
+import { tryWrites } from '../engine.ts';
 import { parseHolder, slotKey } from '../lines/line.ts';
-import { recordFailure } from '../row/errors.ts';
 import type { JobRow } from '../row/job-row.ts';
-import { buildTransition, extendChange } from '../row/job-writes.ts';
+import { buildTransition } from '../row/job-writes.ts';
 import { readWellFormedJob } from '../row/malformed-rows.ts';
 import { emitEnding } from '../telemetry.ts';
-import { end } from '../transitions.ts';
+import { fail } from '../transitions.ts';
 import { readBatches } from './batches.ts';
 
 /** We follow the waits through at most this many jobs. */
@@ -38,16 +38,18 @@ export async function breakDeadlock(engine: Engine, start: JobRow): Promise<void
     'deadlock',
     `each of these jobs waits for the next, and the last for the first: ${names}. This job was failed so that the others can continue. Retry it, and then its parent. But if that parent blocks its group, or still waits for other children, cancel it instead. To prevent this, don't let jobs wait for children in each other's groups`,
   );
-  const text = { ...createFailureText(failure) };
   const now = engine.clock.now();
-  const set = recordFailure(youngest, 'failed', text, now);
-  const change = extendChange(end(youngest, { name: 'failed', data: text }), { set });
+  const change = fail(youngest, createFailureText(failure), now);
   const { job, writes } = buildTransition(youngest, change, now);
-  if ((await tryCommit(engine, writes, engine.scope)).kind === 'committed')
-    emitEnding(engine, job, { kind: 'failed', failure });
+  if (await tryWrites(engine, writes)) emitEnding(engine, job, { kind: 'failed', failure });
 }
 
-/** Returns a circle if all that `job` waits for leads into one, and otherwise nothing. */
+/**
+ * Follows what a job waits for, and returns the circle in which that ends. `path` has the jobs that led to it.
+ *
+ * A parent can wait for several steps at once, as in `Promise.race`. If one of them leads into no circle, it may still
+ * wake the parent, so nothing is returned.
+ */
 async function findCircle(
   store: Store,
   path: readonly JobRow[],

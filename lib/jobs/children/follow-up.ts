@@ -4,7 +4,7 @@ import { tryCommit } from '../../core/ports/commit.ts';
 import type { Condition, Key, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
-import { type Engine, updateJob } from '../engine.ts';
+import { type Engine, tryWrites, updateJob } from '../engine.ts';
 import { hasEnded, type JobRow, type Parent, rowIsAbsent } from '../row/job-row.ts';
 import { buildConfirmation, buildTransition, extendChange } from '../row/job-writes.ts';
 import { findRecord, recordField } from '../steps/records.ts';
@@ -31,7 +31,7 @@ export async function reportToParent(engine: Engine, child: JobRow): Promise<boo
 /** Returns whether a row that a read didn't find is really gone, and not part of a transaction that is under way. */
 export async function confirmDeleted(engine: Engine, job: JobRow, key: Key): Promise<boolean> {
   const confirmation = buildConfirmation(job, key, rowIsAbsent);
-  return (await tryCommit(engine, confirmation, engine.scope)).kind === 'committed';
+  return tryWrites(engine, confirmation);
 }
 
 /**

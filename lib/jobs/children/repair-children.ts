@@ -1,8 +1,8 @@
 // A parent waits until each of its children has reported. After a manual edit or a deployment, one may never do so.
 
 import type { JobId } from '../../core/ids.ts';
-import { tryCommit } from '../../core/ports/commit.ts';
 import type { Engine } from '../engine.ts';
+import { tryWrites } from '../engine.ts';
 import { type JobRow, jobRowKey, type Parent } from '../row/job-row.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
 import { emitRepair, emitStuckJob } from '../telemetry.ts';
@@ -48,7 +48,7 @@ async function repairChild(
   }
   // If we found a job, it is a new one that has got the child's key since.
   if (child === undefined && !(await confirmDeleted(engine, parent, jobRowKey(id)))) return false;
-  await tryCommit(engine, [buildReport({ ...parent, ...place }, false)], engine.scope);
+  await tryWrites(engine, [buildReport({ ...parent, ...place }, false)]);
   const what = `job ${id} no longer exists, but job ${parent.id} waited for it. It counts as failed`;
   emitRepair(engine, batchPartition(parent), what);
   return true;

@@ -2,12 +2,17 @@
  * A transaction can submit jobs beside its other writes. jobs/client/submit.ts builds such writes: a put of the job's row, and a
  * put of its entry if it has to wait in a line. This file commits them, so that they behave like `jobs.submit`.
  */
+
 import { fatal } from '../../core/failures/failure.ts';
-import { sha256 } from '../../core/ids.ts';
+import { type JobId, sha256 } from '../../core/ids.ts';
 import { outageError } from '../../core/ports/commit.ts';
 import type { CommitResult, Condition, Row, Write } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
-import { type EntryKey, isGroupLine, parseTicket, ticketKey } from '../row/entry-keys.ts';
+import { isGroupLine, parseTicket, ticketKey } from '../row/entry-keys.ts';
+import type { JobRow, JobState } from '../row/job-row.ts';
+
+/** The jobs that exist, by partition key. One that was deleted since is `undefined`. */
+type ExistingJobs = Map<unknown, JobRow | undefined>;
 
 /** How often the entry of an existing job is checked, because that job can change before each check. */
 const maxChecks = 8;
@@ -28,19 +33,22 @@ export async function commitWithSubmissions<Result extends CommitResult>(
   onExisting: (row: Row) => void = () => {},
 ): Promise<Result> {
   let remaining = removeRepeatedJobs(writes);
-  /** The rows of the jobs that exist, by partition key. */
-  const existing = new Map<unknown, Row | undefined>();
+  const existing: ExistingJobs = new Map();
+  const sendUnlessEmpty = async (transaction: readonly Write[]) =>
+    transaction.length === 0 ? ({ kind: 'committed' } as Result) : send(transaction);
   for (;;) {
-    const commit = await sendWithChecks(orderEntries(remaining), existing, send);
+    const commit = await sendWithChecks(orderEntries(remaining), existing, sendUnlessEmpty);
     if (commit.kind !== 'refused') return commit;
 
     const refused = remaining[commit.index] as Write;
-    if (!isJobPut(refused) || commit.row === undefined)
+    const submitted = findCreatedJob(refused);
+    if (submitted === undefined || commit.row === undefined)
       return { ...commit, index: writes.indexOf(refused) };
     onExisting(commit.row);
-    requireSameJob(commit.row, refused.fields as Row);
-    existing.set(refused.key['pk'], commit.row);
-    remaining = remaining.filter((write) => getJobId(write) !== getJobId(refused));
+    const job = asJob(commit.row);
+    requireSameJob(job, submitted);
+    existing.set(refused.key['pk'], job);
+    remaining = remaining.filter((write) => findSubmittedJob(write)?.id !== submitted.id);
   }
 }
 
@@ -50,20 +58,20 @@ export async function commitWithSubmissions<Result extends CommitResult>(
  */
 async function sendWithChecks<Result extends CommitResult>(
   writes: readonly Write[],
-  existing: Map<unknown, Row | undefined>,
+  existing: ExistingJobs,
   send: (transaction: readonly Write[]) => Promise<Result>,
 ): Promise<Result> {
   for (let failedChecks = 0; failedChecks < maxChecks; ) {
     const transaction = [...writes, ...[...existing.values()].flatMap(checkEntry)];
-    const commit = await sendUnlessEmpty(transaction, send);
+    const commit = await send(transaction);
     if (commit.kind !== 'refused' || commit.index < writes.length) return commit;
 
     const { pk, sk } = (transaction[commit.index] as Write).key;
-    if (sk === 'job') existing.set(pk, commit.row);
+    if (sk === 'job') existing.set(pk, commit.row && asJob(commit.row));
     // Say a message submits 20 jobs of one group, and is delivered again while they run. Each time we check, another of
     // them may have got its turn, which refuses the transaction. That job needs no more checks, so we have made
     // progress, and such a refusal doesn't count against `maxChecks`.
-    if (sk !== 'job' || checkEntry(commit.row).length > 0) failedChecks += 1;
+    if (sk !== 'job' || checkEntry(existing.get(pk)).length > 0) failedChecks += 1;
   }
   throw outageError(
     'a job with this key exists, but its place in its group could not be confirmed. Try again. If that keeps failing, run "lanekeeper reindex"',
@@ -75,25 +83,18 @@ export function arrangeSubmissions(writes: readonly Write[]): readonly Write[] {
   return orderEntries(removeRepeatedJobs(writes));
 }
 
-async function sendUnlessEmpty<Result extends CommitResult>(
-  transaction: readonly Write[],
-  send: (transaction: readonly Write[]) => Promise<Result>,
-): Promise<Result> {
-  return transaction.length === 0 ? ({ kind: 'committed' } as Result) : send(transaction);
-}
-
 /** Keeps only the first submission of each job. */
 function removeRepeatedJobs(writes: readonly Write[]): readonly Write[] {
-  const firstRows = new Map<unknown, Row>();
-  for (const { fields } of writes.filter(isJobPut)) {
-    const first = firstRows.get(fields['id']);
-    if (first) requireSameJob(first, fields as Row);
-    else firstRows.set(fields['id'], fields);
+  const firstJobs = new Map<JobId, JobRow>();
+  for (const job of listCreatedJobs(writes)) {
+    const first = firstJobs.get(job.id);
+    if (first) requireSameJob(first, job);
+    else firstJobs.set(job.id, job);
   }
   return writes.filter((write, index) => {
-    const job = getSubmittedJob(write);
+    const job = findSubmittedJob(write);
     if (job === undefined) return true;
-    const isFirstJob = job['incarnation'] === firstRows.get(job['id'])?.['incarnation'];
+    const isFirstJob = job.incarnation === firstJobs.get(job.id)?.incarnation;
     return isFirstJob && writes.indexOf(write) === index;
   });
 }
@@ -104,20 +105,21 @@ function removeRepeatedJobs(writes: readonly Write[]): readonly Write[] {
  * Each job also notes the tickets before its own in `follows`, for `checkEarlierJobs` in jobs/lines/advance-line.ts.
  */
 function orderEntries(writes: readonly Write[]): readonly Write[] {
-  const entries = writes.filter(isJobPut).flatMap(({ fields }) => {
-    const entry = fields['entry'] as EntryKey | undefined;
-    return entry && isGroupLine(entry.pk) ? { id: fields['id'], entry } : [];
-  });
+  const entries = listCreatedJobs(writes).flatMap(({ id, entry }) =>
+    entry && isGroupLine(entry.pk) ? { id, entry } : [],
+  );
   return writes.map((write) => {
-    const own = entries.find(({ id }) => id === getJobId(write));
+    const own = entries.find(({ id }) => id === findSubmittedJob(write)?.id);
     const group = entries.filter(({ entry }) => entry.pk === own?.entry.pk);
     if (own === undefined || group.length === 1 || write.kind !== 'put') return write;
 
     const tickets = group.map(({ entry }) => parseTicket(entry)).sort((a, b) => a - b);
     const place = group.indexOf(own);
     const entry = ticketKey(own.entry.pk, Number(tickets[place]));
-    const job = { ...getSubmittedJob(write), entry, follows: tickets.slice(0, place) };
-    return isJobPut(write) ? { ...write, fields: job } : { ...write, key: entry, fields: { job } };
+    const job = { ...findSubmittedJob(write), entry, follows: tickets.slice(0, place) };
+    return findCreatedJob(write)
+      ? { ...write, fields: job }
+      : { ...write, key: entry, fields: { job } };
   });
 }
 
@@ -127,26 +129,19 @@ function orderEntries(writes: readonly Write[]): readonly Write[] {
  * 2. A second caller submits A again, is told that it exists, and goes on to submit B.
  * 3. B finds the line empty, and overtakes A.
  */
-function checkEntry(row: Row | undefined): readonly Write[] {
-  if (row?.['reason'] !== 'group') return [];
-  const isAsRead = ['incarnation', 'version'].map(
-    (field) => ({ kind: 'equals', field, value: row[field], guard: field }) as Condition,
+function checkEntry(job: JobRow | undefined): readonly Write[] {
+  if (job?.reason !== 'group' || job.entry === undefined) return [];
+  const isAsRead = (['incarnation', 'version'] as const).map(
+    (field): Condition => ({ kind: 'equals', field, value: job[field], guard: field }),
   );
   const exists: Condition = { kind: 'present', guard: 'entry-exists' };
   return [
-    {
-      table: tables.jobs,
-      key: { pk: String(row['pk']), sk: 'job' },
-      when: isAsRead,
-      kind: 'check',
-    },
-    { table: tables.jobs, key: row['entry'] as EntryKey, when: [exists], kind: 'check' },
+    { table: tables.jobs, key: { pk: `job#${job.id}`, sk: 'job' }, when: isAsRead, kind: 'check' },
+    { table: tables.jobs, key: job.entry, when: [exists], kind: 'check' },
   ];
 }
 
-type JobInput = Readonly<
-  Partial<Record<'id' | 'key' | 'input' | 'inputKey' | 'originalInputHash', unknown>>
->;
+type JobInput = Partial<Pick<JobRow, 'id' | 'key' | 'input' | 'inputKey' | 'originalInputHash'>>;
 
 /** Compares two jobs with the same key. @throws Failure `job-key-conflict` if their inputs differ */
 export function requireSameJob(existing: JobInput, submitted: JobInput): void {
@@ -157,23 +152,30 @@ export function requireSameJob(existing: JobInput, submitted: JobInput): void {
   throw fatal(
     'job-key-conflict',
     `job key ${JSON.stringify(submitted.key)} was already used with a different input. Use a new key for a different job`,
-    { facts: { job: String(submitted.id) } },
+    { facts: { job: submitted.id } },
   );
 }
 
 /** The key of a large input ends in its hash. */
 export function hashInput({ input, inputKey }: JobInput): string {
-  return inputKey === undefined ? sha256(String(input)) : String(inputKey).slice(-64);
+  return inputKey === undefined ? sha256(String(input)) : inputKey.slice(-64);
 }
 
-/** Returns the job whose row or entry a write creates, or `undefined` for any other write. */
-function getSubmittedJob(write: Write): Row | undefined {
+/** The bundle of every queue has this file, so it doesn't unpack rows. It reads no field that row-format.ts packs. */
+const asJob = (row: object) => row as JobRow;
+
+/** Returns the job whose row a write creates.  */
+function findCreatedJob(write: Write): JobRow | undefined {
+  const isCreation =
+    write.table === tables.jobs && write.kind === 'put' && write.key['sk'] === 'job';
+  return isCreation ? asJob(write.fields) : undefined;
+}
+
+const listCreatedJobs = (writes: readonly Write[]): readonly JobRow[] =>
+  writes.flatMap((write) => findCreatedJob(write) ?? []);
+
+/** Returns the job whose row or entry a write creates. */
+function findSubmittedJob(write: Write): JobState | undefined {
   if (write.table !== tables.jobs || write.kind !== 'put') return undefined;
-  return isJobPut(write) ? write.fields : Object(write.fields).job;
-}
-
-const getJobId = (write: Write): unknown => getSubmittedJob(write)?.['id'];
-
-function isJobPut(write: Write): write is Write & { readonly kind: 'put'; readonly fields: Row } {
-  return write.table === tables.jobs && write.kind === 'put' && write.key['sk'] === 'job';
+  return findCreatedJob(write) ?? Object(write.fields).job;
 }

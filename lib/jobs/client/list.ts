@@ -48,7 +48,7 @@ const statuses: readonly string[] = [
   'cancelled',
 ];
 
-/** Index entries per request, and rows that are read at once. */
+/** Rows of an index per request, and jobs that are read at once. */
 const pageSize = 25;
 
 /** @throws Failure `setting-invalid`, `setting-unknown` or `group-id-invalid` */
@@ -74,8 +74,8 @@ export async function* listJobs(
   // A job that changes while we read can turn up in two partitions.
   const seen = new Set<JobId>();
   let page: JobId[] = [];
-  for await (const entry of queryIndex(backend.store, names, filter)) {
-    const id = parseJobId(entry);
+  for await (const indexRow of queryIndex(backend.store, names, filter)) {
+    const id = parseJobId(indexRow);
     if (seen.has(id) || id.slice(0, -33) !== names.name) continue;
     seen.add(id);
     if (page.push(id) < pageSize) continue;

@@ -2,7 +2,6 @@
 
 import { fatal, settingFailure } from '../../core/failures/failure.ts';
 import type { Backend, DeployedJob, DeployedJobs } from '../../core/ports/backend.ts';
-import type { Duration } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import type { Job, JobDefinition } from './define-job.ts';
 import { getDefinition } from './get-definition.ts';
@@ -58,10 +57,6 @@ export function listLineNames(job: Job): {
   const { name, group, limit, schedules } = getDefinition(job);
   const queuesTicks = Object.values(schedules).some(({ overlap }) => overlap === 'queue');
   return { group: group?.name ?? (queuesTicks ? name : undefined), limit: limit?.name };
-}
-
-export function findRetention(deployed: DeployedJobs, name: string): Duration | undefined {
-  return deployed[name]?.retention;
 }
 
 /**

@@ -7,11 +7,12 @@ import { isNearDeadline, LambdaInvocationScope } from '../../core/invocation/han
 import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
 import type { Backend, DeployedJobs } from '../../core/ports/backend.ts';
 import type { Row } from '../../core/ports/store.ts';
-import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
+import { dueIndex, tables } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { addDuration, days, elapsed, type Instant, seconds } from '../../core/time.ts';
 import { isOrphan, listNeededKeys, parseCandidateKey } from '../attempt/result-objects.ts';
-import { findRetention, readDeployedJobs } from '../define/deployed-jobs.ts';
+import { readDeployedJobs } from '../define/deployed-jobs.ts';
+import { jobDurations } from '../limits.ts';
 import { listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { buildMark, buildPostponement } from '../row/job-writes.ts';
@@ -82,10 +83,10 @@ export interface Sweep extends Pick<Backend, 'store' | 'bucket' | 'clock' | 'obs
 }
 
 function sweepShard(sweep: Sweep, dueKey: string): Promise<void> {
-  return forEachConcurrently(findDueRows(sweep, dueKey), concurrencyPerShard, (entry) => {
-    const inputKey = findUploadedInput(entry);
-    const work = inputKey ? sweepInput(sweep, entry, inputKey) : sweepJob(sweep, entry);
-    return work.catch((error: unknown) => reportFailedSweep(sweep, parseJobId(entry), error));
+  return forEachConcurrently(findDueRows(sweep, dueKey), concurrencyPerShard, (indexRow) => {
+    const inputKey = findUploadedInput(indexRow);
+    const work = inputKey ? sweepInput(sweep, indexRow, inputKey) : sweepJob(sweep, indexRow);
+    return work.catch((error: unknown) => reportFailedSweep(sweep, parseJobId(indexRow), error));
   });
 }
 
@@ -93,42 +94,46 @@ async function* findDueRows(sweep: Sweep, dueKey: string): AsyncGenerator<Row> {
   const now = sweep.clock.now();
   let isFirst = true;
   const query = { index: dueIndex.index, pk: dueKey, endAt: now };
-  for await (const entry of sweep.store.query(tables.jobs, query)) {
-    const oldest = elapsed(entry['dueAt'] as Instant, now);
+  for await (const indexRow of sweep.store.query(tables.jobs, query)) {
+    const oldest = elapsed(indexRow['dueAt'] as Instant, now);
     if (isFirst && oldest >= days(1)) sweep.observe({ kind: 'engine-late', at: now, oldest });
     isFirst = false;
     if (sweep.isOutOfTime()) return;
-    yield entry;
+    yield indexRow;
   }
 }
 
 /** Deletes a large input that was uploaded a day ago, unless its job has it. See stored-input.ts. */
-async function sweepInput(sweep: Sweep, entry: Row, inputKey: string): Promise<void> {
+async function sweepInput(sweep: Sweep, indexRow: Row, inputKey: string): Promise<void> {
   const { store, bucket, scope, report } = sweep;
-  const id = parseJobId(entry);
+  const id = parseJobId(indexRow);
   // Whoever may submit one job can write such a row, and name any object in it.
   if (!isInputOf(id, inputKey))
-    reportMalformedRow(sweep, entry, 'it names an object that is no input of its job');
+    reportMalformedRow(sweep, indexRow, 'it names an object that is no input of its job');
   else if ((await readJobOrThrow(store, id))?.inputKey !== inputKey) {
     report.found += 1;
     await bucket.delete(inputKey, scope);
     report.deleted += 1;
   }
-  const key = { pk: String(entry['pk']), sk: String(entry['sk']) };
+  const key = { pk: String(indexRow['pk']), sk: String(indexRow['sk']) };
   await store.commit([{ table: tables.jobs, key, when: [], kind: 'delete' }], scope);
 }
 
-async function sweepJob(sweep: Sweep, entry: Row): Promise<void> {
+async function sweepJob(sweep: Sweep, indexRow: Row): Promise<void> {
   const { store, clock, scope, report } = sweep;
   const now = clock.now();
   // The index can be out of date, so the row itself decides.
-  const row = await store.read(tables.jobs, jobRowKey(parseJobId(entry)));
-  if (row === undefined || row['dueKey'] !== entry['dueKey'] || Number(row['dueAt']) > now) return;
+  const row = await store.read(tables.jobs, jobRowKey(parseJobId(indexRow)));
+  if (row === undefined || row['dueKey'] !== indexRow['dueKey'] || Number(row['dueAt']) > now)
+    return;
   // A malformed row could make the job's result look like an orphan.
   const job = parseJobRowOrReport(sweep, row);
   if (job === undefined || !hasEnded(job)) {
     report.failed += 1;
-    await store.commit([buildPostponement(row, addDuration(now, durations.resweepDelay))], scope);
+    await store.commit(
+      [buildPostponement(row, addDuration(now, jobDurations.resweepDelay))],
+      scope,
+    );
     return;
   }
   await cleanUp(sweep, job, now);
@@ -139,7 +144,7 @@ async function cleanUp(sweep: Sweep, job: JobRow, now: Instant): Promise<void> {
     if (await deleteOrphans(sweep, job)) await mark(sweep, job, countSweep(job, now));
     return;
   }
-  const retention = findRetention(sweep.deployed, job.name) ?? Number.POSITIVE_INFINITY;
+  const retention = sweep.deployed[job.name]?.retention ?? Number.POSITIVE_INFINITY;
   // If the retention was raised or removed since the job ended, the mark finds its new time.
   if (job.expiredAt === undefined && elapsed(job.changedAt, now) < retention)
     await mark(sweep, job, {});
@@ -149,12 +154,12 @@ async function cleanUp(sweep: Sweep, job: JobRow, now: Instant): Promise<void> {
 /** A job is swept twice, because an upload may still be in flight during the first sweep. */
 export function countSweep({ sweptAt }: JobRow, now: Instant): ChangedFields {
   if (sweptAt === undefined) return { sweptAt: now };
-  const isSecond = elapsed(sweptAt, now) >= durations.resweepDelay;
+  const isSecond = elapsed(sweptAt, now) >= jobDurations.resweepDelay;
   return isSecond ? { mayHaveOrphans: undefined, sweptAt: undefined } : {};
 }
 
 async function mark(sweep: Sweep, job: JobRow, done: ChangedFields): Promise<void> {
-  const retention = findRetention(sweep.deployed, job.name);
+  const retention = sweep.deployed[job.name]?.retention;
   const write = buildMark(job, done, { now: sweep.clock.now(), retention });
   if (write !== undefined) await sweep.store.commit([write], sweep.scope);
 }

@@ -3,16 +3,17 @@
 import { forEachConcurrently } from '../../core/concurrency.ts';
 import { type JobId, parseJobName } from '../../core/ids.ts';
 import type { Row } from '../../core/ports/store.ts';
-import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
+import { dueIndex, tables } from '../../core/resources/resources.ts';
 import { type Instant, subtractDuration } from '../../core/time.ts';
 import { breakDeadlock } from '../children/deadlock.ts';
 import { repairChildren } from '../children/repair-children.ts';
+import { jobDurations } from '../limits.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { listDueKeys } from '../row/due.ts';
 import type { EntryKey } from '../row/entry-keys.ts';
 import { parseJobId } from '../row/job-row.ts';
 import { readWellFormedJob } from '../row/malformed-rows.ts';
-import { reportFailure } from '../schedules/schedule-run.ts';
+import { reportFailedTimerWork } from '../telemetry.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 
 /** Leaves most sockets to the jobs that are due. */
@@ -20,7 +21,7 @@ const concurrency = 8;
 
 /** The audit is part of the timer's first run in each hour. */
 export function isTimeForAudit(now: Instant): boolean {
-  return now % durations.auditInterval < durations.timerInterval;
+  return now % jobDurations.auditInterval < jobDurations.timerInterval;
 }
 
 /** Checks each line in which a job has waited for over an hour, and each such parent. It mends what a manual edit has broken, and ends deadlocks. */
@@ -32,16 +33,16 @@ export async function auditWaitingJobs(run: FollowUpRun): Promise<void> {
     shuffled.sort((a, b) => a.order - b.order);
     await forEachConcurrently(shuffled, concurrency, async ({ id }) => {
       if (run.hasTimeLeft())
-        await auditJob(run, id).catch((error) => reportFailure(run, id, error));
+        await auditJob(run, id).catch((error) => reportFailedTimerWork(run, id, error));
     });
   } catch (error) {
-    reportFailure(run, 'the hourly check of waiting jobs', error);
+    reportFailedTimerWork(run, 'the hourly check of waiting jobs', error);
   }
 }
 
 /** Of the jobs that have waited for over an hour, returns the first of each line, and all parents. */
 async function findLongWaitingJobs(run: FollowUpRun): Promise<readonly JobId[]> {
-  const endAt = subtractDuration(run.clock.now(), durations.auditInterval);
+  const endAt = subtractDuration(run.clock.now(), jobDurations.auditInterval);
   const dueKeys = Object.keys(run.deployed).flatMap((name) => listDueKeys(`behind#${name}`));
   const firstJobs = new Map<string, { readonly id: JobId; readonly position: string }>();
   function keepIfFirst(indexRow: Row): void {
@@ -83,6 +84,6 @@ export async function reportBlockedGroups(run: FollowUpRun): Promise<void> {
         if (!run.hasTimeLeft()) return;
       }
   } catch (error) {
-    reportFailure(run, `index ${dueIndex.index}, blocked`, error);
+    reportFailedTimerWork(run, `index ${dueIndex.index}, blocked`, error);
   }
 }

@@ -1,10 +1,9 @@
-// The timer's work of every minute. jobs/due.ts says which jobs are in each partition of the index that it reads.
+// The timer's work of every minute. jobs/row/due.ts says which jobs are in each partition of the index that it reads.
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import { tryCommit } from '../../core/ports/commit.ts';
 import type { Sender } from '../../core/ports/sender.ts';
 import type { Row } from '../../core/ports/store.ts';
-import { dueIndex, durations, shards, tables, targets } from '../../core/resources/resources.ts';
+import { dueIndex, shards, tables, targets } from '../../core/resources/resources.ts';
 import {
   addDuration,
   type Duration,
@@ -16,14 +15,14 @@ import {
   seconds,
   zero,
 } from '../../core/time.ts';
-import { sendWakeUp } from '../engine.ts';
+import { sendWakeUp, tryWrites } from '../engine.ts';
+import { jobDurations } from '../limits.ts';
 import { repairLine } from '../lines/repair-line.ts';
 import { type DuePartition, findNextTry, listDueKeys } from '../row/due.ts';
 import { hasEnded, type JobRow, jobRowKey, parseJobId } from '../row/job-row.ts';
 import { buildPostponement } from '../row/job-writes.ts';
 import { parseJobRowOrReport } from '../row/malformed-rows.ts';
-import { reportFailure } from '../schedules/schedule-run.ts';
-import { emitStuckJob, reportFailedFollowUp } from '../telemetry.ts';
+import { emitStuckJob, reportFailedFollowUp, reportFailedTimerWork } from '../telemetry.ts';
 import { type FollowUpRun, followUp } from './follow-up.ts';
 import type { WakeUp } from './messages.ts';
 import type { Send } from './send-batches.ts';
@@ -119,7 +118,7 @@ async function endWaits(shard: Shard): Promise<void> {
  * minute would take half an hour. The many invocations that receive the wake-ups read the rows instead.
  */
 async function sendWakeUps(shard: Shard): Promise<number> {
-  const endAt = addDuration(shard.until, durations.timerLookAhead);
+  const endAt = addDuration(shard.until, jobDurations.timerLookAhead);
   const query = { index: dueIndex.index, pk: shard.dueKey, endAt, pageSize: 500 };
   let earliest = Number.POSITIVE_INFINITY;
   // Only messages that are sent at the same moment share a request, so we collect them first.
@@ -172,7 +171,7 @@ async function visitJob(shard: Shard, indexRow: Row): Promise<void> {
   // The follow-up didn't finish, so we postpone the job. Otherwise it would be the first of its shard in every run.
   const now = shard.clock.now();
   const nextTry = job ? findNextTry(job, now) : addDuration(now, hours(1));
-  await tryCommit(shard, [buildPostponement(row, nextTry)], shard.scope);
+  await tryWrites(shard, [buildPostponement(row, nextTry)]);
   if (job && elapsed(job.changedAt, now) >= stuckAfter) await handleStuckJob(shard, job);
 }
 
@@ -208,7 +207,7 @@ function stopAtFailedSends(shard: Shard): Shard {
  * at the first job of one shard. A job that has lost its command becomes the first once the queue has passed it.
  */
 function stopAtBacklog(shard: Shard, countMessages: () => Promise<number | undefined>): Shard {
-  const shardOfThisRun = Math.floor(shard.until / durations.timerInterval) % shards.length;
+  const shardOfThisRun = Math.floor(shard.until / jobDurations.timerInterval) % shards.length;
   let hasExtraLook = shard.dueKey.endsWith(`#${shardOfThisRun}`);
   async function shouldStopAt(dueAt: Instant): Promise<boolean> {
     if (await shard.shouldStopAt(dueAt)) return true;
@@ -235,7 +234,7 @@ function reportUnreadShards(run: FollowUpRun, { unread }: Findings): void {
   if (first === undefined) return;
   const [dueKey, error] = first;
   const more = others.length === 0 ? '' : ` and ${others.length} more`;
-  reportFailure(run, `index ${dueIndex.index}, ${dueKey}${more}`, error);
+  reportFailedTimerWork(run, `index ${dueIndex.index}, ${dueKey}${more}`, error);
 }
 
 function reportFindings({ observe, clock }: FollowUpRun, findings: Findings): void {

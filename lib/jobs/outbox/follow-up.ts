@@ -15,21 +15,23 @@
  * The relay and the timer call {@link followUp}, whose last write, the *mark*, records that the work is done. If work
  * is left, it sends a wake-up, so that the timer goes on within seconds.
  */
+
 import { assertNever } from '../../core/assert-never.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { addDuration, elapsed, max, multiply, seconds } from '../../core/time.ts';
 import { endCrashedAttempt } from '../attempt/ending/crash.ts';
 import { cancelChildren } from '../children/cancel-children.ts';
 import { decideWakeAfterChildren, reportToParent } from '../children/follow-up.ts';
-import { findRetention } from '../define/deployed-jobs.ts';
 import { type Engine, sendCommand, sendIfQueued, sendWakeUp } from '../engine.ts';
+import { jobDurations } from '../limits.ts';
 import { noteStart, releaseSlots } from '../lines/advance-line.ts';
 import { findCurrentLimit, getLine } from '../lines/line.ts';
 import type { SharedFills } from '../lines/shared-fills.ts';
 import { isDueForCheck, wakesSoon } from '../row/due.ts';
 import {
+  findGivenUpTurn,
   getLeaseCutoff,
   hasEnded,
   type JobRow,
@@ -92,7 +94,7 @@ function awaitsEvent(job: JobRow, publication: Publication): boolean {
 async function tryAgainSoon(run: Engine, job: JobRow): Promise<void> {
   const now = run.clock.now();
   const delay = max(multiply(elapsed(job.changedAt, now), 2), seconds(2));
-  if (delay < durations.timerLookAhead) await sendWakeUp(run, job, addDuration(now, delay));
+  if (delay < jobDurations.timerLookAhead) await sendWakeUp(run, job, addDuration(now, delay));
 }
 
 async function moveOn(run: FollowUpRun, job: JobRow, publication: Publication): Promise<boolean> {
@@ -112,9 +114,8 @@ async function moveOn(run: FollowUpRun, job: JobRow, publication: Publication): 
  * 2. We pass the turn to job B, which ends and publishes its event.
  * 3. A's event is tried again, and consumers get it after B's.
  */
-function findKeptTurn({ toRelease = [], group }: JobRow, { failure }: Publication) {
-  const turns = toRelease.filter(({ line }) => line === group);
-  return failure !== undefined && turns.length > 0 ? turns : undefined;
+function findKeptTurn(job: JobRow, { failure }: Publication) {
+  return failure === undefined ? undefined : findGivenUpTurn(job);
 }
 
 async function followUpStatus(
@@ -233,7 +234,7 @@ export async function markFollowedUp(
   isQueueDown = false,
 ): Promise<true> {
   const { published, failure } = publication;
-  const retention = findRetention(run.deployed, job.name);
+  const retention = run.deployed[job.name]?.retention;
   const facts = { now: run.clock.now(), retention, isQueueDown };
   const publishError = failure?.reason.slice(0, 200);
   const toRelease = findKeptTurn(job, publication);

@@ -23,11 +23,6 @@ export function createCommand(job: JobState): OutgoingMessage {
   return { ...message, groupId: message.id as GroupId };
 }
 
-/** Returns how often the job of a command has crashed since it last made progress. Any other message has 0. */
-export function readCrashes(body: string): number {
-  return Number(Object(tryParseJson(body)).data?.crashes) || 0;
-}
-
 /** Creates the message that tells consumers how a job has ended. The events of a group share a message group. */
 export function createEventMessage(job: JobRow, event: StoredEvent): OutgoingMessage {
   return createMessage(createEnvelope(job, event));

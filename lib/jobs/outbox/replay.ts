@@ -105,12 +105,7 @@ export async function replayEvents(
     since: true,
     until: true,
   });
-  checkSettingNames('replayEvents', settings, {
-    for: true,
-    as: true,
-    rate: true,
-    dryRun: true,
-  });
+  checkSettingNames('replayEvents', settings, { for: true, as: true, rate: true, dryRun: true });
   const problem = findInvalidArgument(filter, settings);
   if (problem !== undefined) throw fatal('replay-invalid', problem);
 
@@ -244,7 +239,7 @@ async function sendEvents(replay: Replay, events: readonly EventReference[]): Pr
   const { unsent } = replay;
   const { rate = defaultRate } = replay.settings;
   const chunkSize = Math.max(1, Math.floor(rate / 10));
-  const stoppedGroups = new Set(unsent.map(({ group }) => group));
+  const stoppedGroups = new Set<string>();
   for (let start = 0; start < events.length && !hasGivenUp(replay); start += chunkSize) {
     if (start > 0) await replay.clock.sleep(milliseconds(Math.ceil((chunkSize * 1_000) / rate)));
     const chunk = events.slice(start, start + chunkSize);

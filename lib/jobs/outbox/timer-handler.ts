@@ -3,6 +3,7 @@ import type { Handler } from '../../core/invocation/handler.ts';
 import { traceInvocation } from '../../core/invocation/handler.ts';
 import { isNearDeadline } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
+import { sleepUntil } from '../../core/ports/clock.ts';
 import { durations } from '../../core/resources/resources.ts';
 import { ignoreObserverErrors } from '../../core/telemetry/instrument.ts';
 import { add, elapsed, type Instant, seconds } from '../../core/time.ts';
@@ -64,8 +65,7 @@ export function timerHandler(backend: Backend): Handler<Partial<SQSEvent>, void>
 async function wakeOnTime(run: FollowUpRun, { id, wakeAt }: WakeUp): Promise<void> {
   const { store, clock } = run;
   if (elapsed(clock.now(), wakeAt) > longestWait) return;
-  // Node's timers can fire a millisecond early.
-  while (clock.now() < wakeAt) await clock.sleep(elapsed(clock.now(), wakeAt));
+  await sleepUntil(clock, wakeAt);
   try {
     const job = await readWellFormedJob(store, id);
     if (job !== undefined && needsWakeUp(job, wakeAt)) await followUp(run, job);

@@ -15,6 +15,7 @@
  * A job that was retried before its event was accepted stays in `check` until the event is published. A job that
  * waits for a rate can be due before its time. `clean` also has a row for each upload of a large input (stored-input.ts).
  */
+
 import { durations, shards } from '../../core/resources/resources.ts';
 import {
   addDuration,
@@ -28,9 +29,13 @@ import {
   timeToLive,
 } from '../../core/time.ts';
 import { listNeededKeys } from '../attempt/result-objects.ts';
+import { jobDurations } from '../limits.ts';
 import { listAwaitedChildren } from '../steps/records.ts';
 import type { ChangedFields } from '../transitions.ts';
 import { getShard, hasEnded, type JobRow, type JobState } from './job-row.ts';
+
+/** The timer first looks at a queued job after this time, in case its command was lost. */
+const commandGrace = minutes(3);
 
 export type DuePartition =
   | 'check'
@@ -55,10 +60,10 @@ export function dueIn(partition: DuePartition, { id }: Pick<JobState, 'id'>, due
  */
 export function findDueAfterChange(job: JobState, now: Instant): ChangedFields {
   if (!needsCheck(job)) {
-    const due = findDueOfOpenJob(job, addDuration(now, durations.commandGrace), now);
+    const due = findDueOfOpenJob(job, addDuration(now, commandGrace), now);
     return { ...due, needsRelay: job.status === 'queued' || wakesSoon(job, now) || undefined };
   }
-  const dueAt = Math.min(addDuration(now, durations.relayGrace), job.wakeAt ?? Infinity);
+  const dueAt = Math.min(addDuration(now, jobDurations.relayGrace), job.wakeAt ?? Infinity);
   return { ...dueIn('check', job, dueAt), needsRelay: job.status !== 'running' || undefined };
 }
 
@@ -77,7 +82,7 @@ export function hasLeftovers(job: JobState): boolean {
 
 /** Whether the job's wait ends before the timer's next run is sure to have begun. */
 export function wakesSoon({ wakeAt }: JobState, now: Instant): boolean {
-  return wakeAt !== undefined && elapsed(now, wakeAt) < durations.timerLookAhead;
+  return wakeAt !== undefined && elapsed(now, wakeAt) < jobDurations.timerLookAhead;
 }
 
 export interface FollowUpFacts {
@@ -94,11 +99,11 @@ export function findDueAfterFollowUp(job: JobRow, facts: FollowUpFacts): Changed
     const nextTry = findNextTry(job, facts.now, minutes(5));
     return { ...dueIn(hasEnded(job) ? 'send' : 'check', job, nextTry), ttl: undefined };
   }
-  // The longer a queue is, the longer the timer lets its jobs be overdue (timer/due-jobs.ts). But we know that this
+  // The longer a queue is, the longer the timer lets its jobs be overdue (jobs/outbox/due-jobs.ts). But we know that this
   // command is missing. With the time 0, the job is overdue however long the queue is.
   if (facts.isQueueDown) return dueIn(`run#${job.name}`, job, 0);
   if (hasEnded(job)) return { ttl: undefined, ...findDueOfEndedJob(job, facts.retention) };
-  const firstLook = addDuration(job.changedAt, durations.commandGrace);
+  const firstLook = addDuration(job.changedAt, commandGrace);
   return findDueOfOpenJob(job, Math.max(firstLook, findNextTry(job, facts.now)), job.changedAt);
 }
 
@@ -108,7 +113,7 @@ export function findDueAfterFollowUp(job: JobRow, facts: FollowUpFacts): Changed
  * Lambda is looked at when its lease has expired.
  */
 export function findNextTry(job: JobRow, now: Instant, longest: Duration = hours(1)): Instant {
-  const delay = min(max(elapsed(job.changedAt, now), durations.timerInterval), longest);
+  const delay = min(max(elapsed(job.changedAt, now), jobDurations.timerInterval), longest);
   const time = addDuration(now, delay);
   if (job.status === 'running' && !job.renewsLease && !hasLeftovers(job)) {
     const expiry = addDuration(job.leaseUntil, durations.clockSkew);
@@ -137,7 +142,7 @@ function findDueOfEndedJob(job: JobRow, retention: Duration | undefined): Change
 
 /** The first sweep waits for the end of the last lease. The second finds uploads that were still in flight then. */
 function findNextSweep({ sweptAt, leaseUntil, changedAt }: JobRow): number {
-  if (sweptAt !== undefined) return addDuration(sweptAt, durations.resweepDelay);
+  if (sweptAt !== undefined) return addDuration(sweptAt, jobDurations.resweepDelay);
   return Math.max(leaseUntil ?? 0, changedAt);
 }
 

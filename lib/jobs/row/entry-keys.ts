@@ -1,5 +1,3 @@
-// The keys of rows that several folders read. Other keys are next to the code that writes their rows.
-
 /** The key of an *entry*: the row by which a job waits in the line of a group or limit. */
 export type EntryKey = { readonly pk: string; readonly sk: string };
 

@@ -28,7 +28,7 @@ export type RunningJob = JobFields & {
 export type WaitingJob = JobFields & { readonly status: 'waiting'; readonly reason: WaitReason };
 
 /** A job that runs again only if an operator retries it. */
-type EndedJob = JobRow & { readonly status: 'succeeded' | 'failed' | 'cancelled' };
+export type EndedJob = JobRow & { readonly status: 'succeeded' | 'failed' | 'cancelled' };
 
 /**
  * What a waiting job waits for.
@@ -178,7 +178,7 @@ export interface JobFields extends JobState {
   readonly unavailableSince?: Instant;
   /** Why the job, or its last attempt, failed. */
   readonly failure?: FailureText;
-  /** The entry in the index `errors`, while the job is retrying or has failed. See errors.ts. */
+  /** These put the job into the index `errors` while the job is retrying or has failed. See errors.ts. */
   readonly errorKey?: string;
   readonly errorAt?: Instant;
   readonly error?: { readonly id: string; readonly expected?: true };
@@ -252,7 +252,7 @@ export function jobRowKey(id: JobId): Key {
   return { pk: `job#${id}`, sk: 'job' };
 }
 
-/** Takes a job's id from its key, so it also works for an index entry or a malformed row. */
+/** Takes a job's id from its key, so it also works for a row of an index or a malformed row. */
 export function parseJobId(row: Row): JobId {
   return String(row['pk']).replace(/^job#/, '') as JobId;
 }
@@ -287,6 +287,12 @@ export function hasEnded({ status }: JobState): boolean {
 export function canRunAgain({ status, parent, erasedAt }: JobRow): boolean {
   const isCancelledChild = status === 'cancelled' && parent !== undefined;
   return erasedAt === undefined && (status === 'failed' || isCancelledChild);
+}
+
+/** Returns the group's turn if the job has given it up, and nobody has passed it on yet. It is a list, like `toRelease`. */
+export function findGivenUpTurn({ toRelease = [], group }: JobState): readonly Slot[] | undefined {
+  const turns = toRelease.filter(({ line }) => line === group);
+  return turns.length > 0 ? turns : undefined;
 }
 
 /** Returns the job's shard in the indexes. It comes from the id's own hash, which spreads jobs evenly. */
@@ -333,13 +339,3 @@ export const schemaIsKnown: Condition = {
 
 /** A lease counts as expired if it ended before this time, which allows for the owner's clock being behind. */
 export const getLeaseCutoff = (now: Instant): Instant => (now - durations.clockSkew) as Instant;
-
-export function absentOrAtMost(
-  field: string,
-  limit: number,
-  { guard }: Pick<Condition, 'guard'>,
-): Condition {
-  const isAbsent: Condition = { kind: 'absent', field, guard };
-  const isAtMost: Condition = { kind: 'less', field, value: limit + 1, guard };
-  return { kind: 'any', alternatives: [[isAbsent], [isAtMost]], guard };
-}

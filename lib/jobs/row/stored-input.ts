@@ -7,10 +7,11 @@ import type { Backend } from '../../core/ports/backend.ts';
 import { type Bucket, readText } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import type { Row, Write } from '../../core/ports/store.ts';
-import { durations, sizeLimits, tables } from '../../core/resources/resources.ts';
+import { sizeLimits, tables } from '../../core/resources/resources.ts';
 import { addDuration } from '../../core/time.ts';
 import { countBytes } from '../../core/values/json.ts';
 import { encodeChunks } from '../attempt/result-objects.ts';
+import { jobDurations } from '../limits.ts';
 import { dueIn } from './due.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
 
@@ -43,7 +44,7 @@ export async function storeInput(
   const { bucket, clock, random } = backend;
   const inputKey = `${inputPrefix(job)}${random.ulid()}-${sha256(json)}`;
   const key = { pk: jobRowKey(job.id).pk, sk: uploadPrefix + inputKey };
-  const fields = dueIn('clean', job, addDuration(clock.now(), durations.resweepDelay));
+  const fields = dueIn('clean', job, addDuration(clock.now(), jobDurations.resweepDelay));
   const note: Write = { table: tables.jobs, key, when: [], kind: 'put', fields };
   await tryCommit(backend, [note], scope);
 

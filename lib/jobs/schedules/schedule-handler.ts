@@ -2,14 +2,13 @@ import type { Handler } from '../../core/invocation/handler.ts';
 import { traceInvocation } from '../../core/invocation/handler.ts';
 import { LambdaInvocationScope } from '../../core/invocation/handler-context.ts';
 import type { Backend } from '../../core/ports/backend.ts';
-import { durations } from '../../core/resources/resources.ts';
 import { addDuration, type Duration } from '../../core/time.ts';
 import type { Job } from '../define/define-job.ts';
 import { describeJobs } from '../define/deployed-jobs.ts';
+import { jobDurations } from '../limits.ts';
 import { createEngine } from '../outbox/early-send.ts';
 import { listSchedules } from './schedule.ts';
-import type { ScheduleRun } from './schedule-run.ts';
-import { submitTicks } from './submit-ticks.ts';
+import { type ScheduleRun, submitTicks } from './submit-ticks.ts';
 
 /** Options of {@link scheduleHandler}. */
 export interface ScheduleHandlerSettings {
@@ -35,7 +34,7 @@ export function scheduleHandler(
   backend: Backend,
   settings: ScheduleHandlerSettings,
 ): Handler<unknown, void> {
-  const { jobs, lookAhead = durations.timerLookAhead } = settings;
+  const { jobs, lookAhead = jobDurations.timerLookAhead } = settings;
   const schedules = listSchedules(jobs);
   const engine = createEngine(backend, describeJobs(jobs));
   const { clock, observe } = engine;

@@ -1,10 +1,10 @@
-import { tryCommit } from '../../core/ports/commit.ts';
 import type { Key, Row } from '../../core/ports/store.ts';
 import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import type { Engine } from '../engine.ts';
+import { tryWrites } from '../engine.ts';
+import { reportFailedTimerWork } from '../telemetry.ts';
 import type { Timing } from './schedule.ts';
-import { reportFailure } from './schedule-run.ts';
 
 /** How far a schedule has come. */
 export interface ScheduleRow extends Timing {
@@ -36,13 +36,9 @@ export async function forgetRemovedSchedules(engine: Engine): Promise<void> {
       const [jobName = '', name = ''] = String(row['sk']).split('/');
       if (engine.deployed[jobName]?.schedules?.includes(name)) continue;
       const key = scheduleRowKey(jobName, name);
-      await tryCommit(
-        engine,
-        [{ table: tables.messages, key, when: [], kind: 'delete' }],
-        engine.scope,
-      );
+      await tryWrites(engine, [{ table: tables.messages, key, when: [], kind: 'delete' }]);
     }
   } catch (error) {
-    reportFailure(engine, schedulePartition, error);
+    reportFailedTimerWork(engine, schedulePartition, error);
   }
 }

@@ -1,9 +1,9 @@
 import { type Failure, fatal } from '../../core/failures/failure.ts';
-import { durations } from '../../core/resources/resources.ts';
 import { type Duration, formatDuration, hours, type Instant, toDate } from '../../core/time.ts';
 import type { Job, JobDefinition } from '../define/define-job.ts';
 import { getDefinition } from '../define/get-definition.ts';
 import type { ScheduleSettings } from '../define/schedule-settings.ts';
+import { jobDurations } from '../limits.ts';
 import { findCronAdvice, parseCron } from './cron.ts';
 
 /** The settings that decide when a schedule is due. Each such time is a *tick*. */
@@ -53,7 +53,7 @@ function resolveSchedule(
   // The id is a message group, which can have 128 characters.
   if (!/^[A-Za-z0-9-]{1,63}$/.test(name))
     throw scheduleFailure(schedule, 'needs a name of 1 to 63 letters, digits and dashes');
-  if (!(catchUp >= durations.timerInterval))
+  if (!(catchUp >= jobDurations.timerInterval))
     throw scheduleFailure(
       schedule,
       `has a catchUp of ${formatDuration(catchUp)}. Use at least minutes(1), the timer's interval`,

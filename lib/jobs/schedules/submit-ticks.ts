@@ -2,12 +2,19 @@
  * A schedule's row says how far it has come. One transaction submits the job of a tick and moves that row on, if it is
  * still as it was read. So a crash loses no tick, and two runs at the same time submit or skip each tick once.
  */
+
+import type { Context } from 'aws-lambda';
 import { isFailure } from '../../core/failures/failure.ts';
+import { isNearDeadline } from '../../core/invocation/handler-context.ts';
+import type { InvocationScope } from '../../core/invocation/invocation-scope.ts';
+import type { Backend } from '../../core/ports/backend.ts';
+import { sleepUntil } from '../../core/ports/clock.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import type { Condition, Write } from '../../core/ports/store.ts';
-import { tables } from '../../core/resources/resources.ts';
+import { durations, tables } from '../../core/resources/resources.ts';
 import type { TelemetryEvents } from '../../core/telemetry/telemetry-event.ts';
 import {
+  add,
   type Duration,
   elapsed,
   formatIsoTime,
@@ -18,14 +25,23 @@ import {
 import { commitWithSubmissions } from '../client/commit-submissions.ts';
 import { type CheckedRequest, checkRequest } from '../client/job-request.ts';
 import { createDraft } from '../client/submit.ts';
-import { sendIfQueued } from '../engine.ts';
+import { type Engine, sendIfQueued } from '../engine.ts';
 import { buildSubmissions } from '../lines/advance-line.ts';
 import { createJobId, hasEnded, type JobRow } from '../row/job-row.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
-import { emitSubmission } from '../telemetry.ts';
+import { emitSubmission, reportFailedTimerWork } from '../telemetry.ts';
 import { findNextTick, type Schedule, type Timing } from './schedule.ts';
 import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-rows.ts';
-import { reportFailure, type ScheduleRun, waitUntil } from './schedule-run.ts';
+
+/** One invocation of the function for schedules. */
+export interface ScheduleRun {
+  readonly backend: Backend;
+  readonly engine: Engine;
+  readonly lambdaContext: Context;
+  readonly scope: InvocationScope;
+  /** The run handles all that is due up to this time. */
+  readonly until: Instant;
+}
 
 type SkipReason = TelemetryEvents['scheduled-runs-skipped']['reason'];
 
@@ -50,14 +66,17 @@ export async function submitTicks(run: ScheduleRun, schedule: Schedule): Promise
     let row = parseScheduleRow(await store.read(tables.messages, key));
     do {
       const { time } = decideScheduleStep(schedule, row, clock.now());
-      if (time > Math.max(run.until, clock.now()) || !(await waitUntil(run, time))) return;
+      const timeNeeded = add(elapsed(clock.now(), time), durations.margin);
+      if (time > Math.max(run.until, clock.now()) || isNearDeadline(run.lambdaContext, timeNeeded))
+        return;
+      await sleepUntil(clock, time);
       await performStep({ run, schedule, row }, decideScheduleStep(schedule, row, clock.now()));
       // If another run was faster, this one goes on from where that has come.
       row = parseScheduleRow(await store.read(tables.messages, key));
       // If another deployment has changed the timing, the two must not keep starting over.
     } while (hasTiming(row, schedule));
   } catch (error) {
-    reportFailure(run.engine, schedule.id, error);
+    reportFailedTimerWork(run.engine, schedule.id, error);
   }
 }
 
@@ -104,13 +123,17 @@ async function performStep(position: Position, step: ScheduleStep): Promise<void
   if (step.kind === 'skip') return skipTicks(position, step.ticks, step.reason);
   if (step.kind === 'start') {
     const { cron, timeZone } = schedule;
-    await commit(run, [buildMove(position, { set: { cron, timeZone, handledUntil: time } })]);
+    await tryCommit(
+      run.engine,
+      [buildMove(position, { set: { cron, timeZone, handledUntil: time } })],
+      run.scope,
+    );
     return;
   }
   const openJob = schedule.overlap === 'skip' ? await findOpenJob(position) : undefined;
   if (openJob) return skipTicks(position, [time], 'overlap', elapsed(openJob.submittedAt, time));
   const request = await createRequest(schedule, time).catch((error) =>
-    reportFailure(run.engine, schedule.id, error),
+    reportFailedTimerWork(run.engine, schedule.id, error),
   );
   return request
     ? submitTick(position, time, request)
@@ -127,7 +150,7 @@ async function skipTicks(
   const { observe, clock } = run.engine;
   const count = ticks.length;
   const change = { set: { handledUntil: ticks.at(-1) }, add: { skippedTicks: count } };
-  const result = await commit(run, [buildMove(position, change)]);
+  const result = await tryCommit(run.engine, [buildMove(position, change)], run.scope);
   // After a lost response, the write may have been refused because its first send succeeded.
   if (result.kind === 'committed' || result.wasResent)
     observe({
@@ -173,7 +196,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     // differ, for example in a timestamp.
     const { kind } = await commitWithSubmissions(
       [move, ...submissions.flatMap(({ writes }) => writes)],
-      (writes) => commit(run, writes),
+      (writes) => tryCommit(run.engine, writes, run.scope),
       () => {
         isNew = false;
       },
@@ -181,7 +204,8 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     if (kind !== 'committed' || !isNew) return;
   } catch (error) {
     if (!isFailure(error) || error.code !== 'job-key-conflict') throw error;
-    if ((await commit(run, [move])).kind === 'committed') reportFailure(engine, schedule.id, error);
+    if ((await tryCommit(run.engine, [move], run.scope)).kind === 'committed')
+      reportFailedTimerWork(engine, schedule.id, error);
     return;
   }
   for (const { job } of submissions) {
@@ -201,6 +225,3 @@ function buildMove({ schedule, row }: Position, change: Change): Write {
   const key = scheduleRowKey(schedule.job.name, schedule.name);
   return { kind: 'update', table: tables.messages, key, when: [isAsRead], ...change };
 }
-
-const commit = (run: ScheduleRun, writes: readonly Write[]) =>
-  tryCommit(run.engine, writes, run.scope);

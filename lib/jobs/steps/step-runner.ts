@@ -6,7 +6,7 @@ import { Pace } from '../../core/invocation/pace.ts';
 import { checkNoMoreArguments, checkRequestFields } from '../../core/setting-names.ts';
 import { elapsed, zero } from '../../core/time.ts';
 import { type AttemptState, noTimeFailure } from '../attempt/attempt.ts';
-import { type EndingPolicy, findFinalFailure } from '../attempt/ending/end-attempt.ts';
+import { findFinalFailure } from '../attempt/ending/end-attempt.ts';
 import type { JobDefinition } from '../define/define-job.ts';
 import type { JobRow } from '../row/job-row.ts';
 import type { PreparedWrite } from '../tables/prepare-writes.ts';
@@ -61,7 +61,6 @@ export class StepRunner {
   });
   readonly #attempt: AttemptState;
   readonly #definition: JobDefinition;
-  readonly #policy: EndingPolicy;
   readonly #store: StepStore;
   readonly #names: StepNames;
   readonly #pace: Pace;
@@ -84,10 +83,9 @@ export class StepRunner {
   #hasChanged = false;
   #onChange = (): void => {};
 
-  constructor(attempt: AttemptState, definition: JobDefinition, policy: EndingPolicy) {
+  constructor(attempt: AttemptState, definition: JobDefinition) {
     this.#attempt = attempt;
     this.#definition = definition;
-    this.#policy = policy;
     this.#store = new StepStore(attempt);
     this.#names = new StepNames(attempt.job);
     this.#pace = new Pace(attempt.backend.clock);
@@ -302,7 +300,7 @@ export class StepRunner {
       );
     } catch (error) {
       // The code gets an error only if no retry is left. Any other error ends the attempt.
-      const final = findFinalFailure(error, this.#attempt, this.#policy);
+      const final = findFinalFailure(error, this.#attempt, this.#definition.retry);
       if (final === undefined) throw error;
       this.#attempt.stepError = final;
       emitFailedStep(this.#attempt.backend, job, name, final);

@@ -1,7 +1,5 @@
-import { withObserver } from '../../batch/telemetry.ts';
-import { withVisibility } from '../../batch/visibility.ts';
+import { withPorts } from '../../core/invocation/context-ports.ts';
 import type { Handler } from '../../core/invocation/handler.ts';
-import { withClock } from '../../core/invocation/system-clock.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import { addDuration, type Duration, elapsed, type Instant } from '../../core/time.ts';
 import { createLambdaContext } from '../../worker/lambda-protocol.ts';
@@ -99,10 +97,9 @@ export class LambdaFunction<Event = unknown, Response = unknown> {
     const coldStarts = (this.#sandboxes[worker - 1]?.coldStarts ?? 0) + 1;
     const { name, gate, backend } = createSandbox(this.#settings, worker, coldStarts);
     const ownHandler = this.#settings.createHandler(backend, gate);
-    const handler: Handler<Event, Response> = (event, lambdaContext) => {
-      const context = withObserver(withClock(lambdaContext, backend.clock), backend.observe);
-      return ownHandler(event, withVisibility(context, backend.visibility));
-    };
+    const { clock, observe, visibility } = backend;
+    const handler: Handler<Event, Response> = (event, lambdaContext) =>
+      ownHandler(event, withPorts(lambdaContext, { clock, observe, visibility }));
     this.#sandboxes[worker - 1] = { name, gate, handler, coldStarts, isRunning: false };
   }
 

@@ -4,8 +4,9 @@
  */
 
 import type { Clock } from '../../core/ports/clock.ts';
-import { dueIndex, durations, tables } from '../../core/resources/resources.ts';
+import { dueIndex, tables } from '../../core/resources/resources.ts';
 import { type Duration, hours, type Instant, minutes } from '../../core/time.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import type { Schedule } from '../../jobs/schedules/schedule.ts';
 import { parseScheduleRow, scheduleRowKey } from '../../jobs/schedules/schedule-rows.ts';
 import { decideScheduleStep } from '../../jobs/schedules/submit-ticks.ts';
@@ -86,14 +87,14 @@ function createTimerRule(parts: LocalParts): Rule {
     partition !== 'clean' && (name === undefined || Object.hasOwn(topology.deployedJobs, name));
 
   function findTime({ partition, dueAt }: DueRow): number {
-    if (partition === 'wake') return dueAt - durations.timerLookAhead;
+    if (partition === 'wake') return dueAt - jobDurations.timerLookAhead;
     if (partition === 'blocked') return dueAt >= lastRun ? dueAt : findNextAudit(clock.now());
     if (partition !== 'behind') return dueAt;
-    return findNextAudit(Math.max(clock.now(), dueAt + durations.auditInterval));
+    return findNextAudit(Math.max(clock.now(), dueAt + jobDurations.auditInterval));
   }
 
   return {
-    interval: durations.timerInterval,
+    interval: jobDurations.timerInterval,
     findDueTime: () => Math.min(...listFirstDueRows(parts).filter(isRead).map(findTime)),
     invoke() {
       if (parts.faults.isDown('timer')) return;
@@ -105,7 +106,7 @@ function createTimerRule(parts: LocalParts): Rule {
 
 /** Returns the start of the hour whose first minute has not passed at this time. */
 function findNextAudit(time: number): number {
-  const { auditInterval, timerInterval } = durations;
+  const { auditInterval, timerInterval } = jobDurations;
   return Math.ceil((time - timerInterval + 1) / auditInterval) * auditInterval;
 }
 
@@ -118,7 +119,7 @@ function createPostgresRule(postgres: LocalPostgres): Rule {
 }
 
 function createScheduleRule(parts: LocalParts): Rule {
-  const interval = durations.timerInterval;
+  const interval = jobDurations.timerInterval;
   return {
     interval,
     findDueTime() {

@@ -1,5 +1,5 @@
 import { listKeyAttributes, resolveTable } from '../../core/ports/table.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import {
   addDuration,
@@ -11,6 +11,7 @@ import {
   min,
   zero,
 } from '../../core/time.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import type { JobRow } from '../../jobs/row/job-row.ts';
 import { listDefinitions, listTables } from '../../plan/config/check-config.ts';
 import { assembleParts, type LocalParts, type SimulationHooks } from '../assemble.ts';
@@ -193,12 +194,12 @@ async function stopSchedules(run: RunContext): Promise<void> {
   const end = local.clock.now();
   const findLate = () =>
     parts.schedules.find((schedule) => findScheduleDueTime(parts, schedule, end) <= end);
-  await advanceWhile(run, durations.timerInterval, () => findLate() !== undefined);
+  await advanceWhile(run, jobDurations.timerInterval, () => findLate() !== undefined);
   const late = findLate();
   if (late !== undefined) throw new Error(`schedule ${late.id} never caught up`);
   parts.schedules.length = 0;
   // An invocation that has begun may still submit a tick.
-  await local.clock.advance(durations.timerTimeout);
+  await local.clock.advance(jobDurations.timerTimeout);
 }
 
 /** A waiting job leaves the environment idle, so this also advances the clock to each wake-up. */

@@ -39,7 +39,13 @@ const maxTimedOutWaits = 3;
  * Advances a virtual clock, but only while no handler can make progress without it.
  *
  * It waits in real time for handlers that compute or use the disk or the network. It does not wait for handlers that
- * sleep on the virtual clock, are frozen, or hang.
+ * sleep on the virtual clock, are frozen, or hang. Node.js doesn't say what a promise waits for, so we look for signs
+ * of work. Say a test advances by an hour while its job is at one of these lines:
+ *
+ * - `await fetch(…)`: a socket is open, so we wait for up to 30 seconds. Otherwise the job would time out at once.
+ * - `await gzip(…)`: nothing is open, but Node's thread pool uses the CPU. We wait for as long as it does.
+ * - `await new Promise(() => {})`, by which the test plays a partner that hangs: there is no sign of work. After 150 ms
+ *   the hour passes, and the job times out. Jest's own timers must not count as a sign, or this would take 30 seconds.
  */
 export class TimeDriver {
   readonly #clock: VirtualClock;

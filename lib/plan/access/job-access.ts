@@ -85,7 +85,7 @@ export function allowCalls(jobs: Jobs, owner: string): Statement[] {
 
 /**
  * Allows `jobs.list`. It also reads the partitions `check` of the index `due`, which all jobs share. That
- * reveals little, because an entry there has hardly more than a job's id.
+ * reveals little, because a row there has hardly more than a job's id.
  */
 function allowListing(jobs: Jobs): Statement {
   const partitions = jobs.flatMap(({ name }) => [`${name}#*`, `*#${name}#?`]);

@@ -27,17 +27,15 @@ export function allowHandling(id: string): Statement[] {
   return [...allowReceiving(id), ...allowNamed(['sqs:SendMessage'], 'dead-letters', [id])];
 }
 
-/**
- * Lets a handler count failures and use its inbox.
- *
- * @param inboxNames - inboxes besides the one that is named after the queue. A consumer's has the consumer's name
- */
-export function allowMessageRows(inboxNames: readonly string[] = []): Statement[] {
-  const inboxes = [...inboxNames, ownQueueName].map((name) => `inbox#${name}#*`);
-  return [
-    allowTable(tables.messages, ['read', 'update', 'delete'], [`failures#${ownQueueName}#*`]),
-    allowTable(tables.messages, ['read', 'put'], inboxes),
-  ];
+/** Lets a handler count the failures of its messages. */
+export function allowFailureRows(): Statement {
+  return allowTable(tables.messages, ['read', 'update', 'delete'], [`failures#${ownQueueName}#*`]);
+}
+
+/** @param names - inboxes besides the one that is named after the queue. A consumer's has the consumer's name */
+export function allowInbox(names: readonly string[]): Statement {
+  const inboxes = [...names, ownQueueName].map((name) => `inbox#${name}#*`);
+  return allowTable(tables.messages, ['read', 'put'], inboxes);
 }
 
 /** Fills in the defaults for a queue and its function. */

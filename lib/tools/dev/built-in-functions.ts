@@ -3,9 +3,9 @@ import type { Context } from 'aws-lambda';
 import { onAbort } from '../../core/invocation/on-abort.ts';
 import { systemClock } from '../../core/invocation/system-clock.ts';
 import type { Backend } from '../../core/ports/backend.ts';
-import { durations } from '../../core/resources/resources.ts';
 import { addDuration, type Duration, elapsed, minutes, seconds, zero } from '../../core/time.ts';
 import type { Job } from '../../jobs/define/define-job.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import { sweepHandler } from '../../jobs/maintenance/sweeper.ts';
 import { relayHandler } from '../../jobs/outbox/relay.ts';
 import { timerHandler } from '../../jobs/outbox/timer-handler.ts';
@@ -44,7 +44,7 @@ export async function runBuiltInFunctions(settings: BuiltInSettings): Promise<vo
     runSchedule(settings, 'cleanup', minutes(1), (context) =>
       sweepHandler(getBackend())({}, context),
     ),
-    runSchedule(settings, 'timer', durations.timerInterval, (context) =>
+    runSchedule(settings, 'timer', jobDurations.timerInterval, (context) =>
       timerHandler(getBackend())({}, context),
     ),
     runWakeUps(settings).catch((error) =>

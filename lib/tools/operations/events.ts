@@ -11,7 +11,7 @@ import { SharedFills } from '../../jobs/lines/shared-fills.ts';
 import { type FollowUpRun, followUp } from '../../jobs/outbox/follow-up.ts';
 import { Publisher } from '../../jobs/outbox/publisher.ts';
 import { listDueKeys } from '../../jobs/row/due.ts';
-import { type JobRow, parseJobId } from '../../jobs/row/job-row.ts';
+import { findGivenUpTurn, type JobRow, parseJobId } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { formatCommand, type Outcome, type Preview } from './action.ts';
 import { type Alert, reportUnreadable } from './findings.ts';
@@ -115,7 +115,7 @@ async function listDueJobs(store: Store, limit: number): Promise<readonly JobId[
 
 /** Returns the event for which a job's group waits, if its target has refused it or was down. */
 export function findAwaitedEvent(job: JobRow): StoredEvent | undefined {
-  const keepsTurn = job.toRelease?.some(({ line }) => line === job.group);
+  const keepsTurn = findGivenUpTurn(job) !== undefined;
   return keepsTurn && job.publishError !== undefined ? findUnpublished(job) : undefined;
 }
 

@@ -1,6 +1,7 @@
 import type { JobId } from '../../core/ids.ts';
-import { durations, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { elapsed, type Instant, minutes } from '../../core/time.ts';
+import { jobDurations } from '../../jobs/limits.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { findNextTick, type Timing } from '../../jobs/schedules/schedule.ts';
@@ -104,7 +105,7 @@ async function describeSchedule(
   // If the function for schedules has stopped, the next tick after now is still in the future, and all would look well.
   // So we take the first tick that the function has not handled.
   const nextTick = findNextTick(schedule, hasStarted ? row.handledUntil : now);
-  const stateIfStarted = elapsed(nextTick, now) > durations.timerTimeout ? 'overdue' : 'on-time';
+  const stateIfStarted = elapsed(nextTick, now) > jobDurations.timerTimeout ? 'overdue' : 'on-time';
   const state = hasStarted ? stateIfStarted : 'new';
   const id = `${job}/${name}`;
   const view = { id, job, cron, timeZone, nextTick, state, skippedTicks, lastTick } as const;

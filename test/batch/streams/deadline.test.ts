@@ -2,7 +2,7 @@ import type { MSKEvent } from 'aws-lambda';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { streamHandler } from '../../../lib/batch/streams/stream-handler.ts';
-import { withClock } from '../../../lib/core/invocation/system-clock.ts';
+import { withPorts } from '../../../lib/core/invocation/context-ports.ts';
 import type { HandlerContext, StreamMessage, TelemetryEvent } from '../../../lib/index.ts';
 import { advanceTo, contextWithTimeLeft, createTestClock, ms } from '../../support/sqs-events.ts';
 import { kafkaEvent, kafkaRecord } from './events.ts';
@@ -93,7 +93,7 @@ async function runPlan(all: readonly PlacedRecord[], concurrency: number) {
     source: 'kafka',
     observe: (event) => void telemetry.push(event),
   });
-  const pending = handler(toEvent(all), withClock(contextWithTimeLeft(10_000), clock));
+  const pending = handler(toEvent(all), withPorts(contextWithTimeLeft(10_000), { clock }));
   await advanceTo(clock, 10_000);
   const response = await pending;
   const snapshot = structuredClone(response);
@@ -172,7 +172,10 @@ describe('a stream batch that reaches its deadline', () => {
       kafkaRecord(['t', 0, 2 * i], { key, value: key }),
     );
 
-    const pending = handler(kafkaEvent(...records), withClock(contextWithTimeLeft(10_000), clock));
+    const pending = handler(
+      kafkaEvent(...records),
+      withPorts(contextWithTimeLeft(10_000), { clock }),
+    );
     await advanceTo(clock, 8_000);
     expect(contexts[2]?.signal.reason).toMatchObject({ code: 'deadline' });
     await advanceTo(clock, 9_000);
@@ -205,7 +208,7 @@ describe('a stream batch that reaches its deadline', () => {
     });
 
     const record = kafkaRecord(['t', 0, 3], { key: 'k', value: 'v' });
-    const pending = handler(kafkaEvent(record), withClock(contextWithTimeLeft(10_000), clock));
+    const pending = handler(kafkaEvent(record), withPorts(contextWithTimeLeft(10_000), { clock }));
     await advanceTo(clock, 20_000);
 
     expect((await pending).batchItemFailures).toHaveLength(1);

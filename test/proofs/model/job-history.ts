@@ -1,6 +1,5 @@
 import { assertNever } from '../../../lib/core/assert-never.ts';
 import type { CommitResult, Write } from '../../../lib/core/ports/store.ts';
-import { jobLimits } from '../../../lib/core/resources/resources.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { type Duration, type Instant, minutes } from '../../../lib/index.ts';
 import { buildClaimWrite, decideClaim } from '../../../lib/jobs/attempt/claim.ts';
@@ -14,6 +13,7 @@ import {
   decideOperatorAction,
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
+import { jobLimits } from '../../../lib/jobs/limits.ts';
 import {
   hasEnded,
   type JobRow,

@@ -1,6 +1,5 @@
 import type { Random } from '../../../lib/core/ports/clock.ts';
 import type { Write } from '../../../lib/core/ports/store.ts';
-import { durations } from '../../../lib/core/resources/resources.ts';
 import { addDuration } from '../../../lib/core/time.ts';
 import { days, type Instant, isFailure } from '../../../lib/index.ts';
 import { buildCrash } from '../../../lib/jobs/attempt/ending/crash.ts';
@@ -9,6 +8,7 @@ import {
   type OperatorAction,
 } from '../../../lib/jobs/client/operator-actions.ts';
 import type { Decision } from '../../../lib/jobs/engine.ts';
+import { jobDurations } from '../../../lib/jobs/limits.ts';
 import { countSweep } from '../../../lib/jobs/maintenance/sweeper.ts';
 import { hasLeftovers } from '../../../lib/jobs/row/due.ts';
 import { getLeaseCutoff, hasEnded, type JobRow } from '../../../lib/jobs/row/job-row.ts';
@@ -86,7 +86,8 @@ export function decideAsRelay(job: JobRow): OutsideDecision {
 
 /** The sweeper has deleted the job's orphans. Its second sweep comes just late enough to count. */
 export function decideAsSweeper(job: JobRow): OutsideDecision {
-  const time = job.sweptAt === undefined ? now : addDuration(job.sweptAt, durations.resweepDelay);
+  const time =
+    job.sweptAt === undefined ? now : addDuration(job.sweptAt, jobDurations.resweepDelay);
   const isDue = hasEnded(job) && job.mayHaveOrphans && job.dueKey?.startsWith('clean#');
   const write = isDue ? buildMark(job, countSweep(job, time), { now: time, retention }) : undefined;
   return {

@@ -58,7 +58,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/jobs/transition.test.ts',
     'is neither committed nor superseded if a newer deployment changed the row',
   ],
-  'result jobs/telemetry job-message-invalid': [
+  'result jobs/attempt/job-handler job-message-invalid': [
     'test/jobs/attempt/job-handler.test.ts',
     'dead-letters a command that has %s, and claims nothing',
   ],
@@ -133,7 +133,7 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   'result queues/consumers/process-event failed': blockedGapTest,
 
   // Its handlers and clients do not make these mistakes.
-  'result jobs/telemetry progress-skipped': [
+  'result jobs/attempt/progress progress-skipped': [
     'test/jobs/attempt/progress.test.ts',
     'are skipped with one warning if they are %s',
   ],

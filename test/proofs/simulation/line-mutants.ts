@@ -36,7 +36,7 @@ export const lineMutants: Mutants = {
 
   // The relay and the timer pass the turn on although the topic has not accepted the job's event.
   'turn-passed-after-failed-send': [
-    { file: followUp, find: 'failure !== undefined && turns.length > 0', replace: 'false' },
+    { file: followUp, find: 'failure === undefined ? undefined', replace: 'true ? undefined' },
   ],
 
   // The turn is kept for an event that was not accepted, but the mark forgets to pass it on later.

@@ -158,16 +158,16 @@ export const mutants: Mutants = {
   'inbox-outside-transaction': [
     {
       file: 'lib/queues/inbox.ts',
-      find: 'const commit = await commitWithSubmissions(all, send);',
+      find: 'const commit = await commitWithSubmissions(writes, send);',
       replace: `
-        if (inboxWrites.length > 0 && all.length > 1) {
-          const first = await tryCommit(backend, writes, context.invocationScope);
+        if (writes.length > 1) {
+          const first = await tryCommit(backend, writes.slice(1), context.invocationScope);
           if (first.kind === 'refused')
             return { kind: 'failed', failure: transient('condition-failed', 'a write was refused') };
-          const second = await tryCommit(backend, inboxWrites, context.invocationScope);
+          const second = await tryCommit(backend, [inboxWrite], context.invocationScope);
           return second.kind === 'refused' ? { kind: 'duplicate' } : second;
         }
-        const commit = await tryCommit(backend, all, context.invocationScope);`,
+        const commit = await tryCommit(backend, writes, context.invocationScope);`,
     },
   ],
 

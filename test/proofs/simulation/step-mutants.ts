@@ -158,7 +158,7 @@ export const stepMutants: Mutants = {
     {
       file: 'lib/jobs/schedules/submit-ticks.ts',
       find: '[move, ...submissions.flatMap(',
-      replace: '[...(await commit(run, [move]), []), ...submissions.flatMap(',
+      replace: '[...(await tryCommit(run.engine, [move], run.scope), []), ...submissions.flatMap(',
     },
   ],
 

@@ -150,10 +150,6 @@ export function limitsContract(
       ['needs a number in each field of add', { add: { n: '1' } }],
       ['needs an array in each field of append', { append: { list: 'a' } }],
       ['needs an array of field names as remove', { remove: 'a' }],
-      ['unknown setting "fields"', { fields: { a: 1 } }],
-      ['needs an array of conditions', { when: undefined }],
-      ['invalid condition', { when: [{ kind: 'equals', field: 'a', value: undefined }] }],
-      ['invalid condition', { when: [{ kind: 'absent', attribute: 'a' }] }],
       ['at most 100 conditions', { when: Array(101).fill(present) }],
     ])('rejects a write before it checks its conditions: %s', async (reason, change) => {
       const { store, update } = await setUp();

@@ -4,17 +4,17 @@
 import { type Failure, fatal, transient } from '../../../core/failures/failure.ts';
 import { createFailureText } from '../../../core/failures/failure-text.ts';
 import type { Random } from '../../../core/ports/clock.ts';
-import { tryCommit } from '../../../core/ports/commit.ts';
 import type { Condition } from '../../../core/ports/store.ts';
-import { jobLimits } from '../../../core/resources/resources.ts';
 import { addDuration, type Duration, type Instant, minutes, multiply } from '../../../core/time.ts';
 import type { Engine } from '../../engine.ts';
+import { tryWrites } from '../../engine.ts';
+import { jobLimits } from '../../limits.ts';
 import { recordFailure } from '../../row/errors.ts';
 import { addPastAttempt } from '../../row/history.ts';
 import { getLeaseCutoff, type JobRow, type RunningJob, schemaIsKnown } from '../../row/job-row.ts';
 import { buildTransition, extendChange, type Transition } from '../../row/job-writes.ts';
 import { emitCrash } from '../../telemetry.ts';
-import { type Change, end, newOrphans, waitForRetry } from '../../transitions.ts';
+import { type Change, end, fail, newOrphans, waitForRetry } from '../../transitions.ts';
 
 /**
  * Ends the attempt of a job whose lease has expired, and returns the job's new row.
@@ -26,7 +26,7 @@ export async function endCrashedAttempt(
   job: RunningJob,
 ): Promise<JobRow | undefined> {
   const { job: next, writes } = buildCrash(job, engine.clock.now(), engine.random);
-  if ((await tryCommit(engine, writes, engine.scope)).kind === 'refused') return undefined;
+  if (!(await tryWrites(engine, writes))) return undefined;
   emitCrash(engine, job, next);
   return next;
 }
@@ -62,9 +62,7 @@ function decideAfterCrash(job: RunningJob, now: Instant, random: Random): Change
       set: recordFailure(job, 'retrying', createFailureText(failure), now),
     });
   }
-  const failure = { ...createFailureText(crashedTooOftenFailure(crashes)) };
-  const set = recordFailure(job, 'failed', failure, now);
-  return extendChange(end(job, { name: 'failed', data: failure }), { set });
+  return fail(job, createFailureText(crashedTooOftenFailure(crashes)), now);
 }
 
 /**

@@ -12,11 +12,12 @@ import {
 import type { ObjectInfo } from '../../../core/ports/bucket.ts';
 import { commitWithRetry } from '../../../core/ports/commit.ts';
 import type { Write } from '../../../core/ports/store.ts';
-import { jobLimits, sizeLimits } from '../../../core/resources/resources.ts';
+import { sizeLimits } from '../../../core/resources/resources.ts';
 import { elapsed } from '../../../core/time.ts';
 import { countJsonBytes, type Json } from '../../../core/values/json.ts';
 import { checkValue } from '../../../core/values/values.ts';
 import { commitWithSubmissions } from '../../client/commit-submissions.ts';
+import { jobLimits } from '../../limits.ts';
 import type { JobLimit, JobRow, RunningJob } from '../../row/job-row.ts';
 import { fitsInEvent } from '../../row/job-writes.ts';
 import { interpretCommit, type Superseded, type WriteResult } from '../../row/write-results.ts';
@@ -62,15 +63,11 @@ export interface RetryEnding {
   readonly limit?: JobLimit | undefined;
 }
 
-export interface EndingPolicy {
-  readonly retry: RetryPolicy;
-}
-
 /** Decides how an attempt ends from what the job's `run` function returned or threw. */
 export function decideEnding(
   run: RunResult<PreparedEnd | RetryEnding>,
   attempt: AttemptState,
-  policy: EndingPolicy,
+  retry: RetryPolicy,
 ): Ending {
   const reason = findHandBackReason(attempt.context) ?? attempt.lease?.expiry;
   if (reason !== undefined && (run.kind === 'threw' || run.kind === 'timed-out'))
@@ -79,11 +76,11 @@ export function decideEnding(
     case 'returned':
       return run.value.kind === 'returned' ? decideByAnswer(run.value, attempt) : run.value;
     case 'threw':
-      return decideByError(run.error, attempt, policy);
+      return decideByError(run.error, attempt, retry);
     case 'timed-out': {
       const failure = jobTimeoutFailure(attempt.job);
       if (attempt.context.isLateStart) return { kind: 'retry', cause: 'late-start', failure };
-      return giveUpSteps(decideAfterFailure(failure, attempt.job, policy.retry), attempt);
+      return giveUpSteps(decideAfterFailure(failure, attempt.job, retry), attempt);
     }
     default:
       return assertNever(run);
@@ -112,8 +109,8 @@ function decideByAnswer(
   return decideCompletion(isCompletion ? answer : { output: answer }, writes, attempt);
 }
 
-function decideByError(error: unknown, attempt: AttemptState, policy: EndingPolicy): Ending {
-  const { kind, failure } = classifyError(error, policy.retry.classify);
+function decideByError(error: unknown, attempt: AttemptState, retry: RetryPolicy): Ending {
+  const { kind, failure } = classifyError(error, retry.classify);
   const { signal, isLateStart } = attempt.context;
   if (failure.action === 'give-up') return { kind: 'failed', failure };
   if (isStepPutOff(failure, attempt) || (signal.aborted && isLateStart))
@@ -123,9 +120,9 @@ function decideByError(error: unknown, attempt: AttemptState, policy: EndingPoli
     const reason = isFailure(signal.reason) ? signal.reason : failure;
     return giveUpSteps(decideAfterInterruption(reason, attempt.job), attempt);
   }
-  if (kind === 'outage' && !hasWaitedTooLong(attempt, failure, policy.retry))
+  if (kind === 'outage' && !hasWaitedTooLong(attempt, failure, retry))
     return { kind: 'retry', cause: 'outage', failure };
-  return decideAfterFailure(failure, attempt.job, policy.retry);
+  return decideAfterFailure(failure, attempt.job, retry);
 }
 
 /** Whether the time is not up, but too little is left for the next step. Nothing was interrupted then. */
@@ -137,9 +134,9 @@ function isStepPutOff({ code, action }: Failure, { context }: AttemptState): boo
 export function findFinalFailure(
   error: unknown,
   attempt: AttemptState,
-  policy: EndingPolicy,
+  retry: RetryPolicy,
 ): Failure | undefined {
-  const ending = decideByError(error, attempt, policy);
+  const ending = decideByError(error, attempt, retry);
   return ending.kind === 'failed' ? ending.failure : undefined;
 }
 
@@ -241,16 +238,16 @@ const maxTries = 4;
 export async function endAttempt(
   attempt: AttemptState,
   ending: Ending,
-  policy: EndingPolicy,
+  retry: RetryPolicy,
 ): Promise<EndResult> {
   let commit: EndingCommit;
   try {
-    commit = await commitEnding(attempt, ending, policy);
+    commit = await commitEnding(attempt, ending, retry);
   } catch (error) {
     // Only a success carries the user's own `writes`. They may be invalid, or name a table that isn't deployed.
     const failure = findOwnFailure(error);
     if (failure === undefined || ending.kind !== 'succeeded') throw error;
-    return endAttempt(attempt, decideByError(failure, attempt, policy), policy);
+    return endAttempt(attempt, decideByError(failure, attempt, retry), retry);
   }
   const { result } = commit;
   switch (result.kind) {
@@ -258,7 +255,7 @@ export async function endAttempt(
       return { kind: 'ended', job: result.job, ending: commit.ending };
     case 'user-write-refused': {
       const failure = userWriteFailure(ending, result.index);
-      return endAttempt(attempt, decideAfterFailure(failure, attempt.job, policy.retry), policy);
+      return endAttempt(attempt, decideAfterFailure(failure, attempt.job, retry), retry);
     }
     case 'superseded':
       attempt.onSuperseded(result, actionNames[commit.ending.kind]);
@@ -276,7 +273,7 @@ export async function endAttempt(
 async function commitEnding(
   attempt: AttemptState,
   intended: Ending,
-  policy: EndingPolicy,
+  retry: RetryPolicy,
 ): Promise<EndingCommit> {
   const { backend, context } = attempt;
   const userWrites = intended.kind === 'succeeded' ? intended.writes.map(({ write }) => write) : [];
@@ -290,7 +287,7 @@ async function commitEnding(
         trace: context.trace,
         mayLeaveOrphans: attempt.mayLeaveOrphans(ending),
         step: findFailingStep(attempt),
-        chooseDelay: (retry) => chooseRetryDelay(backend, policy.retry, attempt.job, retry),
+        chooseDelay: (next) => chooseRetryDelay(backend, retry, attempt.job, next),
       });
     let job: JobRow = attempt.job;
     const commit = await attempt.saveWork(() => {

@@ -15,6 +15,7 @@ import {
   beginWait,
   type Change,
   end,
+  fail,
   interrupt,
   newOrphans,
   waitForRetry,
@@ -65,16 +66,11 @@ function toChange(job: RunningJob, ending: Ending, context: EndingContext): Chan
 
 function failWith(job: RunningJob, error: Failure, context: EndingContext): Change {
   const { now, trace, step } = context;
-  const failure = { ...createFailureText(error) };
+  const failure = createFailureText(error);
   const replays = step === undefined && listSavedCalls(job).some(({ hasFailed }) => hasFailed);
   const attempts = addPastAttempt(job, nameError(failure), now, step);
-  return extendChange(end(job, { name: 'failed', data: failure, trace }), {
-    set: {
-      ...recordFailure(job, 'failed', failure, now),
-      attempts,
-      replaysFailure: replays || undefined,
-    },
-  });
+  const set = { attempts, replaysFailure: replays || undefined };
+  return extendChange(fail(job, failure, now, trace), { set });
 }
 
 /** Counters are raised instead of set, because a save whose response is missing may have reset them. */

@@ -1,11 +1,11 @@
 import type { MessageContext } from '../../../core/invocation/handler-context.ts';
-import { tryCommit } from '../../../core/ports/commit.ts';
 import { addDuration, seconds } from '../../../core/time.ts';
 import type { Engine } from '../../engine.ts';
+import { tryWrites } from '../../engine.ts';
 import { noteStart, releaseSlots } from '../../lines/advance-line.ts';
 import { markFollowedUp } from '../../outbox/follow-up.ts';
 import { publishEvents } from '../../outbox/publish-events.ts';
-import { hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
+import { findGivenUpTurn, hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
 import { buildUpdate } from '../../row/job-writes.ts';
 import { reportFailedFollowUp } from '../../telemetry.ts';
 
@@ -52,7 +52,7 @@ async function tryBriefly(
 async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
   // We publish before we pass the turn on, to keep the group's events in order. If that fails, we leave both to the
   // relay, which tries the event again.
-  const gaveUpTurn = job.toRelease?.some(({ line }) => line === job.group);
+  const gaveUpTurn = findGivenUpTurn(job) !== undefined;
   const publication = gaveUpTurn ? await publishEvents(engine, job) : undefined;
   if (publication?.failure || !(await releaseSlots(engine, job))) return;
 
@@ -62,5 +62,5 @@ async function passSlotsOn(engine: Engine, job: JobRow): Promise<void> {
     return;
   }
   const done = { ...(publication && { published: publication.published }), toRelease: undefined };
-  await tryCommit(engine, [buildUpdate(job, done, unchangedConditions(job))], engine.scope);
+  await tryWrites(engine, [buildUpdate(job, done, unchangedConditions(job))]);
 }

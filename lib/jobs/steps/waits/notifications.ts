@@ -1,6 +1,7 @@
 import { fatal, unavailable } from '../../../core/failures/failure.ts';
 import { checkKeyText, encodeKey, type JobId } from '../../../core/ids.ts';
 import type { Condition } from '../../../core/ports/store.ts';
+import { absentOrAtMost } from '../../../core/ports/store.ts';
 import { sizeLimits } from '../../../core/resources/resources.ts';
 import { checkRequestFields } from '../../../core/setting-names.ts';
 import type { Instant } from '../../../core/time.ts';
@@ -10,9 +11,9 @@ import { formatIssues, type Schema } from '../../../core/values/schema.ts';
 import { checkValue } from '../../../core/values/values.ts';
 import type { JobDefinition } from '../../define/define-job.ts';
 import { type Decision, type Engine, type JobCheck, updateJob } from '../../engine.ts';
-import { absentOrAtMost, hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
+import { hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
 import { buildTransition, buildUpdate, extendChange } from '../../row/job-writes.ts';
-import { emitNotification } from '../../telemetry.ts';
+import { emitForJob } from '../../telemetry.ts';
 import { wake } from '../../transitions.ts';
 import type { NotifyResult, ReceivedNotification } from '../api.ts';
 import { findRecord, recordField } from '../records.ts';
@@ -84,7 +85,8 @@ export async function notifyJob(
     if (decision.result !== 'duplicate') check?.(job);
     return { ...decision, result: { kind: decision.result, job } };
   });
-  if (kind === 'accepted' && job) emitNotification(engine, job, notification.name);
+  if (kind === 'accepted' && job)
+    emitForJob(engine, job, { kind: 'job-notified', notification: notification.name });
   return { kind };
 }
 
