@@ -4,7 +4,7 @@ import { type LocalSettings, startEnvironment } from '../../lib/local/start-loca
 import { createCatalog } from '../../lib/plan/catalog.ts';
 import { listDefinitions, listTables } from '../../lib/plan/config/check-config.ts';
 import type { ConsoleSource } from '../../lib/tools/console/source.ts';
-import { createJobChecks } from '../../lib/tools/operations/job-checks.ts';
+import { createJobChecks } from '../../lib/tools/operations/jobs/checks.ts';
 import type { Source } from '../../lib/tools/operations/source.ts';
 
 /**

@@ -103,5 +103,3 @@ export const hasStartedJobs = (job: JobRow, stepName: string): boolean =>
 
 /** Names the field that gives a step a new idempotency key. It holds the job's generation at the last retry that forgot its success. */
 export const keyGenerationField = (stepName: string): string => `redo#${toStepKey(stepName)}`;
-
-export const isKeyGenerationField = (field: string): boolean => field.startsWith('redo#');

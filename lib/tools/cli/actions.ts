@@ -48,7 +48,7 @@ function printOutcome(
   const dryRun = 'effects' in result;
   const message = (dryRun ? result.effects : [result.message]).map(formatText).join(' ');
   const title = [...Object.values(subject), ...(dryRun ? ['(dry run)'] : [])].join(' ');
-  printResult({ ...subject, kind, message, dryRun }, [`${title}: ${message}`]);
+  printResult({ ...subject, kind, message, dryRun }, [title ? `${title}: ${message}` : message]);
   // If there was nothing left to do, the command has succeeded too.
   return kind === 'done' || kind === 'unchanged' ? 'succeeded' : 'failed';
 }

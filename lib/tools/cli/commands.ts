@@ -100,18 +100,18 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
     shell.print(JSON.parse(packageJson).version);
     return 0;
   }
-  const entry = commands.find(({ name }) => name.split(' ').every((word, i) => argv[i] === word));
+  const match = commands.find(({ name }) => name.split(' ').every((word, i) => argv[i] === word));
   // What follows `--` is an argument, such as the key `-h`.
   const flags = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
   const wantsHelp = flags.includes('--help') || flags.includes('-h');
-  if (entry === undefined) return listCommands(argv, shell, wantsHelp);
+  if (match === undefined) return listCommands(argv, shell, wantsHelp);
 
-  const args = argv.slice(entry.name.split(' ').length);
-  shell.progress.setDetail(() => entry.name);
+  const args = argv.slice(match.name.split(' ').length);
+  shell.progress.setDetail(() => match.name);
   try {
-    const command = await entry.load();
+    const command = await match.load();
     if (wantsHelp) {
-      for (const line of formatHelp(entry.name, command)) shell.print(line);
+      for (const line of formatHelp(match.name, command)) shell.print(line);
       return 0;
     }
     const { values, positionals } = parseOptions(command, args);
@@ -119,7 +119,7 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
     const result = await command.run(shell, values, positionals);
     return result === 'succeeded' ? 0 : 1;
   } catch (error) {
-    return reportError(shell, entry.name, error, flags.includes('--json'));
+    return reportError(shell, match.name, error, flags.includes('--json'));
   }
 }
 

@@ -66,7 +66,7 @@ async function openDeployment(shell: Shell, options: ConsoleOptions): Promise<Co
   return {
     getSource: () => source,
     canWrite: options.write,
-    ...(await locateDeployment(shell, options)),
+    ...(await locateDeployment(shell)),
   };
 }
 

@@ -126,20 +126,10 @@ async function createSource(env: Shell['env'], options: DeploymentOptions): Prom
   };
 }
 
-/** Returns where a deployment is, for the header of the console. An emulator has no pages to link to. */
-export async function locateDeployment({ env }: Shell, { stack }: DeploymentOptions) {
-  const region = await requireRegion();
+/** Returns where a deployment is, for the header of the console. */
+export async function locateDeployment({ env }: Shell) {
   const account = /[/:](\d{12})[/:]/.exec(env[environmentVariables.targets] ?? '')?.[1];
-  if (env['AWS_ENDPOINT_URL'] !== undefined || /^(cn|us-gov)-/.test(region))
-    return { account, region };
-  const home = `https://${region}.console.aws.amazon.com/cloudwatch/home?region=${region}`;
-  // CloudFormation begins the names of a stack's alarms and log groups with the stack's name.
-  const prefix = /^[A-Za-z][\w-]*(?=\/|$)/.exec(stack ?? '')?.[0] ?? '';
-  const links = [
-    { label: 'Alarms', url: `${home}#alarmsV2:?~(search~'${prefix})` },
-    { label: 'Logs', url: `${home}#logsV2:log-groups$3FlogGroupNameFilter$3D${prefix}` },
-  ];
-  return { account, region, links };
+  return { account, region: await requireRegion() };
 }
 
 /** Passes endpoint and region to the AWS SDK through the environment, and checks that a deployment is specified. */

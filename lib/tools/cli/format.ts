@@ -40,7 +40,7 @@ export function splitAndIndent(text: string): readonly string[] {
 }
 
 /** For example `2026-12-01T09:56:02.363Z (5 min ago)`. */
-export function formatTime(time: Instant, now: Instant): string {
+export function formatTimeAndDistance(time: Instant, now: Instant): string {
   return `${formatIsoTime(time)} (${formatDistance(time, now)})`;
 }
 

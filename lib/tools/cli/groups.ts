@@ -24,7 +24,7 @@ export const groupsShow = defineCommand({
   examples: ['payout seller-7', 'webhooks cust-2'] as const,
   async run(shell, options, [name = '', group = '']) {
     const { source, printResult } = await connect(shell, options);
-    const { isBlocked, causes, line } = await findGroup(source, name, group);
+    const { isBlocked, causes, line } = await readKnownGroup(source, name, group);
     const jobs = line ? [...line.holders, ...listItems(line.waiting)] : [];
     const sentences = causes.map((cause) => [cause.title, cause.detail].map(formatText).join('. '));
     const error = jobs[0]?.error ?? causes[0]?.message?.error;
@@ -67,7 +67,7 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
     examples: ['payout seller-7', 'webhooks cust-2'],
     async run(shell, { reason, 'dry-run': dryRun, ...options }, [name = '', group = '']) {
       const deployment = await connect(shell, options);
-      const { isBlocked, causes, line } = await findGroup(deployment.source, name, group);
+      const { isBlocked, causes, line } = await readKnownGroup(deployment.source, name, group);
       const message = causes[0]?.message;
       if (message !== undefined) {
         const first = { queue: name, group: message.group, messageId: message.id };
@@ -86,7 +86,7 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
   });
 }
 
-function findGroup(source: Source, name: string, key: string) {
+function readKnownGroup(source: Source, name: string, key: string) {
   const { jobs, queues } = source.catalog;
   const known = [
     ...jobs.filter(({ group }) => group !== undefined).map((job) => job.name),

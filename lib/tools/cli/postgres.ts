@@ -26,7 +26,7 @@ interface DatabaseOptions {
   readonly json: boolean;
 }
 
-export async function listRows(
+export async function listOutboxRows(
   shell: Shell,
   options: DatabaseOptions,
   limit: number,

@@ -13,7 +13,7 @@ import { formatText } from '../operations/text.ts';
 import { configOption, defineCommand } from './command.ts';
 import { connect, type Deployment, deploymentOptions } from './deployment.ts';
 import { unknownNameError } from './errors.ts';
-import { formatGaps, formatTable, formatTime, joinParagraphs } from './format.ts';
+import { formatGaps, formatTable, formatTimeAndDistance, joinParagraphs } from './format.ts';
 import { addChecks } from './jobs/submit.ts';
 
 export const status = defineCommand({
@@ -142,7 +142,7 @@ function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
     cron: `${each.cron} (${each.timeZone})`,
     'last run': each.lastTick && formatDistance(each.lastTick, now),
     'its job': each.lastJob?.status,
-    'next run': formatTime(each.nextTick, now),
+    'next run': formatTimeAndDistance(each.nextTick, now),
     skipped: each.skippedTicks,
   }));
   return [

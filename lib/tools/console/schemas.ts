@@ -60,24 +60,19 @@ const change = { job, force: v.optional(v.boolean()), from: optionalText, reason
 export const jobAction = v.variant('kind', [
   v.object({ kind: v.literal('submit'), name: text, key: text, input: v.unknown() }),
   v.object({ kind: v.literal('notify'), job, name: text, id: text, data: v.unknown() }),
-  v.object({ kind: retryOrCancel, ...change }),
-  v.object({ kind: v.literal('correct'), ...change, input: v.unknown() }),
+  v.object({ kind: retryOrCancel, ...change, input: v.optional(v.unknown()) }),
   v.object({ kind: v.literal('skip'), job }),
 ] as const);
 
 export const bulkSelection = v.object({
   kind: retryOrCancel,
-  of: v.variant('kind', [
-    v.object({ kind: v.literal('jobs'), jobs }),
-    v.object({
-      kind: v.literal('filters'),
-      name: optionalText,
-      status: v.optional(v.picklist(statusFilters)),
-      error: optionalText,
-      since: v.optional(v.number()),
-      group: optionalText,
-    }),
-  ] as const),
+  filters: v.object({
+    name: optionalText,
+    status: v.optional(v.picklist(statusFilters)),
+    error: optionalText,
+    since: v.optional(v.number()),
+    group: optionalText,
+  }),
 });
 
 export const bulkAction = v.object({ kind: retryOrCancel, jobs, reason: optionalText });

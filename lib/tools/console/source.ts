@@ -9,8 +9,6 @@ export interface ConsoleSource {
   readonly canWrite: boolean;
   readonly account?: string | undefined;
   readonly region?: string | undefined;
-  /** To the deployment's pages in CloudWatch. */
-  readonly links?: readonly { readonly label: string; readonly url: string }[] | undefined;
   /** Only `dev` reloads code. */
   getLoadState?(): {
     /** When the running code was loaded. */
@@ -26,7 +24,7 @@ export type SourceDescription = ReturnType<typeof describeSource>;
 
 /** Returns the facts that all pages need, such as those in the header. */
 export function describeSource(consoleSource: ConsoleSource) {
-  const { canWrite, account, region, links = [], memory } = consoleSource;
+  const { canWrite, account, region, memory } = consoleSource;
   const { kind, name, catalog, checks } = consoleSource.getSource();
   const { loadedAt, loadError } = consoleSource.getLoadState?.() ?? {};
   const abilities = {
@@ -36,5 +34,5 @@ export function describeSource(consoleSource: ConsoleSource) {
     /** The page then asks for inputs, outputs, failure messages and bodies only after a click. */
     isDataHidden: kind === 'deployment',
   };
-  return { kind, name, account, region, links, catalog, loadedAt, loadError, ...abilities };
+  return { kind, name, account, region, catalog, loadedAt, loadError, ...abilities };
 }

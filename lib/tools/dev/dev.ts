@@ -136,7 +136,7 @@ export class DevServer implements AsyncDisposable {
       }
       if (oldPlan === undefined) return;
       const { plan, deployment } = this.loaded;
-      const [oldNames, newNames] = [listNames(oldPlan), listNames(plan)];
+      const [oldNames, newNames] = [listWorkNames(oldPlan), listWorkNames(plan)];
       const added = newNames.filter((name) => !oldNames.includes(name));
       const removed = oldNames.filter((name) => !newNames.includes(name));
       emit({ kind: 'reloaded', files, added, removed, environment: deployment.environment });
@@ -242,7 +242,7 @@ export class DevServer implements AsyncDisposable {
 }
 
 /** Lists the names of the jobs, queues and consumers. */
-function listNames({ jobs, queues }: Topology): readonly string[] {
+function listWorkNames({ jobs, queues }: Topology): readonly string[] {
   const handlers = queues.filter(({ kind }) => kind === 'queue' || kind === 'consumer');
   return [...jobs, ...handlers].map(({ name }) => name);
 }

@@ -157,7 +157,7 @@ export class Reporter {
     const { name, emit } = this.#settings;
     const subject = this.#messages.get(event.messageId)?.subject;
     if ('failure' in event ? event.failure.code === 'shutdown' : subject === undefined) return;
-    const description = describeMessage(event, name, subject ?? `message ${event.messageId}`);
+    const description = describeMessageEnding(event, name, subject ?? `message ${event.messageId}`);
     emit({ kind: 'outcome', name, ...description });
   }
 }
@@ -194,7 +194,7 @@ function describeEnding(
 const formatGroupRetry = (name: string, groupId: string): string =>
   `npx lanekeeper groups retry ${name} ${quoteForShell(groupId)}`;
 
-function describeMessage(event: MessageEnding, name: string, subject: string): Description {
+function describeMessageEnding(event: MessageEnding, name: string, subject: string): Description {
   if (event.kind === 'message-done')
     return {
       outcome: 'succeeded',

@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { decode, encodeAnswer } from '../../aws/dev-client/encoding.ts';
 import { describeConfig } from '../../plan/config/describe-config.ts';
 import { createTopology } from '../../plan/topology.ts';
-import { createJobChecks } from '../operations/job-checks.ts';
+import { createJobChecks } from '../operations/jobs/checks.ts';
 import { formatThrown } from './error-text.ts';
 import type { DevEvent } from './events.ts';
 import { loadConfig } from './load-config.ts';

@@ -17,7 +17,7 @@ export interface Preview {
   readonly command?: string | undefined;
 }
 
-/** How an action ended. After `stale` and `refused`, nothing has changed. A mistake in the request is thrown instead. */
+/** How an action ended. After `stale`, nothing has changed, and after `refused` not all of it was done. A mistake in the request is thrown instead. */
 export interface Outcome {
   /** `unchanged` means that there was nothing left to do. `stale` means that the page showed an older state. */
   readonly kind: 'done' | 'unchanged' | 'stale' | 'refused';

@@ -1,6 +1,6 @@
 import { formatCommand } from './action.ts';
+import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
-import { type Alert, reportUnreadable } from './findings.ts';
 import { found, readSection } from './section.ts';
 import type { FiringAlarm, Source } from './source.ts';
 import { say, time } from './text.ts';
@@ -20,7 +20,7 @@ const explanations: Readonly<Record<string, readonly Alert['kind'][]>> = {
  *
  * @param name - leaves out the alarms of other jobs and queues
  */
-export async function checkAlarms(
+export async function checkFiringAlarms(
   source: Source,
   alerts: readonly Alert[],
   name: string | undefined,

@@ -3,7 +3,7 @@ import type { Failure } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Store } from '../../core/ports/store.ts';
-import { dueIndex, tables, targets } from '../../core/resources/resources.ts';
+import { dueIndex } from '../../core/resources/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import { readDeployedJobs } from '../../jobs/define/deployed-jobs.ts';
@@ -14,12 +14,15 @@ import { listDueKeys } from '../../jobs/row/due.ts';
 import { findGivenUpTurn, type JobRow, parseJobId } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
 import { formatCommand, type Outcome, type Preview } from './action.ts';
-import { type Alert, reportUnreadable } from './findings.ts';
+import { type Alert, reportUnreadable } from './alert.ts';
+import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
+import { itemsPerShard, queryRows } from './jobs/indexes.ts';
 import { linkJob } from './jobs/phrases.ts';
+import { getJobName } from './jobs/rows.ts';
 import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';
-import { code, joinSentences, say } from './text.ts';
+import { code, joinSentences, say, type Text } from './text.ts';
 
 /** The first event of a job that its target has not accepted. The job's later events wait behind it. */
 export interface UnpublishedEvent {
@@ -30,7 +33,6 @@ export interface UnpublishedEvent {
   /** The key of the job's group, if that waits until the event is published. */
   readonly waitingGroup: string | undefined;
   readonly type: string;
-  readonly target: string;
   readonly time: Instant;
   /** When the timer sends it again. */
   readonly nextTry: Instant | undefined;
@@ -42,25 +44,31 @@ export interface UnpublishedEvent {
 const limits = { overview: 5, page: 40, resend: 1_000 } as const;
 
 /** A project without jobs has no table for them, and no events. */
-export function readEvents(source: JobSource, limit: number = limits.page) {
+export function readEvents(
+  source: JobSource,
+  limit: number = limits.page,
+  names?: readonly string[],
+) {
   const hasJobs = source.catalog.jobs.length > 0;
-  return readSection(async () => (hasJobs ? readBacklog(source, limit) : found([])));
+  return readSection(async () => (hasJobs ? readBacklog(source, limit, names) : found([])));
 }
 
-export async function checkEvents(source: JobSource): Promise<readonly Alert[]> {
-  const backlog = await readEvents(source, limits.overview);
+/** @param name - leaves out the events of the jobs that `source.catalog` doesn't have */
+export async function checkEvents(source: JobSource, name?: string): Promise<readonly Alert[]> {
+  const names = name === undefined ? undefined : selectJobNames(source.catalog);
+  const backlog = await readEvents(source, limits.overview, names);
   if (backlog.kind === 'failed') return [reportUnreadable('the late events', backlog.reason)];
   const [oldest] = backlog.value;
   if (oldest === undefined) return [];
-  const { job: id, name, key, type, error, waitingGroup } = oldest;
+  const { job: id, key, type, error, waitingGroup } = oldest;
   const age = formatAge(elapsed(oldest.time, source.backend.clock.now()));
   return [
     {
       kind: 'events',
-      title: say`The events of ${formatJobCount(backlog)} are late`,
+      title: say`The events of ${formatCount(backlog, 'job')} are late`,
       detail: joinSentences(
         say`${code(type)} of ${linkJob({ id, key })} has not been published for ${age}.`,
-        waitingGroup !== undefined && say`Group ${waitingGroup} of ${name} waits for that.`,
+        waitingGroup !== undefined && say`Group ${waitingGroup} of ${oldest.name} waits for that.`,
         error !== undefined && say`The last error was ${code(error)}.`,
         say`The timer keeps trying.`,
       ),
@@ -74,8 +82,9 @@ export async function checkEvents(source: JobSource): Promise<readonly Alert[]> 
 export async function readBacklog(
   { backend: { store } }: JobSource,
   limit: number,
+  names?: readonly string[],
 ): Promise<Found<readonly UnpublishedEvent[]>> {
-  const { kind, value: ids } = cutOff(await listDueJobs(store, limit + 1), limit);
+  const { kind, value: ids } = cutOff(await listDueJobs(store, limit + 1, names), limit);
   const jobs = await Promise.all(ids.map((id) => readWellFormedJob(store, id)));
   const events = jobs.flatMap((job) => {
     // While a job has `needsRelay`, nobody has tried to publish its event yet.
@@ -83,32 +92,26 @@ export async function readBacklog(
     if (!event) return [];
     const { id, name, key, dueAt: nextTry, publishError: error } = job;
     const { type, time } = event;
-    const target = targets.events;
     const waitingGroup = findAwaitedEvent(job) && job.groupId;
-    return {
-      event: event.id,
-      job: id,
-      name,
-      key,
-      waitingGroup,
-      type,
-      target,
-      time,
-      nextTry,
-      error,
-    };
+    return { event: event.id, job: id, name, key, waitingGroup, type, time, nextTry, error };
   });
   return { kind, value: events.sort((a, b) => a.time - b.time) };
 }
 
 /** A job that was retried before its event went out is in `check`, and all others are in `send`. */
-async function listDueJobs(store: Store, limit: number): Promise<readonly JobId[]> {
+async function listDueJobs(store: Store, limit: number, names?: readonly string[]) {
+  const isWanted = (id: JobId) => names?.includes(getJobName(id)) ?? true;
   // A job that changes while we read can turn up twice.
   const ids = new Set<JobId>();
   for (const pk of [...listDueKeys('send'), ...listDueKeys('check')]) {
-    const query = { index: dueIndex.index, pk, limit: limit - ids.size };
-    for await (const entry of store.query(tables.jobs, query)) ids.add(parseJobId(entry));
-    if (ids.size === limit) break;
+    // These partitions have the jobs of all names, so we must read more to find those of a few.
+    const query = {
+      index: dueIndex.index,
+      pk,
+      limit: names ? itemsPerShard.overview : limit - ids.size,
+    };
+    for (const id of (await queryRows(store, query)).map(parseJobId).filter(isWanted)) ids.add(id);
+    if (ids.size >= limit) break;
   }
   return [...ids];
 }
@@ -119,12 +122,17 @@ export function findAwaitedEvent(job: JobRow): StoredEvent | undefined {
   return keepsTurn && job.publishError !== undefined ? findUnpublished(job) : undefined;
 }
 
-export function findUnpublished({ events, published }: JobRow): StoredEvent | undefined {
-  return events.find(({ sequence }) => sequence > published);
+/** A job lets its group continue only once its event is published. This says so, and names the ways out. */
+export function describeAwaitedEvent(source: JobSource, job: JobRow): Text | undefined {
+  const event = findAwaitedEvent(job);
+  if (event === undefined) return undefined;
+  const retry = code(formatCommand(source, 'outbox retry'));
+  const drop = code(formatCommand(source, 'outbox drop', [job.name, job.key]));
+  return say`The group waits until the event ${code(event.type)} is published. The last error was ${code(String(job.publishError))}. If you do nothing, the timer keeps trying. Fix the topic and run ${retry}, or give the event up with ${drop}.`;
 }
 
-function formatJobCount({ kind, value }: Found<readonly unknown[]>): string {
-  return `${kind === 'cut-off' ? 'at least ' : ''}${formatCount(value.length, 'job')}`;
+export function findUnpublished({ events, published }: JobRow): StoredEvent | undefined {
+  return events.find(({ sequence }) => sequence > published);
 }
 
 const noBacklog = 'All events are published.';
@@ -133,7 +141,7 @@ export async function previewResend(source: JobSource): Promise<Preview> {
   const backlog = await readBacklog(source, limits.page);
   const isPossible = backlog.value.length > 0;
   const effects = [
-    say`This sends the events of ${formatJobCount(backlog)} now, oldest first, instead of at the timer's next try.`,
+    say`This sends the events of ${formatCount(backlog, 'job')} now, oldest first, instead of at the timer's next try.`,
     say`If an event is still not accepted, the timer keeps trying.`,
   ];
   return {
@@ -146,39 +154,34 @@ export async function previewResend(source: JobSource): Promise<Preview> {
 }
 
 export async function applyResend(source: JobSource): Promise<Outcome> {
-  const { value: backlog } = await readBacklog(source, limits.resend);
-  if (backlog.length === 0) return { kind: 'unchanged', message: say`${noBacklog}` };
-  const { published, unsent } = await resendEvents(source, backlog);
-  const problem = unsent[0] && say` The first error was ${code(unsent[0].reason)}.`;
+  const backlog = await readBacklog(source, limits.resend);
+  if (backlog.value.length === 0) return { kind: 'unchanged', message: say`${noBacklog}` };
+  const { published, refusal } = await resendEvents(source, backlog.value);
+  const problem = refusal && say` The first error was ${code(refusal.message)}.`;
   return {
-    kind: published > 0 ? 'done' : 'refused',
-    message: say`Published the events of ${formatNumber(published)} of ${formatCount(backlog.length, 'job')}.${problem}`,
+    kind: refusal ? 'refused' : 'done',
+    message: say`Published the events of ${formatNumber(published)} of ${formatCount(backlog, 'job')}.${problem}`,
   };
 }
 
 /** Follows the jobs up as the timer would, but one after the other, so that the events of a group keep their order. */
-export async function resendEvents(
-  { backend }: JobSource,
-  backlog: readonly UnpublishedEvent[],
-  onPublished?: (jobCount: number) => void,
-) {
-  const unsent: { readonly event: string; readonly reason: string }[] = [];
+async function resendEvents({ backend }: JobSource, backlog: readonly UnpublishedEvent[]) {
+  const refusals: Failure[] = [];
   let error: Failure | undefined;
   const run = await createFollowUpRun(backend, (report) => {
     if (report.kind === 'bookkeeping-failed') error = report.failure;
     if (report.kind === 'publish-delayed' || report.kind === 'event-rejected')
-      unsent.push({ event: report.event, reason: report.failure.message });
+      refusals.push(report.failure);
   });
   let published = 0;
   for (const { job: id } of backlog) {
-    const failuresBefore = unsent.length;
+    const failuresBefore = refusals.length;
     const job = await readWellFormedJob(run.store, id);
     if (job !== undefined) await followUp(run, job);
     if (error !== undefined) throw error;
-    if (unsent.length === failuresBefore) published += 1;
-    onPublished?.(published);
+    if (refusals.length === failuresBefore) published += 1;
   }
-  return { published, unsent };
+  return { published, refusal: refusals[0] };
 }
 
 /** The follow-up also sets a job's expiry, so it needs the deployed retentions. */

@@ -7,14 +7,14 @@ import type { ErrorPartition } from '../../jobs/row/errors.ts';
 import { narrowCatalog } from './catalog.ts';
 import { shortenMessage } from './format.ts';
 import {
-  type DueEntry,
-  type ErrorEntry,
-  errorsPerShard,
+  type DueItem,
+  type ErrorItem,
+  itemsPerShard,
   readDue,
   readErrors,
 } from './jobs/indexes.ts';
 import { getJobName, readRows } from './jobs/rows.ts';
-import { listFailingMessages } from './queues/alerts.ts';
+import { listFailingMessages } from './queues/failing-messages.ts';
 import type { FailingMessageView } from './queues/views.ts';
 import { found, joinSections, listItems, type Section } from './section.ts';
 import type { Source } from './source.ts';
@@ -62,35 +62,37 @@ export async function readFailures(source: Source, query: FailuresQuery = {}): P
   const { name, hasMessages = false, since = subtractDuration(clock.now(), days(1)) } = query;
   const { jobs } = narrowCatalog(source.catalog, name);
   const hasGroups = jobs.some(({ group }) => group !== undefined);
-  const blocked = hasGroups ? listItems(await readDue(store, 'blocked', errorsPerShard)) : [];
+  const blocked = hasGroups
+    ? listItems(await readDue(store, 'blocked', itemsPerShard.failures))
+    : [];
 
-  async function readPartition(partition: ErrorPartition, from?: number) {
-    const range = { perShard: errorsPerShard, since: from };
-    const entries = joinSections(
+  async function readErrorCounts(partition: ErrorPartition, from?: number) {
+    const range = { perShard: itemsPerShard.failures, since: from };
+    const items = joinSections(
       await Promise.all(jobs.map((job) => readErrors(store, job.name, partition, range))),
     );
-    if (entries.kind === 'failed') return entries;
-    const all = countByError(entries.value, blocked);
+    if (items.kind === 'failed') return items;
+    const all = countByError(items.value, blocked);
     const shown = all.slice(0, maxErrors);
-    const isCutOff = entries.kind === 'cut-off' || all.length > maxErrors;
+    const isCutOff = items.kind === 'cut-off' || all.length > maxErrors;
     return found(hasMessages ? await addMessages(source, shown) : shown, isCutOff);
   }
   const [failed, retrying, messages] = await Promise.all([
-    readPartition('failed', since),
-    readPartition('retrying'),
+    readErrorCounts('failed', since),
+    readErrorCounts('retrying'),
     listFailingMessages(source, { name, hasMessages }),
   ]);
   return { since, failed, retrying, messages };
 }
 
-/** @param entries - those of each name must be in the order of their times */
+/** @param items - those of each name must be in the order of their times */
 export function countByError(
-  entries: readonly ErrorEntry[],
-  blocked: readonly DueEntry[] = [],
+  items: readonly ErrorItem[],
+  blocked: readonly DueItem[] = [],
 ): readonly ErrorCount[] {
   const blockers = new Set(blocked.map(({ id }) => id));
   const counts = new Map<string, ErrorCount>();
-  for (const { id, errorId, errorAt, isExpected } of entries) {
+  for (const { id, errorId, errorAt, isExpected } of items) {
     const name = getJobName(id);
     const key = `${name} ${errorId}`;
     const before = counts.get(key);

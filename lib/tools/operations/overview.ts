@@ -1,11 +1,11 @@
 import { days, subtractDuration } from '../../core/time.ts';
-import { checkAlarms } from './alarms.ts';
+import { checkFiringAlarms } from './alarms.ts';
+import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
 import { checkEvents } from './events.ts';
 import { type Failures, readFailures } from './failures.ts';
-import { type Alert, reportUnreadable } from './findings.ts';
 import { checkJobs, type NameIndexes } from './jobs/alerts.ts';
-import { type DueEntry, readDue, readErrors } from './jobs/indexes.ts';
+import { type DueItem, itemsPerShard, readDue, readErrors } from './jobs/indexes.ts';
 import type { GroupsView, JobTotals } from './jobs/views.ts';
 import { readGroups } from './lines/groups.ts';
 import { checkPostgres } from './postgres.ts';
@@ -46,19 +46,16 @@ const urgency: readonly Alert['kind'][] = [
   'unreadable',
 ];
 
-/** With 8 shards, a count is cut off at about 1,000. */
-const perShard = 125;
-
-/** Says what needs attention, and counts the jobs and messages. It reads only the first entries of each index. */
+/** Says what needs attention, and counts the jobs and messages. It reads only the first items of each index. */
 export async function readOverview(source: Source, name?: string): Promise<Overview> {
   const part = { ...source, catalog: narrowCatalog(source.catalog, name) };
   const indexes = Promise.all(part.catalog.jobs.map((job) => readIndexes(part, job.name)));
   const [ofQueues, ...others] = await Promise.all([
     checkQueues(part),
     indexes.then((all) => checkJobs(part, all, name)),
-    checkEvents(part),
+    checkEvents(part, name),
     checkSchedules(part),
-    checkPostgres(part),
+    checkPostgres(part, name),
   ]);
   // A paused queue is the whole reason why its jobs wait.
   const paused = ofQueues.alerts.filter(({ kind }) => kind === 'waiting');
@@ -72,7 +69,7 @@ export async function readOverview(source: Source, name?: string): Promise<Overv
     ...others.flat().filter((alert) => !isPaused(alert)),
     ...checkCatalog(source),
   ];
-  const alerts = [...found, ...(await checkAlarms(source, found, name))];
+  const alerts = [...found, ...(await checkFiringAlarms(source, found, name))];
   return {
     alerts: urgency.flatMap((kind) => alerts.filter((alert) => alert.kind === kind)),
     jobs: (await indexes).map(countJobs),
@@ -95,6 +92,7 @@ export async function readStatus(source: Source, name: string): Promise<Status> 
 async function readIndexes({ backend }: Source, name: string): Promise<NameIndexes> {
   const { store, clock } = backend;
   const since = subtractDuration(clock.now(), days(1));
+  const perShard = itemsPerShard.overview;
   const [active, waking, behind, retrying, failed] = await Promise.all([
     readDue(store, `run#${name}`, perShard),
     readDue(store, `wake#${name}`, perShard),
@@ -114,8 +112,8 @@ function checkCatalog({ kind, catalog }: Source): readonly Alert[] {
 }
 
 function countJobs({ name, active, waking, behind, retrying, failed }: NameIndexes): JobTotals {
-  const countHealthy = (section: Section<readonly DueEntry[]>) =>
-    mapSection(section, (entries) => entries.filter(({ isRetrying }) => !isRetrying).length);
+  const countHealthy = (section: Section<readonly DueItem[]>) =>
+    mapSection(section, (items) => items.filter(({ isRetrying }) => !isRetrying).length);
   return {
     name,
     active: countHealthy(active),

@@ -5,9 +5,10 @@ import { systemClock } from '../../core/invocation/system-clock.ts';
 import { thresholds } from '../../core/telemetry/metric-names.ts';
 import { elapsed, formatDuration, type Instant, seconds } from '../../core/time.ts';
 import { formatCommand } from './action.ts';
+import { type Alert, reportUnreadable } from './alert.ts';
 import { hasPostgres } from './catalog.ts';
-import { type Alert, reportUnreadable } from './findings.ts';
 import { formatAge, formatCount } from './format.ts';
+import { listQueueNames } from './queues/find-queue.ts';
 import { type Found, found, readSection, type Section } from './section.ts';
 import type { Database, Source } from './source.ts';
 import { code, say } from './text.ts';
@@ -53,15 +54,19 @@ export async function readPostgres({
   };
 }
 
-export async function checkPostgres(source: Source): Promise<readonly Alert[]> {
+/** @param name - leaves out the messages for the queues that `source.catalog` doesn't have */
+export async function checkPostgres(source: Source, name?: string): Promise<readonly Alert[]> {
   const backlog = await readPostgres(source);
   if (backlog === undefined) return [];
   if (backlog.kind === 'failed')
     return [reportUnreadable('the outbox in PostgreSQL', backlog.reason)];
   const { groups, now } = backlog.value;
-  const late = groups.find(
-    ({ block, committedAt }) => block || now - committedAt >= thresholds.outboxAge,
-  );
+  const names = source.catalog.queues.flatMap(listQueueNames);
+  const isWanted = ({ target }: WaitingGroup) =>
+    name === undefined || hasPostgres(source.catalog) || names.includes(target);
+  const late = groups
+    .filter(isWanted)
+    .find(({ block, committedAt }) => block || now - committedAt >= thresholds.outboxAge);
   if (late === undefined) return [];
   const age = formatAge(elapsed(late.committedAt, now));
   const cause = late.block

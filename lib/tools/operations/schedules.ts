@@ -13,7 +13,7 @@ import {
 import { formatJobKey } from '../../jobs/schedules/submit-ticks.ts';
 import type { CatalogJob } from '../../plan/catalog.ts';
 import { formatCommand } from './action.ts';
-import { type Alert, reportUnreadable } from './findings.ts';
+import { type Alert, reportUnreadable } from './alert.ts';
 import { formatAge, formatDistance } from './format.ts';
 import { linkJob } from './jobs/phrases.ts';
 import { found, readSection, type Section } from './section.ts';

@@ -15,7 +15,7 @@ import { createHandlerOn } from '../../../lib/queues/create-handler.ts';
 import { createResources } from '../../../lib/tools/dev/emulator/create-resources.ts';
 import { StreamSource } from '../../../lib/tools/dev/emulator/stream-source.ts';
 import { SqsQueueAdmin } from '../../../lib/tools/operations/aws/queue-admin.ts';
-import { createJobChecks } from '../../../lib/tools/operations/job-checks.ts';
+import { createJobChecks } from '../../../lib/tools/operations/jobs/checks.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { Worker } from '../../../lib/worker/worker.ts';
 import { deploymentEnv } from '../../support/cli.ts';

@@ -75,7 +75,6 @@ describe('wrong usage', () => {
     ['jobs notify a b --name c --id d --data yes', /^usage-wrong: --data must be JSON .* got yes/],
     ['outbox drop e --postgres', /^usage-wrong: --postgres needs the id .* got "e"/],
     ['outbox list --postgres --stack shop', /^usage-wrong: .* leave out --stack/],
-    ['queues pause count --wait 0.5', /^usage-wrong: --wait must be an integer/],
     ['outbox replay --group G --as x', /^usage-wrong: --as needs --for/],
     ['outbox replay --group G --rate 0', /^usage-wrong: --rate .*"0"/],
     ['doctor', /^resources-unnamed: .*--stack, or set LANEKEEPER_TABLES,/],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hours, milliseconds, minutes, seconds } from '../../../lib/core/time.ts';
 import { parseTime } from '../../../lib/tools/cli/command.ts';
-import { formatTable, formatTime } from '../../../lib/tools/cli/format.ts';
+import { formatTable, formatTimeAndDistance } from '../../../lib/tools/cli/format.ts';
 import { formatAge } from '../../../lib/tools/operations/format.ts';
 import { testTime } from '../../support/job-rows.ts';
 
@@ -42,8 +42,12 @@ describe('the output', () => {
   });
 
   it('shows whether a time is in the past or the future', () => {
-    expect(formatTime(testTime(0), testTime(5_000))).toBe('2026-09-21T14:13:20.000Z (5 s ago)');
-    expect(formatTime(testTime(5_000), testTime(0))).toBe('2026-09-21T14:13:25.000Z (in 5 s)');
+    expect(formatTimeAndDistance(testTime(0), testTime(5_000))).toBe(
+      '2026-09-21T14:13:20.000Z (5 s ago)',
+    );
+    expect(formatTimeAndDistance(testTime(5_000), testTime(0))).toBe(
+      '2026-09-21T14:13:25.000Z (in 5 s)',
+    );
   });
 
   it('aligns the columns of a table, without trailing spaces', () => {

@@ -2,41 +2,30 @@ import { describe, expect, it } from 'vitest';
 import type { JobId } from '../../../lib/core/ids.ts';
 import { minutes } from '../../../lib/index.ts';
 import { createJobId } from '../../../lib/jobs/row/job-row.ts';
-import { formatReport, readReport } from '../../../lib/tools/cli/jobs/show.ts';
-import { requireJob } from '../../../lib/tools/operations/jobs/rows.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
+import { createCli } from '../../support/cli.ts';
 import { countJob } from '../../support/count-job.ts';
 import { plantParent } from '../operations/plant.ts';
 import { denyReads, payout, secret, startProject } from '../operations/project.ts';
 
 async function show(source: Source, id: JobId, hasData = false) {
-  let getProgress = () => '';
-  const progress = {
-    setDetail(getDetail: () => string) {
-      getProgress = getDetail;
-    },
-    end() {},
-  };
-  const lines = formatReport(
-    await readReport({ source, progress }, await requireJob(source.backend.store, id), hasData),
-  );
-  return { output: lines.join('\n'), progress: getProgress() };
+  return (await createCli(source)(`jobs show ${id}${hasData ? ' --data' : ''}`)).stdout.trimEnd();
 }
 
 describe('the output of "jobs show"', () => {
   it('begins with what a job waits for and which job is ahead of it, and later says how long it waited', async () => {
     const { local, source, submit, settle } = startProject();
-    const [holder, id] = [await submit('first', 'confirm'), await submit('second')];
+    await submit('first', 'confirm');
+    const id = await submit('second');
 
-    const { output } = await show(source, id);
+    const output = await show(source, id);
     await local.jobs.cancel(payout, 'first');
     await settle();
 
     expect(output).toMatch(
       /^It waits in the group ada, behind payout first, which waits for the notification "confirmation"\./,
     );
-    expect(output).toMatch(new RegExp(`\nwaits behind +${holder}\n`));
-    expect((await show(source, id)).output).toMatch(/Z +2 s +Earlier jobs of its group +done\n/);
+    expect(await show(source, id)).toMatch(/Z +2 s +Earlier jobs of its group +done\n/);
   });
 
   it('has each distinct error once, with its stack trace', async () => {
@@ -49,7 +38,7 @@ describe('the output of "jobs show"', () => {
     const { id } = await local.jobs.submit(job, { key: 'a', input: { n: 1 } });
     await local.runUntilIdle();
 
-    expect((await show(source, id)).output).toMatch(
+    expect(await show(source, id)).toMatch(
       /\nattempts 1, 2 failed with Error: try 2\n.*countAgain.*\nattempt 3 failed with TypeError: no total\n/s,
     );
   });
@@ -61,7 +50,7 @@ describe('the output of "jobs show"', () => {
     await local.jobs.retry(payout, 'a', { reason: 'fixed' });
     await settle();
 
-    const { output } = await show(source, id, true);
+    const output = await show(source, id, true);
 
     expect(output).toMatch(/payout.failed, published\n.*payout.failed, not published yet$/);
     expect(output).toMatch(/\nretry reason +fixed\n/);
@@ -73,24 +62,21 @@ describe('the output of "jobs show"', () => {
     const id = await submit('a', 'work');
     await local.jobs.cancel(payout, 'a', { force: true });
 
-    expect((await show(source, id)).output).toMatch(
+    expect(await show(source, id)).toMatch(
       /Attempt 1 +stopped +stopped by an operator.*Stopped by an operator +in attempt 1/s,
     );
   });
 
-  it('counts any number of children and shows its progress, or says that it could not', async () => {
+  it('counts any number of children, or says that it could not', async () => {
     const { source } = startProject();
     const id = await plantParent(source.backend, { name: 'payout', count: 2_000 });
     const [failed, open] = [0, 1_999].map((i) => createJobId('payout', `parent-of-2000/${i}`));
 
-    const { output, progress } = await show(source, id);
+    const output = await show(source, id);
 
     expect(output).toMatch(
       new RegExp(`\nall +2000 +1998 +1 +1 +${failed} \\(failed\\), ${open} \\(waiting\\)\n`),
     );
-    expect(progress).toBe('counted 2,000 children');
-    expect((await show(denyReads(source, /^children#/), id)).output).toContain(
-      'not read: access denied',
-    );
+    expect(await show(denyReads(source, /^children#/), id)).toContain('not read: access denied');
   });
 });

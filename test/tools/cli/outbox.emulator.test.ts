@@ -65,8 +65,8 @@ describe('lanekeeper outbox retry', () => {
     const dryRun = await lanekeeper('outbox', 'retry', '--dry-run');
     const { code, stdout } = await lanekeeper('outbox', 'retry');
 
-    expect(dryRun.stdout).toBe('would send the events of 2 jobs\n');
-    expect([code, stdout]).toEqual([0, 'published the events of 2 of 2 jobs\n']);
+    expect(dryRun.stdout).toContain('(dry run): This sends the events of 2 jobs');
+    expect([code, stdout]).toEqual([0, 'Published the events of 2 of 2 jobs.\n']);
     expect(await list('--json')).toBe('');
     expect(await readJobRow(backend, older)).toMatchObject({
       published: 1,
@@ -74,15 +74,15 @@ describe('lanekeeper outbox retry', () => {
     });
   });
 
-  it('names the events that are still not accepted, and exits with 1', async () => {
+  it('says why events are still not accepted, and exits with 1', async () => {
     const { settings, list } = await createBacklog();
     const targets = { events: settings.targets?.['events']?.replace('.fifo', '-gone.fifo') ?? '' };
     const env = { ...deploymentEnv({ ...settings, targets }), LANEKEEPER_JOBS: '{}' };
 
     const { code, stdout } = await runCli(['outbox', 'retry'], { env });
 
-    expect(stdout).toContain('count older: its event was not accepted: ');
-    expect([code, splitLines(stdout).at(-1)]).toEqual([1, 'published the events of 0 of 2 jobs']);
+    expect(stdout).toMatch(/^Published the events of 0 of 2 jobs\. The first error was /);
+    expect(code).toBe(1);
     expect(await list()).toContain('older');
   });
 });

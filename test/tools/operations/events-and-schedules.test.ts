@@ -15,7 +15,7 @@ describe('an event that its target does not accept', () => {
 
     expect(listTitles(await checkEvents(source))).toEqual(['The events of 1 job are late']);
     expect(await readEvents(source)).toMatchObject({
-      value: [{ target: 'events', key: 'may', error: expect.stringContaining('unavailable') }],
+      value: [{ key: 'may', error: expect.stringContaining('unavailable') }],
     });
     const resend = async () => (await applyQueueAction(source, { kind: 'resend' })).kind;
     expect(await resend()).toBe('refused');

@@ -76,9 +76,9 @@ describe('a message that blocks its group', () => {
     const [message, ...others] = await shop.list();
     expect(others).toEqual([]);
     expect(message).toMatchObject({
-      groupId: 'A',
+      group: 'A',
       error: 'RangeError',
-      blocksGroup: true,
+      isBlocking: true,
       since: first?.since,
     });
     expect(message?.attempts).toBe(shop.local.telemetry('message-failed').length);
@@ -166,7 +166,7 @@ describe('a message whose partner is down', () => {
     await using shop = await startWebhooks({ error: unavailable('crm-down', 'the CRM is down') });
     await shop.local.clock.advance(minutes(15));
 
-    expect(await shop.list()).toMatchObject([{ error: 'crm-down', blocksGroup: false }]);
+    expect(await shop.list()).toMatchObject([{ error: 'crm-down', isBlocking: false }]);
     expect(shop.local.telemetry('message-failed').at(-1)?.failingFor).toBeGreaterThan(minutes(10));
     shop.fix();
     await shop.local.runUntilIdle();

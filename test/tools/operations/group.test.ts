@@ -49,16 +49,14 @@ describe('the page of a group', () => {
     },
   );
 
-  it('offers to start a holder that waits for its start, and shows the job that ended before it', async () => {
+  it('offers to start a holder that waits for its start', async () => {
     const { local, submit, readSeller, press, getStatus } = startProject();
-    await submit('before');
     await submit('first', 'succeed', { startAt: new Date(local.clock.now() + hours(5)) });
     await submit('second');
 
     const group = await readSeller();
     await press(findButton(group, 'Start now'));
 
-    expect(group.lastEnded?.key).toBe('before');
     expect(await getStatus('second')).toBe('succeeded');
   });
 
@@ -124,7 +122,6 @@ describe('the page of a group', () => {
 
     expect(await readSeller()).toMatchObject({
       causes: [{ title: ['This group has no unfinished job'] }],
-      lastEnded: { key: 'only' },
     });
   });
 
@@ -135,13 +132,10 @@ describe('the page of a group', () => {
     const row = { table: 'jobs', key: jobRowKey(id), when: [] } as const;
 
     await store.commit([{ ...row, kind: 'update', set: { events: null } }]);
-    const malformed = await readSeller();
+    await expect(readSeller()).rejects.toThrow(id);
     await store.commit([{ ...row, kind: 'delete' }]);
-    const gone = await readSeller();
+    await expect(readSeller()).rejects.toThrow(`there is no job ${id}`);
 
-    expect(listTitles(malformed)).toEqual([`Could not read ${id}, which is ahead of the others`]);
-    expect(toWords(gone.causes[0]?.detail)).toContain('it no longer exists');
-    expect(requireValue(await readGroups(source))).toMatchObject([{ key: 'ada', isBlocked: true }]);
     const denied = denyReads(source, /^group#/);
     await expect(readGroup(denied, { name: 'seller', key: 'ada' })).rejects.toThrow(
       'access denied',

@@ -178,8 +178,8 @@ export const incidents = {
       for (let count = 0; count < 20; count++) await submitInvoice();
     },
     async repair({ source }) {
-      const of = { kind: 'filters', name: 'invoice', error: 'TypeError' } as const;
-      const { jobs } = await previewBulkAction(source, { kind: 'retry', of });
+      const filters = { name: 'invoice', error: 'TypeError' } as const;
+      const { jobs } = await previewBulkAction(source, { kind: 'retry', filters });
       await expectDone(applyBulkAction(source, { kind: 'retry', jobs }));
     },
   },

@@ -20,7 +20,7 @@ const actions = [
   ['retry now', 'retry', { kind: 'retry' }],
   ['retry by force', 'work', { kind: 'retry', force: true }],
   ['retry from a step', 'fail', { kind: 'retry', from: 'reserve' }],
-  ['correct the input', 'fail', { kind: 'correct', input }],
+  ['correct the input', 'fail', { kind: 'retry', input }],
   ['cancel', 'sleep', { kind: 'cancel' }],
   ['cancel by force', 'work', { kind: 'cancel', force: true }],
   ['cancel after a failure', 'fail', { kind: 'cancel' }],
@@ -170,7 +170,7 @@ describe('an action on a job', () => {
     });
   });
 
-  it('submits a copy once, and refuses its key for another input', async () => {
+  it('submits a job once, and refuses its key for another input', async () => {
     const { source, submit, settle, getStatus } = startProject();
     const { input: original } = await readJobData(source, await submit('a'));
     const action = {
@@ -198,7 +198,7 @@ describe('an action on a job', () => {
     [{ kind: 'submit', name: 'payout', key: 'b', input: {} }, 'input-invalid'],
     [{ kind: 'submit', name: 'pay', key: 'b', input }, 'job-unknown'],
     [{ kind: 'notify', name: 'confirmation', id: '1', data: 7 }, 'notification-invalid'],
-    [{ kind: 'correct', input: { ...input, seller: 'bob' } }, 'job-key-conflict'],
+    [{ kind: 'retry', input: { ...input, seller: 'bob' } }, 'job-key-conflict'],
   ])(
     'refuses %j with %s, in the preview too, and offers only its command without the config',
     async (fields, code) => {
@@ -226,7 +226,7 @@ describe('an action on many jobs', () => {
     for (const key of ['a', 'b', 'c', 'd']) await submit(key, 'fail', { job: transfer });
     const { jobs, ...preview } = await previewBulkAction(source, {
       kind: 'retry',
-      of: { kind: 'filters', name: 'transfer', error: 'bank-refused' },
+      filters: { name: 'transfer', error: 'bank-refused' },
     });
     await submit('later', 'fail', { job: transfer });
     await local.jobs.retry(transfer, 'b');
@@ -238,7 +238,6 @@ describe('an action on many jobs', () => {
     expect(preview).toMatchObject({
       title: 'Retry 4 jobs?',
       confirmation: '4',
-      examples: { length: 4 },
     });
     expect(preview.command).toBe(
       'lanekeeper jobs retry transfer --error bank-refused --stack shop',
@@ -314,19 +313,18 @@ describe('an action on many jobs', () => {
     expect(written).toEqual(jobs.map(({ id }) => `job#${id}`));
   });
 
-  it('leaves out the jobs that it can’t change', async () => {
-    const { local, source, submit, see } = startProject();
-    await submit('done');
-    await submit('failed', 'fail');
+  it('starts no job before its start time', async () => {
+    const { local, source, submit } = startProject();
     await submit('later', 'succeed', {
       seller: 'bob',
       startAt: new Date(local.clock.now() + hours(1)),
     });
-    const jobs = await Promise.all(['done', 'failed', 'later'].map((key) => see(key)));
 
-    const preview = await previewBulkAction(source, { kind: 'retry', of: { kind: 'jobs', jobs } });
+    const { jobs } = await previewBulkAction(source, {
+      kind: 'retry',
+      filters: { status: 'waiting' },
+    });
 
-    expect(preview.examples.map(({ key }) => key)).toEqual(['failed']);
-    expect(preview.effects.map(toWords)).toContain("This leaves out 2 jobs that it can't retry.");
+    expect(jobs).toEqual([]);
   });
 });

@@ -6,7 +6,6 @@ import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { readJobData } from '../../../lib/tools/operations/jobs/data.ts';
 import { readJob } from '../../../lib/tools/operations/jobs/details.ts';
 import type { JobDetails } from '../../../lib/tools/operations/jobs/views.ts';
-import { readGroup } from '../../../lib/tools/operations/lines/groups.ts';
 import {
   denyReads,
   payout,
@@ -82,16 +81,6 @@ describe('the sentence on a job', () => {
 
     expect(toWords((await read('second')).sentence)).toContain(
       'The group is blocked until you retry or cancel that job.',
-    );
-  });
-
-  it('says that others wait for the slot of a running job', async () => {
-    const { submit, read } = startProject();
-    await submit('slow', 'work', { job: transfer });
-    await submit('next', 'succeed', { job: transfer, seller: 'bob' });
-
-    expect(toWords((await read('slow', transfer)).sentence)).toContain(
-      'It has a slot of the limit bank, for which 1 job waits.',
     );
   });
 
@@ -178,16 +167,6 @@ describe('the sentence on a job', () => {
     const { offers } = await readJob({ ...source, catalog }, id);
 
     expect(offers.map(({ label }) => label)).toEqual(['Cancel']);
-  });
-
-  it('says on the page of its group too that the config no longer has it', async () => {
-    const { source, submit } = startProject();
-    await submit('a', 'retry');
-    const catalog = { ...source.catalog, jobs: source.catalog.jobs.slice(1) };
-
-    const { causes } = await readGroup({ ...source, catalog }, { name: 'seller', key: 'ada' });
-
-    expect(toWords(causes[1]?.detail)).toMatch(/^The config no longer has the job payout/);
   });
 
   it('says that a line could not be read, and not that it is empty', async () => {
@@ -358,7 +337,7 @@ describe('a job without its data', () => {
     });
     await expect(read('first')).rejects.toMatchObject({ code: 'row-malformed' });
     expect(toWords((await read('second')).sentence)).toContain(
-      `behind ${id}, which could not be read (row-malformed: `,
+      'could not be read (row-malformed: ',
     );
   });
 });

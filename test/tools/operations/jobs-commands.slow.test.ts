@@ -136,9 +136,6 @@ describe('a job that has saved an error', () => {
     await local.runUntilIdle();
 
     expect(plain.stderr).toMatch(/^retry-needs-step: .* with --from and .* use --force\n$/);
-    expect((await lanekeeper('jobs show invoice ada-refund')).stdout).toMatch(
-      /\nforgotten by a retry +charge, refund\n/,
-    );
     expect(listing.stdout).toContain('"charge", "ship", "refund"');
     expect([plain.code, listing.code, retry.code, ran]).toEqual([1, 1, 0, ['charge', 'charge']]);
   });

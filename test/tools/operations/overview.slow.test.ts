@@ -9,7 +9,7 @@ import {
   minutes,
   permanent,
 } from '../../../lib/index.ts';
-import { jobRowKey } from '../../../lib/jobs/row/job-row.ts';
+import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { readFailures } from '../../../lib/tools/operations/failures.ts';
 import { previewBulkAction } from '../../../lib/tools/operations/jobs/actions/bulk.ts';
 import { previewJobAction } from '../../../lib/tools/operations/jobs/actions/preview.ts';
@@ -142,14 +142,14 @@ describe('the overview', () => {
     for (const input of [false, true]) await local.jobs.submit(order, { key: `${input}`, input });
     await local.clock.advance(minutes(1));
 
-    const of = { kind: 'filters', name: 'order' } as const;
-    const { examples } = await previewBulkAction(source, { kind: 'retry', of });
+    const filters = { name: 'order' };
+    const { jobs } = await previewBulkAction(source, { kind: 'retry', filters });
 
     expect(listAlerts(await readOverview(source))).toEqual([
       expect.stringMatching(/^1 line job has failed unexpectedly/),
       expect.stringMatching(/^1 order job has failed unexpectedly.*once its children/),
     ]);
-    expect(examples).toMatchObject([{ key: 'true' }]);
+    expect(jobs).toMatchObject([{ id: createJobId('order', 'true') }]);
   });
 
   it('says which host has been down since when, and when its jobs give up', async () => {
@@ -414,7 +414,7 @@ describe('data that may be personal', () => {
       readJobs(source),
       readGroups(source),
       readLimits(source),
-      previewBulkAction(source, { kind: 'cancel', of: { kind: 'filters', status: 'waiting' } }),
+      previewBulkAction(source, { kind: 'cancel', filters: { status: 'waiting' } }),
       ...ids.map((id) => readJob(source, id)),
       ...plans.flatMap((key) => [
         search(source, key),

@@ -5,7 +5,7 @@ import { assembleParts } from '../../../lib/local/assemble.ts';
 import { createMemoryQueueAdmin } from '../../../lib/local/sqs/memory-queue-admin.ts';
 import { startEnvironment } from '../../../lib/local/start-local.ts';
 import { createCatalog } from '../../../lib/plan/catalog.ts';
-import type { Alert } from '../../../lib/tools/operations/findings.ts';
+import type { Alert } from '../../../lib/tools/operations/alert.ts';
 import type { Source } from '../../../lib/tools/operations/source.ts';
 import { formatText } from '../../../lib/tools/operations/text.ts';
 

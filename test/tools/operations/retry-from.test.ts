@@ -72,10 +72,10 @@ describe('a job that would only replay its error', () => {
   it('is left out of a retry of all failed jobs, which counts it', async () => {
     const { source } = await failOrders();
 
-    const of = { kind: 'filters', error: 'bug' } as const;
-    const { examples, effects } = await previewBulkAction(source, { kind: 'retry', of });
+    const filters = { error: 'bug' };
+    const { jobs, effects } = await previewBulkAction(source, { kind: 'retry', filters });
 
-    expect(examples.map(({ key }) => key)).toEqual(['plain']);
+    expect(jobs).toMatchObject([{ id: createJobId('order', 'plain') }]);
     expect(toWords(effects.at(-1))).toBe(
       'This leaves out 1 job that would only get a saved error or timeout again. Retry order refunded from a step.',
     );

@@ -72,6 +72,16 @@ describe('lanekeeper status', () => {
     });
   });
 
+  it('shows late events only for the name that has them', async () => {
+    const { local, source, submit } = startProject();
+    local.faults.outage('events', hours(1));
+    await submit('a');
+    await local.clock.advance(minutes(5));
+
+    expect((await createCli(source)('status payout')).stdout).toContain('of 1 job are late');
+    expect((await createCli(source)('status transfer')).code).toBe(0);
+  });
+
   it('shows the last and the next run of a schedule', async () => {
     await using shop = startShop();
     await shop.local.clock.advance(hours(1));

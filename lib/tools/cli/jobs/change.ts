@@ -72,11 +72,15 @@ expected failures unless --error names them. The exit code is 1 if it had to lea
     const connected = await connect(shell, options);
     const deployment = input === undefined ? connected : await addChecks(connected, options.config);
     const job = await findJob(deployment.source, args);
-    const retry = { job: { id: job.id }, force, from, reason };
-    const action: JobAction =
-      input === undefined
-        ? { kind: 'retry', ...retry }
-        : { kind: 'correct', ...retry, input: parseJsonOption(shell, '--input', input) };
+    const newInput = input === undefined ? undefined : parseJsonOption(shell, '--input', input);
+    const action: JobAction = {
+      kind: 'retry',
+      job: { id: job.id },
+      force,
+      from,
+      reason,
+      input: newInput,
+    };
     // Steps of parallel branches run again too, which the operator may not expect.
     if (from !== undefined && !options.yes && !dryRun) {
       const preview = await runJobAction(deployment, job, action, true);
@@ -135,8 +139,8 @@ async function changeMany(
   checkReason(reason);
   const deployment = await connect(shell, options);
   const { source, printResult } = deployment;
-  const of = { kind: 'filters', ...(await parseFilters(source, name, options)) } as const;
-  const preview = await previewBulkAction(withReadProgress(shell, source), { kind, of });
+  const filters = await parseFilters(source, name, options);
+  const preview = await previewBulkAction(withReadProgress(shell, source), { kind, filters });
   const { jobs, errors } = preview;
   const effects = preview.effects.map(formatText);
   const summary = [`${name}: ${formatCount(jobs.length, 'job')} to ${kind}`, ...effects];

@@ -6,21 +6,17 @@ import { listNeededKeys, parseCandidateKey } from '../../../jobs/attempt/result-
 import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { getIncarnationPrefix } from '../../../jobs/row/row-format.ts';
-import {
-  isKeyGenerationField,
-  keyGenerationField,
-  listSavedCalls,
-} from '../../../jobs/steps/forget-steps.ts';
-import { formatAge, formatCount, formatNumber } from '../../operations/format.ts';
+import { formatAge, formatNumber } from '../../operations/format.ts';
 import { readJobData } from '../../operations/jobs/data.ts';
 import { describeJob } from '../../operations/jobs/details.ts';
 import { type AttemptFailure, readAttemptFailures } from '../../operations/jobs/history.ts';
 import { queryRows } from '../../operations/jobs/indexes.ts';
 import type { ChildrenView, JobData, JobDetails, Span } from '../../operations/jobs/views.ts';
 import { listItems } from '../../operations/section.ts';
+import type { Source } from '../../operations/source.ts';
 import { formatText } from '../../operations/text.ts';
 import { defineCommand } from '../command.ts';
-import { connect, type Deployment, deploymentOptions } from '../deployment.ts';
+import { connect, deploymentOptions } from '../deployment.ts';
 import {
   alignColumns,
   formatGaps,
@@ -45,15 +41,11 @@ export const jobsShow = defineCommand({
 and an interruption is one that stopped at its abort signal. All three count from zero after each saved step.`,
   examples: ['invoice inv-7', 'invoice inv-7 --data'] as const,
   async run(shell, options, args) {
-    const deployment = await connect(shell, options);
-    const report = await readReport(
-      deployment,
-      await findJob(deployment.source, args),
-      options.data,
-    );
+    const { source, printResult } = await connect(shell, options);
+    const report = await readReport(source, await findJob(source, args), options.data);
     const { job, sentence, offers: _buttons, ...rest } = report;
     const json = { ...toJobJson(job), message: formatText(sentence), ...rest };
-    deployment.printResult(json, formatReport(report));
+    printResult(json, formatJobReport(report));
     return 'succeeded';
   },
 });
@@ -62,7 +54,6 @@ and an interruption is one that stopped at its abort signal. All three count fro
 interface Report extends JobDetails {
   /** Its place among the jobs that wait for the same group or limit. */
   readonly position: string | undefined;
-  readonly forgottenSteps: string | undefined;
   readonly errors: readonly DistinctError[];
   readonly files: readonly UploadedFile[];
   readonly data: JobData | undefined;
@@ -80,23 +71,16 @@ const maxPosition = 1_000;
 
 type UploadedFile = { readonly file: string; readonly bytes: number; readonly state: string };
 
-export async function readReport(
-  { source, progress }: Pick<Deployment, 'source' | 'progress'>,
-  job: JobRow,
-  hasData: boolean,
-): Promise<Report> {
+async function readReport(source: Source, job: JobRow, hasData: boolean): Promise<Report> {
   const { store, bucket } = source.backend;
-  const onProgress = (count: number) =>
-    progress.setDetail(() => `counted ${formatCount(count, 'child', 'children')}`);
   const [details, failures, position, files, data] = await Promise.all([
-    describeJob(source, job, { countsAllChildren: true, onProgress }),
+    describeJob(source, job, { countsAllChildren: true }),
     readAttemptFailures(store, job),
     readPosition(store, job),
     listFiles(bucket, job),
     hasData ? readJobData(source, job.id) : undefined,
   ]);
-  const forgottenSteps = describeForgottenSteps(job);
-  return { ...details, position, forgottenSteps, errors: mergeErrors(job, failures), files, data };
+  return { ...details, position, errors: mergeErrors(job, failures), files, data };
 }
 
 async function readPosition(store: Store, { entry }: JobRow): Promise<string | undefined> {
@@ -104,19 +88,6 @@ async function readPosition(store: Store, { entry }: JobRow): Promise<string | u
   const query = { pk: entry.pk, startAt: entryPrefix, endAt: entry.sk, limit: maxPosition + 1 };
   const { length } = await queryRows(store, query);
   return length > maxPosition ? `${formatNumber(maxPosition)}+` : formatNumber(length);
-}
-
-/** The row keeps only a hash of a forgotten step's name, so we know the name once the step has run again. */
-function describeForgottenSteps(job: JobRow): string | undefined {
-  const count = Object.keys(job).filter(isKeyGenerationField).length;
-  const steps = [
-    ...listSavedCalls(job).map(({ name }) => name),
-    ...(job.attempts ?? []).flatMap(({ step }) => step ?? []),
-  ];
-  const names = [...new Set(steps)].filter((name) => keyGenerationField(name) in job);
-  const rest =
-    count > names.length ? [`${formatCount(count - names.length, 'step')} not run since`] : [];
-  return [...names, ...rest].join(', ') || undefined;
 }
 
 /** The records of attempts expire, and a job can fail without an attempt. So the row's own failure is added. */
@@ -148,7 +119,7 @@ async function listFiles(bucket: Bucket, job: JobRow): Promise<readonly Uploaded
   return files;
 }
 
-export function formatReport(report: Report): readonly string[] {
+function formatJobReport(report: Report): readonly string[] {
   const { waterfall, changes, refusedWrites, data } = report;
   const spans = waterfall.flatMap((span) => [
     formatSpan(span, '', data),
@@ -178,7 +149,7 @@ export function formatReport(report: Report): readonly string[] {
 }
 
 function formatFields(report: Report): readonly string[] {
-  const { job, parent, position, forgottenSteps, facts, data } = report;
+  const { job, parent, position, facts, data } = report;
   const fields = {
     job: `${job.name} ${job.key}`,
     group: job.group?.key,
@@ -186,7 +157,6 @@ function formatFields(report: Report): readonly string[] {
     position: position && `${position} among the jobs that wait for its ${job.reason}`,
     id: job.id,
     parent,
-    'forgotten by a retry': forgottenSteps,
     ...Object.fromEntries(facts.map(({ name, value }) => [name.toLowerCase(), formatText(value)])),
     ...(data && formatData(data)),
   };

@@ -3,7 +3,7 @@
 import { pathToFileURL } from 'node:url';
 import { parseForeignJson, tryParseJson } from '../../../core/values/json.ts';
 import { findConfigFile, loadConfig } from '../../dev/load-config.ts';
-import { createJobChecks } from '../../operations/job-checks.ts';
+import { createJobChecks } from '../../operations/jobs/checks.ts';
 import { runJobAction } from '../actions.ts';
 import { configOption, defineCommand, readTextOrFile, type Shell } from '../command.ts';
 import { actionOptions, connect, type Deployment } from '../deployment.ts';

@@ -1,23 +1,15 @@
-import type { Instant } from '../../../core/time.ts';
 import { updateJob } from '../../../jobs/engine.ts';
 import { createEngine } from '../../../jobs/outbox/early-send.ts';
 import { buildTransition } from '../../../jobs/row/job-writes.ts';
-import { findUnpublished, readBacklog, resendEvents } from '../../operations/events.ts';
-import { formatCount, formatDistance, formatNumber } from '../../operations/format.ts';
-import { getJobName } from '../../operations/jobs/rows.ts';
+import { findUnpublished, readBacklog } from '../../operations/events.ts';
+import { formatDistance } from '../../operations/format.ts';
+import { runQueueAction } from '../actions.ts';
 import { configOption, defineCommand, parseInteger } from '../command.ts';
-import { actionOptions, connect, type Deployment, deploymentOptions } from '../deployment.ts';
+import { actionOptions, connect, deploymentOptions } from '../deployment.ts';
 import { usageError } from '../errors.ts';
 import { formatTable } from '../format.ts';
 import { findJob, jobArguments } from '../jobs/arguments.ts';
-import { dropRow, listRows } from '../postgres.ts';
-
-const limitOption = {
-  type: 'string',
-  value: 'N',
-  default: '1000',
-  help: 'stop after this many jobs or groups',
-} as const;
+import { dropRow, listOutboxRows } from '../postgres.ts';
 
 const postgresOptions = {
   postgres: {
@@ -29,65 +21,50 @@ const postgresOptions = {
 } as const;
 
 export const outboxList = defineCommand({
-  options: { limit: limitOption, ...postgresOptions, ...deploymentOptions },
+  options: {
+    limit: {
+      type: 'string',
+      value: 'N',
+      default: '1000',
+      help: 'stop after this many jobs or groups',
+    },
+    ...postgresOptions,
+    ...deploymentOptions,
+  },
   notes:
     'It shows the first event of each job, or the first row of each group. The others wait behind it.',
   examples: ['--stack shop', '--postgres'] as const,
   async run(shell, options) {
     const limit = parseInteger('--limit', options.limit, { max: 10_000 });
-    if (usesPostgres(options)) return listRows(shell, options, limit);
-    const deployment = await connect(shell, options);
-    const events = (await listBacklog(deployment, limit)).map(
-      ({ job, key, type, time, nextTry, error, event }) => {
-        return { name: getJobName(job), key, type, time, nextTry, error, id: event };
-      },
-    );
-    const formatTime = (time: Instant) =>
-      formatDistance(time, deployment.source.backend.clock.now());
+    if (usesPostgres(options)) return listOutboxRows(shell, options, limit);
+    const { source, printList } = await connect(shell, options);
+    const backlog = await readBacklog(source, limit);
+    if (backlog.kind === 'cut-off')
+      shell.log(`stopped at ${limit}. Raise --limit to include the others`);
+    const events = backlog.value.map(({ name, key, type, time, nextTry, error, event }) => {
+      return { name, key, type, time, nextTry, error, id: event };
+    });
+    const now = source.backend.clock.now();
     const rows = events.map(({ name, key, type, time, nextTry, error }) => ({
       name,
       key,
       event: type,
-      since: formatTime(time),
-      'next try': nextTry && formatTime(nextTry),
+      since: formatDistance(time, now),
+      'next try': nextTry && formatDistance(nextTry, now),
       error,
     }));
-    deployment.printList(
-      events,
-      rows.length > 0 ? formatTable(rows) : ['no events wait to be sent'],
-    );
+    printList(events, rows.length > 0 ? formatTable(rows) : ['no events wait to be sent']);
     return 'succeeded';
   },
 });
 
 export const outboxRetry = defineCommand({
-  options: { limit: limitOption, ...actionOptions },
-  notes: "It sends with your own credentials. The exit code is 1 if an event wasn't accepted.",
+  options: actionOptions,
+  notes:
+    "It sends the events of up to 1,000 jobs with your own credentials. The exit code is 1 if one wasn't accepted.",
   examples: ['--stack shop'] as const,
-  async run(shell, options) {
-    const limit = parseInteger('--limit', options.limit);
-    const deployment = await connect(shell, options);
-    const backlog = await listBacklog(deployment, limit);
-    const total = formatCount(backlog.length, 'job');
-    if (options['dry-run']) {
-      deployment.printResult({ jobs: backlog.length, dryRun: true }, [
-        `would send the events of ${total}`,
-      ]);
-      return 'succeeded';
-    }
-    const { published, unsent } = await resendEvents(deployment.source, backlog, (count) =>
-      shell.progress.setDetail(() => `${formatNumber(count)} of ${total}`),
-    );
-    const left = unsent.map(({ event, reason }) => {
-      const known = backlog.find(({ job }) => event.startsWith(job));
-      return { name: known && getJobName(known.job), key: known?.key, error: reason };
-    });
-    deployment.printResult({ jobs: backlog.length, published, left, dryRun: false }, [
-      ...left.map(({ name, key, error }) => `${name} ${key}: its event was not accepted: ${error}`),
-      `published the events of ${formatNumber(published)} of ${total}`,
-    ]);
-    return left.length === 0 ? 'succeeded' : 'failed';
-  },
+  run: async (shell, options) =>
+    runQueueAction(await connect(shell, options), {}, { kind: 'resend' }, options['dry-run']),
 });
 
 export const outboxDrop = defineCommand({
@@ -121,10 +98,4 @@ With --postgres, it deletes the row and prints its body, which is then the only 
 function usesPostgres({ postgres, stack }: { postgres: boolean; stack?: string }): boolean {
   if (!postgres || stack === undefined) return postgres;
   throw usageError('--postgres uses the connection of your config, so leave out --stack');
-}
-
-async function listBacklog({ source, log }: Deployment, limit: number) {
-  const { kind, value } = await readBacklog(source, limit);
-  if (kind === 'cut-off') log(`stopped at ${limit}. Raise --limit to include the others`);
-  return value;
 }

@@ -49,7 +49,7 @@ The exit code is 1 if the topic didn't accept all events, or if a job could not 
       { job, group, name, since, until },
       { for: consumers, as: options.as, rate, dryRun },
     );
-    deployment.printResult({ ...report, dryRun }, formatReport(report, dryRun));
+    deployment.printResult({ ...report, dryRun }, formatReplay(report, dryRun));
     return report.unsent.length + report.unreadable === 0 ? 'succeeded' : 'failed';
   },
 });
@@ -66,7 +66,7 @@ function checkConsumers({ source, log }: Deployment, names: readonly string[]): 
   log(`this deployment lists no consumers. The replay has no effect unless "${unknown}" exists`);
 }
 
-function formatReport(report: ReplayReport, dryRun: boolean): readonly string[] {
+function formatReplay(report: ReplayReport, dryRun: boolean): readonly string[] {
   const { sent, unsent, erased, incomplete, unreadable } = report;
   const total = `${formatCount(report.events, 'event')} from ${formatCount(report.jobs, 'job')}`;
   const lines = [dryRun ? `would send ${total}` : `sent ${formatNumber(sent)} of ${total}`];

@@ -187,11 +187,7 @@ async function updateLastLine(
   while (!signal.aborted) {
     const { plan, deployment } = server.loaded;
     const names = plan.jobs.map(({ name }) => name);
-    const counts =
-      names.length > 0 &&
-      (await formatJobCounts(deployment.backend.store, names).catch(
-        () => "the jobs can't be read",
-      ));
+    const counts = names.length > 0 && (await formatJobCounts(deployment.backend.store, names));
     // A link that is cut off would lead nowhere.
     const line = [counts, url].filter(Boolean).join(' | ');
     terminal.setLastLine(line.length < process.stdout.columns ? line : counts || '');

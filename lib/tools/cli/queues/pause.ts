@@ -1,10 +1,10 @@
 import { transient } from '../../../core/failures/failure.ts';
-import { addDuration, type Duration, seconds } from '../../../core/time.ts';
+import { addDuration, seconds } from '../../../core/time.ts';
 import { findQueue } from '../../operations/queues/find-queue.ts';
 import { mappingStates } from '../../operations/queues/pause.ts';
 import type { PauseAction } from '../../operations/queues/views.ts';
 import { runQueueAction } from '../actions.ts';
-import { type Command, defineCommand, parseInteger, queueArgument } from '../command.ts';
+import { type Command, defineCommand, queueArgument } from '../command.ts';
 import { actionOptions, connect, type Deployment } from '../deployment.ts';
 
 export const queuesPause = definePauseCommand('pause');
@@ -13,13 +13,9 @@ export const queuesResume = definePauseCommand('resume');
 function definePauseCommand(kind: PauseAction['kind']): Command {
   return defineCommand({
     arguments: queueArgument,
-    options: {
-      wait: { type: 'string', value: 'SECONDS', default: '120', help: 'time to wait for Lambda' },
-      ...actionOptions,
-    },
+    options: actionOptions,
     examples: ['invoice --stack shop'],
     async run(shell, options, [queue = '']) {
-      const timeout = seconds(parseInteger('--wait', options.wait));
       const deployment = await connect(shell, options);
       const result = await runQueueAction(
         deployment,
@@ -28,21 +24,20 @@ function definePauseCommand(kind: PauseAction['kind']): Command {
         options['dry-run'],
       );
       if (result === 'failed' || options['dry-run']) return result;
-      return waitForLambda(deployment, { kind, queue }, timeout);
+      return waitForLambda(deployment, { kind, queue });
     },
   });
 }
 
-/** Polls the queue's mappings until all have reached their new state, or the time is up. */
+/** Polls the queue's mappings until all have reached their new state, for at most two minutes. */
 async function waitForLambda(
   { source, progress }: Deployment,
   { kind, queue }: PauseAction,
-  timeout: Duration,
 ): Promise<'succeeded'> {
   const { clock } = source.backend;
   const { final } = mappingStates[kind];
   const { arn } = await source.queues.describe((await findQueue(source, queue)).address);
-  const deadline = addDuration(clock.now(), timeout);
+  const deadline = addDuration(clock.now(), seconds(120));
   for (;;) {
     const pending = (await source.queues.listMappings(arn))
       .filter(({ state }) => state !== final)

@@ -45,7 +45,7 @@ export const queuesSend = defineCommand({
     const id = options.id ?? backend.random.ulid();
     // The sender leaves out the group for a standard queue.
     const message = { id, groupId: parseGroupId(group ?? id), body };
-    if (!dryRun) await sendMessage(backend.sender, arn, message);
+    if (!dryRun) await sendAndConfirm(backend.sender, arn, message);
     const bytes = countBytes(body);
     const destination = isFifo ? `group ${group} of ${name}` : name;
     printResult({ name, ...(isFifo && { group, id }), bytes, dryRun }, [
@@ -66,7 +66,11 @@ function checkFifoOptions(
     throw usageError(`"${name}" is a standard queue, so leave out --group and --id`);
 }
 
-async function sendMessage(sender: Sender, arn: string, message: OutgoingMessage): Promise<void> {
+async function sendAndConfirm(
+  sender: Sender,
+  arn: string,
+  message: OutgoingMessage,
+): Promise<void> {
   const [result] = await sender.send(arn, [message]);
   if (result?.kind === 'sent') return;
   if (result?.kind === 'refused')

@@ -39,7 +39,7 @@ export async function answerSqsRequest(
   try {
     return Response.json(await runAction(services, token, request), { headers });
   } catch (error) {
-    const { Code, Message } = describeError(error);
+    const { Code, Message } = toSqsError(error);
     const body = { __type: `com.amazonaws.sqs#${Code}`, message: Message };
     return Response.json(body, { status: 400, headers });
   }
@@ -55,11 +55,11 @@ async function runAction(services: MemoryServices, token: string, request: Reque
       `lanekeeper dev answers only SQS's SendMessage and SendMessageBatch, got ${action}. For the rest of AWS, start it with --endpoint and an emulator`,
     );
   const input = tryParseJson(await request.text());
-  const queue = findQueue(services, token, String(Object(input).QueueUrl));
+  const queue = findQueueByUrl(services, token, String(Object(input).QueueUrl));
   return action.endsWith('Batch') ? sendBatch(queue, input) : sendMessage(queue, input);
 }
 
-function findQueue(services: MemoryServices, token: string, url: string): MemoryQueue {
+function findQueueByUrl(services: MemoryServices, token: string, url: string): MemoryQueue {
   const [, theirToken = '', name] = /\/([^/]+)\/queues\/([^/]+)$/.exec(url) ?? [];
   if (!isEqualInConstantTime(theirToken, token))
     throw fatal('AccessDenied', 'use the whole URL of the queue, as lanekeeper dev prints it');
@@ -76,7 +76,7 @@ function sendBatch(queue: MemoryQueue, input: unknown) {
     try {
       response.Successful.push({ Id: entry.Id, ...sendMessage(queue, entry) });
     } catch (error) {
-      response.Failed.push({ Id: entry.Id, SenderFault: true, ...describeError(error) });
+      response.Failed.push({ Id: entry.Id, SenderFault: true, ...toSqsError(error) });
     }
   }
   return response;
@@ -119,7 +119,7 @@ function parse<Schema extends v.GenericSchema>(schema: Schema, input: unknown) {
 }
 
 /** A code with a capital is one of SQS's own. For all other mistakes, SQS has one code. */
-function describeError(error: unknown) {
+function toSqsError(error: unknown) {
   if (!isFailure(error)) throw error;
   const Code = /^[A-Z]/.test(error.code) ? error.code : 'InvalidParameterValue';
   return { Code, Message: error.message };

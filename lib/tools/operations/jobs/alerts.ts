@@ -3,8 +3,8 @@
 import { elapsed, type Instant, seconds } from '../../../core/time.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCommand } from '../action.ts';
+import { type Alert, maxBlockedGroups, reportUnreadable } from '../alert.ts';
 import { countByError } from '../failures.ts';
-import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';
 import { formatAge, formatCount, formatDistance, formatNumber, pickVerb } from '../format.ts';
 import { blocksGroup } from '../lines/group-lines.ts';
 import { readWaiting } from '../lines/line-front.ts';
@@ -12,23 +12,23 @@ import { found, joinSections, listItems, readSection, type Section } from '../se
 import type { JobSource } from '../source.ts';
 import { code, joinSentences, say, time } from '../text.ts';
 import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
-import { type DueEntry, type ErrorEntry, readDue } from './indexes.ts';
+import { type DueItem, type ErrorItem, itemsPerShard, readDue } from './indexes.ts';
 import { findGroup, linkJob, nameFailure } from './phrases.ts';
 import { getJobName, readRows } from './rows.ts';
 import { describeOutage, failingAfter, overdueAfter } from './state.ts';
 
-/** The first entries of each index, for the jobs with one name. */
+/** The first items of each index, for the jobs with one name. */
 export interface NameIndexes {
   readonly name: string;
   /** Queued or running. */
-  readonly active: Section<readonly DueEntry[]>;
+  readonly active: Section<readonly DueItem[]>;
   /** Waiting, with a time at which the timer wakes them. */
-  readonly waking: Section<readonly DueEntry[]>;
+  readonly waking: Section<readonly DueItem[]>;
   /** Waiting for other jobs: in a line, or for their children. */
-  readonly behind: Section<readonly DueEntry[]>;
-  readonly retrying: Section<readonly ErrorEntry[]>;
+  readonly behind: Section<readonly DueItem[]>;
+  readonly retrying: Section<readonly ErrorItem[]>;
   /** In the last 24 hours. */
-  readonly failed: Section<readonly ErrorEntry[]>;
+  readonly failed: Section<readonly ErrorItem[]>;
 }
 
 const relayLateAfter = seconds(45);
@@ -43,7 +43,7 @@ export async function checkJobs(
   if (names.length === 0) return [];
   const { store } = source.backend;
   const [blocked, unchecked] = await Promise.all([
-    readDue(store, 'blocked', 125),
+    readDue(store, 'blocked', itemsPerShard.overview),
     readDue(store, 'check'),
   ]);
   const isWanted = (job: string) => only === undefined || names.some(({ name }) => name === job);
@@ -142,12 +142,12 @@ function checkWorkers({ backend }: JobSource, { name, active }: NameIndexes): re
   ];
 }
 
-const listOverdue = (entries: readonly DueEntry[], now: Instant) =>
-  entries.filter(({ dueAt }) => elapsed(dueAt, now) >= overdueAfter);
+const listOverdue = (items: readonly DueItem[], now: Instant) =>
+  items.filter(({ dueAt }) => elapsed(dueAt, now) >= overdueAfter);
 
 async function checkBlocked(
   source: JobSource,
-  blocked: Section<readonly DueEntry[]>,
+  blocked: Section<readonly DueItem[]>,
   isWanted: (name: string) => boolean,
 ): Promise<readonly Alert[]> {
   if (blocked.kind === 'failed') return [reportUnreadable('the blocked groups', blocked.reason)];
@@ -169,13 +169,13 @@ async function checkBlocked(
     };
   };
   return [
-    ...(await Promise.all(jobs.filter(blocksGroup).map((job) => reportBlocker(source, job)))),
+    ...(await Promise.all(jobs.filter(blocksGroup).map((job) => reportBlockingJob(source, job)))),
     ...[...new Set(others)].map(countOthers),
     ...unreadable.map(({ id, reason }) => reportUnreadable(`${id}, which blocks a group`, reason)),
   ];
 }
 
-async function reportBlocker(source: JobSource, job: JobRow): Promise<Alert> {
+async function reportBlockingJob(source: JobSource, job: JobRow): Promise<Alert> {
   const { store, clock } = source.backend;
   const { name, groupId: key, errorAt = job.changedAt } = job;
   const waiting = await readSection(() => readWaiting(store, String(job.group), 50));
@@ -196,7 +196,7 @@ async function reportBlocker(source: JobSource, job: JobRow): Promise<Alert> {
 }
 
 /** The relay normally handles a change within a second, and then removes `needsRelay`. The timer does so after two minutes. */
-async function checkRelay(source: JobSource, unchecked: Section<readonly DueEntry[]>) {
+async function checkRelay(source: JobSource, unchecked: Section<readonly DueItem[]>) {
   if (unchecked.kind === 'failed')
     return [reportUnreadable('whether the relay is late', unchecked.reason)];
   const { store, clock } = source.backend;
@@ -215,8 +215,8 @@ async function checkRelay(source: JobSource, unchecked: Section<readonly DueEntr
   return [alert];
 }
 
-/** @param waits - the entries for which only the timer can be late */
-function checkTimer(source: JobSource, waits: readonly DueEntry[]): readonly Alert[] {
+/** @param waits - the items for which only the timer can be late */
+function checkTimer(source: JobSource, waits: readonly DueItem[]): readonly Alert[] {
   const now = source.backend.clock.now();
   const [oldest] = listOverdue(waits, now).sort((a, b) => a.dueAt - b.dueAt);
   if (oldest === undefined) return [];

@@ -25,8 +25,6 @@ const maxExamples = 4;
 export interface ChildrenSettings {
   /** Also counts the outcomes of many children. @default false */
   readonly countsAllChildren?: boolean | undefined;
-  /** Called with the number of children that have been counted so far. */
-  readonly onProgress?: ((count: number) => void) | undefined;
 }
 
 /** Describes each `job.all` and `job.call` of a job. Unless all are asked for, it counts the children of the newest. */
@@ -37,11 +35,6 @@ export function readChildren(
 ): Promise<readonly ChildrenView[]> {
   const steps = listRecords(job, 'children').filter(([, { isAwaited }]) => isAwaited);
   const waits = listRecords(job, 'wait');
-  let counted = 0;
-  const onBatch = (size: number) => {
-    counted += size;
-    settings.onProgress?.(counted);
-  };
   return Promise.all(
     steps.map(async ([step, { count }], i) => {
       const sinceThis = steps.slice(i);
@@ -51,7 +44,7 @@ export function readChildren(
       // The name that the user gave to `job.all` is that of its wait. There is no wait while the children are still being
       // created, or after the job was erased.
       const [name = 'children'] = waits.find(([, wait]) => wait.children === step) ?? [];
-      const read = async () => found(await readProgress(source, job, { step, count }, onBatch));
+      const read = async () => found(await readProgress(source, job, { step, count }));
       const progress = isCheap || settings.countsAllChildren ? await readSection(read) : undefined;
       return { spanId: recordField('wait', name), name, count, progress };
     }),
@@ -62,31 +55,18 @@ async function readProgress(
   { backend: { store, clock } }: JobSource,
   job: JobRow,
   { step, count }: { readonly step: string; readonly count: number },
-  onBatch: (size: number) => void,
 ): Promise<ChildrenProgress> {
   const children: Batch['children'][number][] = [];
-  for await (const batch of readBatches(store, job, step)) {
-    children.push(...batch.children);
-    onBatch(batch.children.length);
-  }
+  for await (const batch of readBatches(store, job, step)) children.push(...batch.children);
   const listIds = (outcome: boolean | undefined) =>
     children.filter(({ hasSucceeded }) => hasSucceeded === outcome).map(({ id }) => id);
   const [failed, open] = [listIds(false), listIds(undefined)];
   const succeeded = children.length - failed.length - open.length;
   const someFailed = failed.slice(0, open.length > 0 ? maxExamples - 1 : maxExamples);
-  const { jobs, unreadable } = await readRows(
-    store,
-    [...someFailed, ...open].slice(0, maxExamples),
-  );
+  const { jobs } = await readRows(store, [...someFailed, ...open].slice(0, maxExamples));
   const examples = jobs.map((child) => summarizeJob(child, clock.now()));
   // A child that its parent has yet to create is in no batch, and counts as open.
-  return {
-    succeeded,
-    failed: failed.length,
-    open: count - succeeded - failed.length,
-    examples,
-    unreadable,
-  };
+  return { succeeded, failed: failed.length, open: count - succeeded - failed.length, examples };
 }
 
 /** Returns a child that the job waits for, if one of the first 500 has not ended. */

@@ -3,24 +3,17 @@ import type { Instant } from '../../../core/time.ts';
 import { countBytes } from '../../../core/values/json.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
-import {
-  formatCount,
-  formatDistance,
-  formatError,
-  formatKey,
-  formatNumber,
-  pickVerb,
-} from '../format.ts';
-import { describeAwaitedEvent } from '../lines/awaited-event.ts';
+import { describeAwaitedEvent } from '../events.ts';
+import { formatCount, formatDistance, formatError, formatNumber } from '../format.ts';
 import { blocksGroup } from '../lines/group-lines.ts';
-import { type Holders, readHolders, readWaiting } from '../lines/line-front.ts';
+import { readHolders, readWaiting } from '../lines/line-front.ts';
 import { listItems } from '../section.ts';
 import type { JobSource } from '../source.ts';
-import { joinSentences, link, listParts, say, type Text, time } from '../text.ts';
+import { joinSentences, say, type Text, time } from '../text.ts';
 import { listOffers } from './actions/offers.ts';
 import { type ChildrenSettings, readChildren } from './children.ts';
 import { listChanges, readRefusedWrites } from './history.ts';
-import { findLimit, linkGroup, linkId, linkLimit, nameJob } from './phrases.ts';
+import { findLimit, linkGroup, nameJob } from './phrases.ts';
 import { requireJob } from './rows.ts';
 import { describeOutage, describeRemoval, describeState, summarizeJob } from './state.ts';
 import type { ChildrenView, Fact, JobDetails } from './views.ts';
@@ -45,12 +38,11 @@ export async function describeJob(
   settings: ChildrenSettings,
 ): Promise<JobDetails> {
   const { store, clock } = source.backend;
-  const [children, refusedWrites, ahead, behind, behindSlot] = await Promise.all([
+  const [children, refusedWrites, ahead, behind] = await Promise.all([
     readChildren(source, job, settings),
     readRefusedWrites(store, job),
     readJobsAhead(source, job),
     describeJobsBehind(source, job),
-    describeJobsBehindSlot(source, job),
   ]);
   // A job that waits for its turn depends on the job that has it.
   const first = ahead.turnHolder ?? job;
@@ -68,12 +60,11 @@ export async function describeJob(
           : outlook),
       describeOutage(source, job),
       behind,
-      behindSlot,
     ),
     offers: listOffers(source, job),
     parent: job.parent?.id,
     limit: findLimit(job),
-    facts: listFacts(job, ahead.ids, now),
+    facts: listFacts(job, now),
     waterfall: buildWaterfall(job, now),
     children,
     changes: listChanges(job),
@@ -83,32 +74,20 @@ export async function describeJob(
 
 /** Reads who has the turn or the slots for which a job waits. */
 async function readJobsAhead({ backend: { store, clock } }: JobSource, { entry }: JobRow) {
-  if (entry === undefined) return { ids: [], clause: [] };
+  if (entry === undefined) return { clause: [] };
   try {
-    const holders = await readHolders(store, entry.pk, 3);
-    const { ids, jobs } = holders;
-    if (!isGroupLine(entry.pk)) return { ids, clause: describeSlots(holders) };
-    return { ids, clause: describeTurn(holders, clock.now()), turnHolder: jobs[0] };
+    const { ids, jobs } = await readHolders(store, entry.pk, 1);
+    const [holder] = jobs;
+    if (holder === undefined) return { clause: say`, whose next job is about to start` };
+    if (isGroupLine(entry.pk)) {
+      const { predicate } = describeState(holder, clock.now());
+      return { clause: say`, behind ${nameJob(holder)}, which ${predicate}`, turnHolder: holder };
+    }
+    const slots = ids.length === 1 ? 'slot is taken' : `${ids.length} slots are taken, one of them`;
+    return { clause: say`, whose ${slots} by ${nameJob(holder)}` };
   } catch (error) {
-    return { ids: [], clause: say`, whose other jobs could not be read (${formatError(error)})` };
+    return { clause: say`, whose other jobs could not be read (${formatError(error)})` };
   }
-}
-
-function describeTurn({ jobs: [holder], unreadable: [unreadable] }: Holders, now: Instant): Text {
-  if (holder)
-    return say`, behind ${nameJob(holder)}, which ${describeState(holder, now).predicate}`;
-  if (unreadable)
-    return say`, behind ${linkId(unreadable.id)}, which could not be read (${unreadable.reason})`;
-  return say`, whose next job is about to start`;
-}
-
-function describeSlots({ ids, jobs }: Holders): Text {
-  if (ids.length === 0) return say`, whose next job is about to start`;
-  const names = ids.map((id) => {
-    const holder = jobs.find((job) => job.id === id);
-    return holder ? link(`${holder.name} ${formatKey(holder)}`, { kind: 'job', id }) : linkId(id);
-  });
-  return say`, whose ${ids.length === 1 ? 'slot is' : `${ids.length} slots are`} taken by ${listParts(names)}`;
 }
 
 function describeOpenChildren(children: readonly ChildrenView[], { waitsFor }: JobRow): Text {
@@ -145,29 +124,13 @@ async function describeJobsBehind(
   return say`It is the first job of the group ${linkGroup(job)}, ${behind}.`;
 }
 
-async function describeJobsBehindSlot(
-  { backend: { store } }: JobSource,
-  job: JobRow,
-): Promise<Text | undefined> {
-  if (job.slot === undefined) return undefined;
-  const slot = say`It has a slot of the limit ${linkLimit(job)}`;
-  return readWaiting(store, job.slot.line, 5).then(
-    (waiting) =>
-      waiting.value.length === 0
-        ? undefined
-        : say`${slot}, for which ${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}.`,
-    (error) => say`${slot}, whose other jobs could not be read (${formatError(error)}).`,
-  );
-}
-
-function listFacts(job: JobRow, ahead: readonly JobId[], now: Instant): readonly Fact[] {
+function listFacts(job: JobRow, now: Instant): readonly Fact[] {
   const { result, input, inputKey, dueAt, ttl } = job;
   const at = (instant: Instant) => say`${time(instant)} (${formatDistance(instant, now)})`;
   const failingSince = job.errorKey?.includes('#retrying#') && job.errorAt;
   const stored = input ? `${formatCount(countBytes(input), 'byte')} in DynamoDB` : inputKey;
   return toFacts({
     Generation: say`${String(job.generation)}`,
-    'Waits behind': ahead.length > 0 && listParts(ahead.map(linkId)),
     'Last change': at(job.changedAt),
     'Attempts used': describeUsedAttempts(job),
     'Failing since': failingSince && at(failingSince),

@@ -1,4 +1,4 @@
-// Reads the first entries of the indexes of the table `jobs`. The cost is the same for a table of any size.
+// Reads the first items of the indexes of the table `jobs`. The cost is the same for a table of any size.
 
 import type { JobId } from '../../../core/ids.ts';
 import type { Row, RowQuery, Store } from '../../../core/ports/store.ts';
@@ -9,7 +9,7 @@ import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts'
 import { parseJobId } from '../../../jobs/row/job-row.ts';
 import { found, mapSection, readSection, type Section } from '../section.ts';
 
-export interface DueEntry {
+export interface DueItem {
   readonly id: JobId;
   readonly dueAt: Instant;
   /** The partition key of the line in which the job waits. */
@@ -18,43 +18,47 @@ export interface DueEntry {
   readonly isRetrying: boolean;
 }
 
-export interface ErrorEntry {
+export interface ErrorItem {
   readonly id: JobId;
   readonly errorAt: Instant;
   readonly errorId: string;
   readonly isExpected: boolean;
 }
 
-/** A query of an index costs half a read unit for its first 4 KB, even if it finds nothing. This many entries fit into that. */
-export const entriesPerShard = 16;
+/** How much is read of each of an index's 8 shards. */
+export const itemsPerShard = {
+  /** A query costs half a read unit for its first 4 KB, even if it finds nothing. This many items fit into that. */
+  list: 16,
+  /** A count is cut off at about 1,000. */
+  overview: 125,
+  /** This finds up to about 10,000 jobs of each name. */
+  failures: 1_250,
+} as const;
 
-/** With 8 shards, this finds up to about 10,000 jobs of each name. */
-export const errorsPerShard = 1_250;
-
-/** Reads the entries of a partition of `due` that are due first, in that order. */
+/** Reads the items of a partition of `due` that are due first, in that order. */
 export async function readDue(
   store: Store,
   partition: DuePartition,
-  limit = entriesPerShard,
-): Promise<Section<readonly DueEntry[]>> {
-  const toEntry = (row: Row): DueEntry => ({
+  limit: number = itemsPerShard.list,
+): Promise<Section<readonly DueItem[]>> {
+  const toItem = (row: Row): DueItem => ({
     id: parseJobId(row),
     dueAt: Number(row['dueAt']) as Instant,
     line: Object(row['entry']).pk,
     isRetrying: row['errorAt'] !== undefined,
   });
   const rows = await readShards(store, listDueKeys(partition), { index: dueIndex.index, limit });
-  return mapSection(rows, (all) => all.map(toEntry).sort((a, b) => a.dueAt - b.dueAt));
+  return mapSection(rows, (all) => all.map(toItem).sort((a, b) => a.dueAt - b.dueAt));
 }
 
-/** Reads the jobs that failed last, or that have been retrying longest. Either list begins with its oldest entry. */
+/** Reads the jobs that failed last, or that have been retrying longest. Either list begins with its oldest item. */
 export async function readErrors(
   store: Store,
   name: string,
   partition: ErrorPartition,
   { perShard, since }: { readonly perShard: number; readonly since?: number | undefined },
-): Promise<Section<readonly ErrorEntry[]>> {
-  const toEntry = (row: Row): ErrorEntry => ({
+): Promise<Section<readonly ErrorItem[]>> {
+  const toItem = (row: Row): ErrorItem => ({
     id: parseJobId(row),
     errorAt: Number(row['errorAt']) as Instant,
     errorId: String(Object(row['error']).id),
@@ -66,7 +70,7 @@ export async function readErrors(
     startAt: since,
     descending: partition === 'failed',
   });
-  return mapSection(rows, (all) => all.map(toEntry).sort((a, b) => a.errorAt - b.errorAt));
+  return mapSection(rows, (all) => all.map(toItem).sort((a, b) => a.errorAt - b.errorAt));
 }
 
 function readShards(

@@ -18,7 +18,7 @@ import { formatError } from '../format.ts';
 import { found } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import type { JobTab } from '../text.ts';
-import { entriesPerShard, errorsPerShard, queryRows } from './indexes.ts';
+import { itemsPerShard, queryRows } from './indexes.ts';
 import { getJobName, readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import type { JobsQuery, JobsView } from './views.ts';
@@ -27,7 +27,7 @@ import type { JobsQuery, JobsView } from './views.ts';
 interface Partitions {
   readonly index: typeof dueIndex | typeof errorsIndex | typeof listIndex | typeof groupIndex;
   readonly keys: readonly string[];
-  /** Selects the entries of `errors` with this error. */
+  /** Selects the items of `errors` with this error. */
   readonly error?: string | undefined;
 }
 
@@ -66,7 +66,7 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
       `this list has no page after ${JSON.stringify(query.after)}. Begin at its first page`,
     );
   try {
-    const { jobs, ...page } = await readPage(source, query);
+    const { jobs, ...page } = await readJobPage(source, query);
     const now = source.backend.clock.now();
     const summaries = jobs.map((job) => summarizeJob(job, now));
     return { jobs: found(summaries, page.next !== undefined), order, ...page };
@@ -82,7 +82,7 @@ export async function readJobs(source: JobSource, query: JobsQuery = {}): Promis
 }
 
 /** No index has a job's status, and an index can be out of date. So each job's row decides whether it is in the tab. */
-async function readPage(
+async function readJobPage(
   source: JobSource,
   query: JobsQuery,
 ): Promise<Omit<JobsView, 'jobs' | 'order'> & { readonly jobs: readonly JobRow[] }> {
@@ -131,10 +131,10 @@ function choosePartitions(
 }
 
 /**
- * Merges the first entries of all partitions.
+ * Merges the first items of all partitions.
  *
- * A partition that has filled its limit may have more entries, and they may come before those of other partitions. So the
- * page ends at the last entry of such a partition, even if it then has fewer than 50.
+ * A partition that has filled its limit may have more items, and they may come before those of other partitions. So the
+ * page ends at the last item of such a partition, even if it then has fewer than 50.
  */
 async function readPositions(
   store: Store,
@@ -146,7 +146,7 @@ async function readPositions(
   const pageSize = descending ? pageSizes.other : pageSizes.due;
   const direction = descending ? -1 : 1;
   const compare = (a: string, b: string) => direction * (Number(a > b) - Number(a < b));
-  const limit = index === groupIndex ? pageSize + 2 : entriesPerShard;
+  const limit = index === groupIndex ? pageSize + 2 : itemsPerShard.list;
   const [text] = after?.split('/') ?? [];
   const from = text && isByTime ? Number(text) : text;
   const range: Partial<RowQuery> = descending ? { endAt: from, descending } : { startAt: from };
@@ -155,7 +155,7 @@ async function readPositions(
     `${String(time).padStart(16, '0')}/${descending ? '~' : '-'}`;
   const isAfter = (position: string) => after === undefined || compare(after, position) < 0;
   async function readPartition(pk: string, count = limit): Promise<Partition> {
-    const most = error === undefined ? count : errorsPerShard;
+    const most = error === undefined ? count : itemsPerShard.failures;
     const rows = await queryRows(store, { index: index.index, pk, ...range, limit: most });
     const positions = rows
       .filter((row) => error === undefined || Object(row['error']).id === error)

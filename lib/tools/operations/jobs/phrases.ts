@@ -1,7 +1,6 @@
 // The names and phrases that several sentences about jobs share.
 
 import { parseErrorName } from '../../../core/failures/error-names.ts';
-import type { JobId } from '../../../core/ids.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../../jobs/steps/records.ts';
@@ -22,9 +21,6 @@ export function nameJob(job: Pick<JobState, 'id' | 'name' | 'key'>): Text {
 export function nameFailure({ error, attempts }: JobRow): string {
   return error ? parseErrorName(error.id) : (attempts?.at(-1)?.code ?? 'an unknown error');
 }
-
-/** Links to a job whose row was not read, so that its key is unknown. */
-export const linkId = (id: JobId): TextPart => link(id, { kind: 'job', id });
 
 /** Returns the name of a group or a limit. @param line - the partition key of its line */
 export const getLineName = (line: string): string => line.split('#')[1] ?? '';

@@ -6,11 +6,10 @@ import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import { formatError } from '../format.ts';
 import type { UnreadableJob } from './views.ts';
 
-/** Each id is in exactly one of the lists, and they keep their order. */
-export interface Rows {
+/** The lists keep the order of the ids. A job that no longer exists is in neither. */
+interface Rows {
   readonly jobs: readonly JobRow[];
   readonly unreadable: readonly UnreadableJob[];
-  readonly missing: readonly JobId[];
 }
 
 /** Reads the rows of jobs. One that is malformed or can't be read doesn't hide the others. */
@@ -26,7 +25,6 @@ export async function readRows(store: Store, ids: readonly JobId[]): Promise<Row
   return {
     jobs: results.flatMap(({ job }) => job ?? []),
     unreadable: results.flatMap(({ id, reason }) => (reason === undefined ? [] : { id, reason })),
-    missing: results.flatMap(({ id, job, reason }) => ((job ?? reason) === undefined ? id : [])),
   };
 }
 

@@ -1,12 +1,13 @@
 import { groupIndex } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
 import { createJobId } from '../../../jobs/row/job-row.ts';
+import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import { listGroupNames, listLimits } from '../catalog.ts';
 import { found, readSection } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import { say } from '../text.ts';
 import { queryRows } from './indexes.ts';
-import { isJobId, readRows } from './rows.ts';
+import { isJobId } from './rows.ts';
 import { describeState } from './state.ts';
 import type { Match, SearchView } from './views.ts';
 
@@ -21,27 +22,15 @@ export function search(source: JobSource, text: string): Promise<SearchView> {
 
 async function findJobs({ backend, catalog }: JobSource, text: string): Promise<readonly Match[]> {
   const byKey = catalog.jobs.map(({ name }) => createJobId(name, text));
-  const { jobs, unreadable } = await readRows(
-    backend.store,
-    isJobId(text) ? [text, ...byKey] : byKey,
-  );
-  const now = backend.clock.now();
-  return [
-    ...jobs.map(
-      (job): Match => ({
-        title: say`${job.name} ${job.key}`,
-        detail: say`It ${describeState(job, now).predicate}.`,
-        to: { kind: 'job', id: job.id },
-      }),
-    ),
-    ...unreadable.map(
-      ({ id, reason }): Match => ({
-        title: say`Could not read ${id}`,
-        detail: say`${reason}`,
-        to: { kind: 'job', id },
-      }),
-    ),
-  ];
+  const ids = isJobId(text) ? [text, ...byKey] : byKey;
+  const jobs = await Promise.all(ids.map((id) => readJobOrThrow(backend.store, id)));
+  return jobs
+    .filter((job) => job !== undefined)
+    .map((job) => ({
+      title: say`${job.name} ${job.key}`,
+      detail: say`It ${describeState(job, backend.clock.now()).predicate}.`,
+      to: { kind: 'job', id: job.id },
+    }));
 }
 
 /** The line of a limit has rows only while its jobs run or wait. */

@@ -6,7 +6,7 @@ import type { Duration, Instant } from '../../../core/time.ts';
 import type { Json } from '../../../core/values/json.ts';
 import type { JobRow, WaitReason } from '../../../jobs/row/job-row.ts';
 import type { FailingMessageView } from '../queues/views.ts';
-import type { Section } from '../section.ts';
+import type { Found, Section } from '../section.ts';
 import type { JobTab, LinkTarget, Text } from '../text.ts';
 import type { Offer, SeenJob } from './actions/requests.ts';
 
@@ -33,7 +33,7 @@ export interface LineName {
   readonly key: string;
 }
 
-/** A job that an index or a line names, but whose row is malformed, missing or can't be read. */
+/** A job that an index names, but whose row is malformed or can't be read. */
 export interface UnreadableJob {
   readonly id: JobId;
   readonly reason: string;
@@ -134,7 +134,6 @@ export interface ChildrenProgress {
   readonly open: number;
   /** A few of the failed children, and then of the open ones. */
   readonly examples: readonly JobSummary[];
-  readonly unreadable: readonly UnreadableJob[];
 }
 
 export interface JobChange {
@@ -177,9 +176,8 @@ export interface SpanData {
 export interface LineView extends LineName {
   /** A group has at most one. */
   readonly holders: readonly JobSummary[];
-  readonly unreadable: readonly UnreadableJob[];
   /** In the order in which they will run. */
-  readonly waiting: Section<readonly JobSummary[]>;
+  readonly waiting: Found<readonly JobSummary[]>;
 }
 
 /** The line of one group, with the reason why it doesn't move. */
@@ -203,13 +201,11 @@ export interface GroupView extends LineName {
   readonly causes: readonly Cause[];
   /** Only a group of jobs has one, because SQS can't list messages. */
   readonly line?: GroupLine | undefined;
-  /** The job that was submitted before the holder, if it has ended. */
-  readonly lastEnded?: JobSummary | undefined;
 }
 
 /** One reason why a group doesn't move. Each cause in a list explains the one before it. */
 export interface Cause {
-  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'event' | 'unreadable' | WaitReason;
+  readonly kind: 'line' | 'queued' | 'running' | 'failed' | 'event' | WaitReason;
   readonly title: Text;
   /** Ends with what happens if you do nothing. */
   readonly detail: Text;

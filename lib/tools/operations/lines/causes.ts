@@ -2,17 +2,16 @@
 
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import { hasEnded, type JobRow } from '../../../jobs/row/job-row.ts';
-import { findAwaitedEvent } from '../events.ts';
+import { describeAwaitedEvent, findAwaitedEvent } from '../events.ts';
 import { formatCount, formatError, formatKey, pickVerb } from '../format.ts';
 import { findCancelOffer, listOffersToContinue } from '../jobs/actions/offers.ts';
 import { findOpenChild } from '../jobs/children.ts';
-import { describeSavedSteps, linkId, nameJob } from '../jobs/phrases.ts';
-import { readRows } from '../jobs/rows.ts';
+import { describeSavedSteps, nameJob } from '../jobs/phrases.ts';
+import { requireJob } from '../jobs/rows.ts';
 import { describeOutage, describeRemoval, describeState } from '../jobs/state.ts';
-import type { Cause, UnreadableJob } from '../jobs/views.ts';
+import type { Cause } from '../jobs/views.ts';
 import type { JobSource } from '../source.ts';
 import { joinSentences, say, type Text, time } from '../text.ts';
-import { describeAwaitedEvent } from './awaited-event.ts';
 import { blocksGroup, findTurnStart } from './group-lines.ts';
 import { type LineFront, readHolders } from './line-front.ts';
 
@@ -21,7 +20,6 @@ interface JobAhead {
   /** Introduces that job. */
   readonly sentence: Text;
   readonly job?: JobRow | undefined;
-  readonly unreadable?: UnreadableJob | undefined;
 }
 
 /** How many jobs are followed, beginning with the holder. */
@@ -32,10 +30,8 @@ export async function readCauses(
   { holders, waiting }: LineFront,
 ): Promise<readonly Cause[]> {
   const [holder] = holders.jobs;
-  const [unreadable] = holders.unreadable;
   const hasLine = waiting.value.length > 0;
   const line = `${formatCount(waiting, 'job')} ${pickVerb(waiting, 'waits', 'wait')}`;
-  if (unreadable !== undefined) return [describeUnreadable(unreadable)];
   const keeper = holders.jobs.find(findAwaitedEvent);
   if (keeper !== undefined) return [describeLateEvent(source, keeper)];
   if (holder?.turn === undefined) return [describeIdle(hasLine && line)];
@@ -85,7 +81,6 @@ async function followWaits(
     offers: [...listOffersToContinue(source, job), ...(cancel ? [cancel] : [])],
   };
   if (depth === maxDepth) return [cause];
-  if (ahead?.unreadable) return [cause, describeUnreadable(ahead.unreadable)];
   if (job.reason === 'group' && ahead?.job && findAwaitedEvent(ahead.job))
     return [cause, describeLateEvent(source, ahead.job)];
   // A job that has ended is about to free what it has, unless it blocks its group.
@@ -117,24 +112,17 @@ async function findJobAhead(
 ): Promise<JobAhead | undefined> {
   if (job.reason === 'children') {
     const id = await findOpenChild(store, job);
-    const {
-      jobs: [child],
-      unreadable: [unreadable],
-    } = await readRows(store, id ? [id] : []);
-    return {
-      sentence: child ? say`The first unfinished child is ${nameJob(child)}.` : [],
-      job: child,
-      unreadable,
-    };
+    const child = id && (await requireJob(store, id));
+    return child && { sentence: say`The first unfinished child is ${nameJob(child)}.`, job: child };
   }
   if (job.entry === undefined) return undefined;
-  const { ids, jobs, unreadable } = await readHolders(store, job.entry.pk, 3);
+  const { ids, jobs } = await readHolders(store, job.entry.pk, 3);
   // Of the holders that were read, the one that has not changed for longest is most likely to be stuck.
   // But a cancel changes its job. If another holder took its place, the same button would then cancel that one too.
   const holder =
     jobs.find(({ cancelRequestedAt }) => cancelRequestedAt !== undefined) ??
     jobs.toSorted((a, b) => a.changedAt - b.changedAt)[0];
-  if (holder === undefined) return { sentence: [], unreadable: unreadable[0] };
+  if (holder === undefined) return undefined;
   if (isGroupLine(job.entry.pk))
     return { sentence: say`It waits behind ${nameJob(holder)}.`, job: holder };
   const sentence =
@@ -147,9 +135,4 @@ async function findJobAhead(
 function describeLateEvent(source: JobSource, job: JobRow): Cause {
   const title = say`The event of ${nameJob(job)} is not published yet`;
   return { kind: 'event', title, detail: describeAwaitedEvent(source, job) ?? [], offers: [] };
-}
-
-function describeUnreadable({ id, reason }: UnreadableJob): Cause {
-  const title = say`Could not read ${linkId(id)}, which is ahead of the others`;
-  return { kind: 'unreadable', title, detail: say`The reason: ${reason}.`, offers: [] };
 }

@@ -5,7 +5,7 @@ import type { Instant } from '../../../core/time.ts';
 import { isGroupLine } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { findAwaitedEvent } from '../events.ts';
-import type { DueEntry } from '../jobs/indexes.ts';
+import type { DueItem } from '../jobs/indexes.ts';
 import { findGroup, nameFailure } from '../jobs/phrases.ts';
 import { readRows } from '../jobs/rows.ts';
 import { describeState } from '../jobs/state.ts';
@@ -15,9 +15,9 @@ import { describeLineFront, type LineFront, readLineFront } from './line-front.t
 interface GroupFront extends LineFront, LineName {}
 
 /** Lists the lines in which these jobs wait, each once, in the order of the jobs. */
-export function listLines(entries: readonly DueEntry[]): readonly string[] {
+export function listLines(items: readonly DueItem[]): readonly string[] {
   return [
-    ...new Set(entries.toSorted((a, b) => a.dueAt - b.dueAt).flatMap(({ line }) => line ?? [])),
+    ...new Set(items.toSorted((a, b) => a.dueAt - b.dueAt).flatMap(({ line }) => line ?? [])),
   ];
 }
 
@@ -29,7 +29,7 @@ export function listLines(entries: readonly DueEntry[]): readonly string[] {
  */
 export async function readGroupFronts(
   store: Store,
-  { blocked, lines }: { readonly blocked: readonly DueEntry[]; readonly lines: readonly string[] },
+  { blocked, lines }: { readonly blocked: readonly DueItem[]; readonly lines: readonly string[] },
   most: number,
 ): Promise<{ readonly fronts: readonly GroupFront[]; readonly isCutOff: boolean }> {
   const others = lines.filter(isGroupLine);
@@ -55,13 +55,15 @@ export async function readGroupFronts(
 export function describeGroupLine(front: GroupFront, now: Instant): GroupLine {
   const { name, key, holders } = front;
   const [holder] = holders.jobs;
+  const withoutHolder =
+    front.waiting.value.length > 0 ? 'The next job is about to start' : 'No unfinished job';
   return {
     name,
     key,
     ...describeLineFront(front, now),
-    cause: holder ? nameCause(holder, now) : nameMissingHolder(front),
+    cause: holder ? nameCause(holder, now) : withoutHolder,
     since: holder && findTurnStart(holder),
-    isBlocked: (holder !== undefined && blocksGroup(holder)) || holders.unreadable.length > 0,
+    isBlocked: holder !== undefined && blocksGroup(holder),
   };
 }
 
@@ -76,9 +78,4 @@ function nameCause(holder: JobRow, now: Instant): string {
   return blocksGroup(holder)
     ? `Blocked by ${nameFailure(holder)}`
     : describeState(holder, now).label;
-}
-
-function nameMissingHolder({ holders, waiting }: LineFront): string {
-  if (holders.unreadable.length > 0) return 'Could not read its first job';
-  return waiting.value.length > 0 ? 'The next job is about to start' : 'No unfinished job';
 }

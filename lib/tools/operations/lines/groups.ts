@@ -1,13 +1,13 @@
-import { toMessageGroupId } from '../../../core/ids.ts';
-import { groupIndex } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
-import { hasEnded, type JobRow, parseJobId } from '../../../jobs/row/job-row.ts';
 import { narrowCatalog } from '../catalog.ts';
-import { queryRows, readDue } from '../jobs/indexes.ts';
-import { getJobName, readRows } from '../jobs/rows.ts';
-import { summarizeJob } from '../jobs/state.ts';
-import type { Cause, GroupsView, GroupView, JobSummary, LineName } from '../jobs/views.ts';
-import { describeFailingMessage, listFailingMessages } from '../queues/alerts.ts';
+import { readDue } from '../jobs/indexes.ts';
+import { getJobName } from '../jobs/rows.ts';
+import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';
+import {
+  describeFailingMessage,
+  findFirstOfGroup,
+  listFailingMessages,
+} from '../queues/failing-messages.ts';
 import { found, joinSections, listItems, readSection } from '../section.ts';
 import type { JobSource, Source } from '../source.ts';
 import { link, say, time } from '../text.ts';
@@ -32,8 +32,8 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
     readDue(store, 'blocked'),
     ...names.map((each) => readDue(store, `behind#${each}`)),
   ]);
-  const entries = joinSections([blocked, ...behind]);
-  if (entries.kind === 'failed') return entries;
+  const items = joinSections([blocked, ...behind]);
+  if (items.kind === 'failed') return items;
   const toRead = {
     blocked: listItems(blocked).filter(({ id }) => !name || names.includes(getJobName(id))),
     lines: listLines(behind.flatMap(listItems)),
@@ -41,7 +41,7 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
   return readSection(async () => {
     const { fronts, isCutOff } = await readGroupFronts(store, toRead, maxGroups);
     const lines = fronts.map((front) => describeGroupLine(front, clock.now()));
-    return found(lines, isCutOff || entries.kind === 'cut-off');
+    return found(lines, isCutOff || items.kind === 'cut-off');
   });
 }
 
@@ -68,14 +68,8 @@ async function readJobGroup(source: JobSource, { name, key }: LineName): Promise
   const { store, clock } = source.backend;
   const pk = formatLine('group', name, key);
   const front = await readLineFront(store, pk, { holders: 1, waiting: 25 });
-  const [holder] = front.holders.jobs;
-  const [causes, lastEnded] = await Promise.all([
-    readCauses(source, front),
-    // The page only draws this job beside the line, so it can do without it after an error.
-    readLastEnded(source, pk, holder).catch(() => undefined),
-  ]);
   const line = describeGroupLine({ ...front, name, key }, clock.now());
-  return { name, key, isBlocked: line.isBlocked, causes, line, lastEnded };
+  return { name, key, isBlocked: line.isBlocked, causes: await readCauses(source, front), line };
 }
 
 async function readMessageGroup(
@@ -85,10 +79,7 @@ async function readMessageGroup(
 ): Promise<GroupView> {
   const failing = await listFailingMessages(source, { name, hasMessages });
   if (failing.kind === 'failed') throw new Error(failing.reason);
-  const message = failing.value
-    .filter(({ group }) => group === key || group === toMessageGroupId(key))
-    // The row of an earlier message may have been left behind.
-    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt)[0];
+  const message = findFirstOfGroup(failing.value, key);
   if (message === undefined) {
     const title =
       failing.kind === 'read'
@@ -109,17 +100,4 @@ async function readMessageGroup(
     message,
   };
   return { name, key, isBlocked: isBlocking, causes: [cause] };
-}
-
-async function readLastEnded(
-  { backend: { store, clock } }: JobSource,
-  line: string,
-  holder: JobRow | undefined,
-): Promise<JobSummary | undefined> {
-  const query = { index: groupIndex.index, pk: line, endAt: holder?.incarnation, descending: true };
-  const ids = (await queryRows(store, { ...query, limit: 2 })).map(parseJobId);
-  const {
-    jobs: [job],
-  } = await readRows(store, ids.filter((id) => id !== holder?.id).slice(0, 1));
-  return job && hasEnded(job) ? summarizeJob(job, clock.now()) : undefined;
 }

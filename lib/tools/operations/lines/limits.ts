@@ -1,7 +1,7 @@
 import { formatLine } from '../../../jobs/lines/settings.ts';
 import type { CatalogLimit } from '../../../plan/catalog.ts';
 import { listLimits } from '../catalog.ts';
-import { type DueEntry, readDue } from '../jobs/indexes.ts';
+import { type DueItem, readDue } from '../jobs/indexes.ts';
 import { getLineName } from '../jobs/phrases.ts';
 import type { LimitLine, LimitsQuery, LimitView } from '../jobs/views.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
@@ -45,7 +45,7 @@ export function readLimits(
 async function readLimit(
   { backend: { store, clock } }: JobSource,
   { name, concurrency, interval, hasKey }: CatalogLimit,
-  of: { readonly key: string } | { readonly behind: Section<readonly DueEntry[]> },
+  of: { readonly key: string } | { readonly behind: Section<readonly DueItem[]> },
   depth: Depth,
 ): Promise<LimitView> {
   async function readLine(line: string): Promise<readonly LimitLine[]> {
@@ -62,7 +62,7 @@ async function readLimit(
   const keys =
     'key' in of
       ? found([formatLine('limit', name, of.key)])
-      : mapSection(of.behind, (entries) => listLines(entries).filter(isOwn));
+      : mapSection(of.behind, (items) => listLines(items).filter(isOwn));
   const lines = await readSection(async () => {
     if (keys.kind === 'failed') return keys;
     const read = await Promise.all(keys.value.slice(0, depth.keys).map(readLine));

@@ -8,17 +8,16 @@ import { maxConcurrency } from '../../../jobs/lines/settings.ts';
 import { entryPrefix } from '../../../jobs/row/entry-keys.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { queryRows } from '../jobs/indexes.ts';
-import { readRows } from '../jobs/rows.ts';
+import { requireJob } from '../jobs/rows.ts';
 import { summarizeJob } from '../jobs/state.ts';
-import type { LineView, UnreadableJob } from '../jobs/views.ts';
-import { cutOff, type Found, mapSection } from '../section.ts';
+import type { LineView } from '../jobs/views.ts';
+import { cutOff, type Found } from '../section.ts';
 
 export interface Holders {
   /** Of all taken slots. */
   readonly ids: readonly JobId[];
   /** The rows of the first few. */
   readonly jobs: readonly JobRow[];
-  readonly unreadable: readonly UnreadableJob[];
 }
 
 export interface LineFront {
@@ -39,12 +38,11 @@ export async function readLineFront(
   return { holders, waiting };
 }
 
+/** @throws Failure `job-missing`, `row-malformed` or `newer-schema` if the row of a holder can't be read */
 export async function readHolders(store: Store, line: string, most: number): Promise<Holders> {
   const slots = await queryRows(store, { pk: line, prefix: slotPrefix, limit: maxConcurrency });
   const ids = slots.map(({ holder }) => parseHolder(String(holder)));
-  const { jobs, unreadable, missing } = await readRows(store, ids.slice(0, most));
-  const reason = 'it no longer exists. Within about two hours, the timer lets the next job start';
-  return { ids, jobs, unreadable: [...unreadable, ...missing.map((id) => ({ id, reason }))] };
+  return { ids, jobs: await Promise.all(ids.slice(0, most).map((id) => requireJob(store, id))) };
 }
 
 /** Reads the first jobs that wait. Each entry of a line has a copy of its job's state, so their own rows are not read. */
@@ -67,7 +65,6 @@ export function describeLineFront(
   const summarize = (jobs: readonly JobRow[]) => jobs.map((job) => summarizeJob(job, now));
   return {
     holders: summarize(holders.jobs),
-    unreadable: holders.unreadable,
-    waiting: mapSection(waiting, summarize),
+    waiting: { ...waiting, value: summarize(waiting.value) },
   };
 }

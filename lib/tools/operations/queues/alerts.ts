@@ -1,19 +1,15 @@
 // Finds the queues and messages that need attention, for the overview.
 
 import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
-import { tables } from '../../../core/resources/resources.ts';
-import { thresholds } from '../../../core/telemetry/metric-names.ts';
-import { elapsed, type Instant, seconds } from '../../../core/time.ts';
-import type { CatalogQueue } from '../../../plan/catalog.ts';
+import { elapsed } from '../../../core/time.ts';
 import { formatCommand } from '../action.ts';
-import { narrowCatalog } from '../catalog.ts';
-import { type Alert, maxBlockedGroups, reportUnreadable } from '../findings.ts';
-import { formatAge, formatCount, formatDistance, pickVerb, shortenMessage } from '../format.ts';
+import { type Alert, maxBlockedGroups, reportUnreadable } from '../alert.ts';
+import { formatAge, formatCount, pickVerb } from '../format.ts';
 import { failingAfter } from '../jobs/state.ts';
-import { countItems, found, joinSections, mapSection, type Section } from '../section.ts';
+import { countItems, found, mapSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
-import { code, say, type Text } from '../text.ts';
-import { readFailingMessages } from './failing-messages.ts';
+import { say } from '../text.ts';
+import { describeFailingMessage, isOverdue, readFailingMessages } from './failing-messages.ts';
 import { readView } from './queues.ts';
 import type { FailingMessageView, QueueTotals, QueueView } from './views.ts';
 
@@ -27,7 +23,7 @@ export async function checkQueues(source: Source) {
     source.catalog.queues.map(async (queue) => {
       const [view, failing] = await Promise.all([
         readView(source, queue, isStalled),
-        readFailingOf(source, queue, false),
+        readFailingMessages(source, queue),
       ]);
       return {
         ...view,
@@ -50,36 +46,6 @@ export async function checkQueues(source: Source) {
     ...checkMessages(source, queue.name, queue.failing),
   ]);
   return { alerts, totals };
-}
-
-/** The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its own. */
-const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
-  elapsed(nextAttemptAt, now) > thresholds.waitTime;
-
-/** Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal. */
-export async function listFailingMessages(
-  source: Source,
-  query: { readonly name?: string | undefined; readonly hasMessages?: boolean | undefined },
-): Promise<Section<readonly FailingMessageView[]>> {
-  const { queues } = narrowCatalog(source.catalog, query.name);
-  const read = (queue: CatalogQueue) => readFailingOf(source, queue, query.hasMessages ?? false);
-  return joinSections(await Promise.all(queues.map(read)));
-}
-
-async function readFailingOf(source: Source, queue: CatalogQueue, hasMessages: boolean) {
-  // A `fifoHandler` has no table, and records no failures.
-  if (!source.backend.store.knows(tables.messages)) return found([]);
-  return mapSection(await readFailingMessages(source, queue), (messages) =>
-    messages.map(
-      ({ failure, groupId: group, blocksGroup: isBlocking, ...rest }): FailingMessageView => ({
-        ...rest,
-        queue: queue.name,
-        group,
-        isBlocking,
-        message: hasMessages ? shortenMessage(failure, rest.error) : undefined,
-      }),
-    ),
-  );
 }
 
 function checkQueue(source: Source, view: QueueView): readonly Alert[] {
@@ -133,7 +99,9 @@ function checkMessages(
   const select = (messages: readonly FailingMessageView[]) =>
     found(messages, failing.kind === 'cut-off');
   const blocking = failing.value.filter(({ isBlocking }) => isBlocking);
-  const alerts = blocking.slice(0, maxBlockedGroups).map((each) => reportBlocker(source, each));
+  const alerts = blocking
+    .slice(0, maxBlockedGroups)
+    .map((each) => reportBlockingMessage(source, each));
   const more = select(blocking.slice(maxBlockedGroups));
   if (more.value.length > 0)
     alerts.push({
@@ -156,7 +124,7 @@ function checkMessages(
   return alerts;
 }
 
-function reportBlocker(source: Source, message: FailingMessageView): Alert {
+function reportBlockingMessage(source: Source, message: FailingMessageView): Alert {
   const { queue: name, group: key, since } = message;
   const now = source.backend.clock.now();
   return {
@@ -168,17 +136,4 @@ function reportBlocker(source: Source, message: FailingMessageView): Alert {
     command: formatCommand(source, 'groups show', [name, key]),
     message,
   };
-}
-
-/** For example "has failed 6 times with RangeError. The next attempt is in 9 min." */
-export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
-  const { attempts, error, nextAttemptAt, isSkipped } = message;
-  const distance = formatDistance(nextAttemptAt, now);
-  const when = elapsed(now, nextAttemptAt) >= seconds(1) ? distance : 'about now';
-  const next = isSkipped ? 'It was skipped, and becomes a dead letter' : 'The next attempt is';
-  const times = attempts === 1 ? 'once' : `${attempts} times`;
-  const outlook = isOverdue(message, now)
-    ? `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`
-    : `${next} ${when}`;
-  return say`has failed ${times} with ${code(error)}. ${outlook}.`;
 }

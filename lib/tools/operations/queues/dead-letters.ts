@@ -134,11 +134,10 @@ function shortenBody(body: string): string {
 }
 
 function toView(record: SQSRecord): DeadLetterView {
-  const { MessageGroupId = '', SequenceNumber = '', ...system } = record.attributes;
+  const { MessageGroupId = '', ...system } = record.attributes;
   return {
     id: record.messageId,
     groupId: MessageGroupId,
-    sequenceNumber: SequenceNumber,
     failedAt: Number(system.SentTimestamp) as Instant,
     ...parseDeadLetterReason(copyAttributes(record), system.MessageDeduplicationId),
     body: record.body,

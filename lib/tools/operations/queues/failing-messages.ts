@@ -1,35 +1,29 @@
 // The messages that have failed and wait for their next attempt, and what an operator can do about them.
 
 import { nameError } from '../../../core/failures/error-names.ts';
+import { toMessageGroupId } from '../../../core/ids.ts';
 import { tryCommit } from '../../../core/ports/commit.ts';
 import type { Write } from '../../../core/ports/store.ts';
 import { tables } from '../../../core/resources/resources.ts';
+import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { days, elapsed, type Instant, seconds } from '../../../core/time.ts';
 import { checkReason } from '../../../jobs/client/operator-actions.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
 import {
-  type Failing,
   failureRowKey,
   listFailurePartitions,
   parseFailureRow,
 } from '../../../queues/failure-rows.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
-import { formatAge } from '../format.ts';
-import { queryRows } from '../jobs/indexes.ts';
-import { found, readSection, type Section } from '../section.ts';
+import { narrowCatalog } from '../catalog.ts';
+import { formatAge, formatDistance, shortenMessage } from '../format.ts';
+import { itemsPerShard, queryRows } from '../jobs/indexes.ts';
+import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
 import { findQueue, getSqsName } from './find-queue.ts';
 import { readView } from './queues.ts';
-
-/** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
-export interface FailingMessage extends Omit<Failing, 'receiptHandles'> {
-  readonly id: string;
-  /** The failure's code, or the name of its error. */
-  readonly error: string;
-  /** Whether an operator has skipped it. Its next receive makes it a dead letter. */
-  readonly isSkipped: boolean;
-}
+import type { FailingMessageView } from './views.ts';
 
 /** Retries or skips the first message of a group. */
 export interface MessageAction {
@@ -42,37 +36,53 @@ export interface MessageAction {
   readonly reason?: string | undefined;
 }
 
-const rowsPerShard = 125;
-
 /** Closer to its next attempt, a message may be running already, and must stay hidden. */
 const safetyMargin = seconds(5);
 
-/** Reads the failing messages of a queue or a consumer. Those that block their group come first, then the oldest. */
-export function readFailingMessages(
+/** Reads the failing messages of one queue, or of all. `hasMessages` adds their errors' messages, which may be personal. */
+export async function listFailingMessages(
+  source: Source,
+  { name, hasMessages }: { readonly name?: string | undefined; readonly hasMessages?: boolean },
+): Promise<Section<readonly FailingMessageView[]>> {
+  const { queues } = narrowCatalog(source.catalog, name);
+  return joinSections(
+    await Promise.all(queues.map((queue) => readFailingMessages(source, queue, hasMessages))),
+  );
+}
+
+/** Those that block their group come first, then the oldest. */
+export async function readFailingMessages(
   source: Source,
   queue: CatalogQueue,
-): Promise<Section<readonly FailingMessage[]>> {
-  return readSection(async () => {
-    const { kind, value } = await readMessages(source, queue);
-    return { kind, value: value.map(({ receiptHandles: _, ...message }) => message) };
-  });
+  hasMessages = false,
+): Promise<Section<readonly FailingMessageView[]>> {
+  return mapSection(await readSection(() => readMessages(source, queue)), (messages) =>
+    messages.map(({ receiptHandles: _, failure, ...view }) => ({
+      ...view,
+      message: hasMessages ? shortenMessage(failure, view.error) : undefined,
+    })),
+  );
 }
 
 async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
-  // Jobs record their failures in their own rows.
-  const partitions =
-    queue.kind === 'queue' || queue.kind === 'consumer'
-      ? listFailurePartitions(getSqsName(queue))
-      : [];
+  // Jobs record their failures in their own rows. A `fifoHandler` has no table, and records none.
+  const hasRows =
+    ['queue', 'consumer'].includes(queue.kind) && backend.store.knows(tables.messages);
+  const partitions = hasRows ? listFailurePartitions(getSqsName(queue)) : [];
+  const limit = itemsPerShard.overview;
   const pages = await Promise.all(
-    partitions.map((pk) => queryRows(backend.store, { pk, limit: rowsPerShard }, tables.messages)),
+    partitions.map((pk) => queryRows(backend.store, { pk, limit }, tables.messages)),
   );
   const messages = pages.flat().flatMap((row) => {
     const { failing, skipReason } = parseFailureRow(row);
     if (failing === undefined || elapsed(failing.nextAttemptAt, backend.clock.now()) > days(1))
       return [];
+    const { groupId: group, blocksGroup: isBlocking, ...rest } = failing;
     return {
-      ...failing,
+      ...rest,
+      queue: queue.name,
+      group,
+      isBlocking,
       id: String(row['sk']),
       error: nameError(failing.failure),
       isSkipped: skipReason !== undefined,
@@ -82,11 +92,38 @@ async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
   // A row outlives its message if the queue was purged, or if SQS itself has moved the message.
   const { waiting, inFlight } = await queues.describe(queue.address);
   if (waiting + inFlight === 0) return found([]);
-  messages.sort((a, b) => Number(b.blocksGroup) - Number(a.blocksGroup) || a.since - b.since);
+  messages.sort((a, b) => Number(b.isBlocking) - Number(a.isBlocking) || a.since - b.since);
   return found(
     messages,
-    pages.some(({ length }) => length === rowsPerShard),
+    pages.some(({ length }) => length === limit),
   );
+}
+
+/** The row of an earlier message may have been left behind, so the one that is due last counts. */
+export function findFirstOfGroup<Message extends FailingMessageView>(
+  messages: readonly Message[],
+  key: string,
+) {
+  return messages
+    .filter(({ group }) => group === key || group === toMessageGroupId(key))
+    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt)[0];
+}
+
+/** The message is gone then, as after a purge. Or its queue is paused or behind, which has an alert or an alarm of its own. */
+export const isOverdue = ({ nextAttemptAt }: FailingMessageView, now: Instant): boolean =>
+  elapsed(nextAttemptAt, now) > thresholds.waitTime;
+
+/** For example "has failed 6 times with RangeError. The next attempt is in 9 min." */
+export function describeFailingMessage(message: FailingMessageView, now: Instant): Text {
+  const { attempts, error, nextAttemptAt, isSkipped } = message;
+  const distance = formatDistance(nextAttemptAt, now);
+  const when = elapsed(now, nextAttemptAt) >= seconds(1) ? distance : 'about now';
+  const next = isSkipped ? 'It was skipped, and becomes a dead letter' : 'The next attempt is';
+  const times = attempts === 1 ? 'once' : `${attempts} times`;
+  const outlook = isOverdue(message, now)
+    ? `The next attempt was due ${distance}, so its queue is paused or behind, or the message is gone`
+    : `${next} ${when}`;
+  return say`has failed ${times} with ${code(error)}. ${outlook}.`;
 }
 
 export async function previewMessageAction(
@@ -132,13 +169,9 @@ export async function applyMessageAction(source: Source, action: MessageAction):
   };
 }
 
-/** The row of an earlier message may have been left behind, so the one that is due last counts. */
 async function findFirstMessage(source: Source, { queue: name, group, messageId }: MessageAction) {
   const queue = await findQueue(source, name);
-  const { value } = await readMessages(source, queue);
-  const [first] = value
-    .filter(({ groupId }) => groupId === group)
-    .sort((a, b) => b.nextAttemptAt - a.nextAttemptAt);
+  const first = findFirstOfGroup((await readMessages(source, queue)).value, group);
   return { queue, message: (messageId ?? first?.id) === first?.id ? first : undefined };
 }
 

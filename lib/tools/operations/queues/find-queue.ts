@@ -15,7 +15,7 @@ export async function findQueue(
   { queues, catalog }: QueueSource,
   name: string,
 ): Promise<CatalogQueue> {
-  const named = catalog.queues.find((queue) => listNames(queue).includes(name));
+  const named = catalog.queues.find((queue) => listQueueNames(queue).includes(name));
   if (named !== undefined) return named;
   const { arn } = await queues.describe(name).catch((cause: unknown) => {
     if (!isFailure(cause) || cause.code !== 'queue-unknown') throw cause;
@@ -28,7 +28,7 @@ export async function findQueue(
   return catalog.queues.find((queue) => getSqsName(queue) === getSqsName(other)) ?? other;
 }
 
-function listNames({ name, kind, jobs }: CatalogQueue): readonly string[] {
+export function listQueueNames({ name, kind, jobs }: CatalogQueue): readonly string[] {
   return [name, ...jobs].flatMap((each) => [each, formatQueueId[kind](each)]);
 }
 

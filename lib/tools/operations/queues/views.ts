@@ -2,8 +2,9 @@
 
 import type { Instant } from '../../../core/time.ts';
 import type { CatalogQueue } from '../../../plan/catalog.ts';
+import type { Failing } from '../../../queues/failure-rows.ts';
 import type { Section } from '../section.ts';
-import type { FailingMessage, MessageAction } from './failing-messages.ts';
+import type { MessageAction } from './failing-messages.ts';
 
 /** A queue with its counts, which SQS only estimates. */
 export interface QueueView extends CatalogQueue {
@@ -22,9 +23,13 @@ export interface QueueTotals extends Pick<QueueView, 'name' | 'deadLetters'> {
   readonly failing: Section<number>;
 }
 
-/** A failing message without its failure, which may be personal. */
-export interface FailingMessageView
-  extends Omit<FailingMessage, 'failure' | 'groupId' | 'blocksGroup'> {
+/** A message whose last attempt has failed. In a FIFO queue, the rest of its group waits behind it. */
+export interface FailingMessageView extends Pick<Failing, 'attempts' | 'since' | 'nextAttemptAt'> {
+  readonly id: string;
+  /** The failure's code, or the name of its error. */
+  readonly error: string;
+  /** Whether an operator has skipped it. Its next receive makes it a dead letter. */
+  readonly isSkipped: boolean;
   readonly queue: string;
   readonly group: string;
   /** The first line of the error, if it was asked for. */
@@ -37,7 +42,6 @@ export interface DeadLetterView {
   readonly id: string;
   /** Empty for most messages of a standard queue. */
   readonly groupId: string;
-  readonly sequenceNumber: string;
   readonly failedAt: Instant;
   readonly code: string;
   readonly reason: string;

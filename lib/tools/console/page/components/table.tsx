@@ -15,10 +15,9 @@ interface TableProps<Row> {
   readonly columns: readonly Column<Row>[];
   /** Identifies a row, so that it keeps the focus when a read moves it. */
   getKey(row: Row): string;
-  isSelected?(row: Row): boolean;
 }
 
-export function Table<Row>({ rows, columns, getKey, isSelected, ...table }: TableProps<Row>) {
+export function Table<Row>({ rows, columns, getKey, ...table }: TableProps<Row>) {
   return (
     <table class={table.class}>
       <thead class={columns.every((column) => column.isUntitled) ? 'untitled' : undefined}>
@@ -32,7 +31,7 @@ export function Table<Row>({ rows, columns, getKey, isSelected, ...table }: Tabl
       </thead>
       <tbody>
         {rows.map((row, index) => (
-          <tr key={getKey(row)} class={isSelected?.(row) ? 'selected' : undefined}>
+          <tr key={getKey(row)}>
             {columns.map((column) => (
               <td key={column.title} class={column.class}>
                 {column.render(row, index)}

@@ -13,7 +13,6 @@ import { PostgresBacklog } from './postgres-backlog.tsx';
 const columns: readonly Column<UnpublishedEvent>[] = [
   { title: 'Key', render: ({ job: id, key }) => <JobLink job={{ id, key }} /> },
   { title: 'Event', class: 'wide tight', render: ({ type }) => <code>{type}</code> },
-  { title: 'Topic or queue', class: 'wide tight', render: ({ target }) => target },
   { title: 'Last error', render: ({ error }) => error ?? '–' },
   {
     title: 'Next try',

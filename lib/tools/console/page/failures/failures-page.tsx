@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks';
 import type { ErrorCount } from '../../../operations/failures.ts';
 import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { Section } from '../../../operations/section.ts';
-import { ActionButton } from '../actions/action-button.tsx';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { Card } from '../components/card.tsx';
@@ -12,7 +11,7 @@ import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
 import { Title } from '../components/title.tsx';
-import { createBulkAction } from '../jobs/bulk-buttons.tsx';
+import { BulkButtons } from '../jobs/bulk-buttons.tsx';
 import { FailingMessages } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { useSource } from '../shell/source.ts';
@@ -115,20 +114,11 @@ function Errors({ status, errors, since }: ErrorsProps) {
 function listColumns(status: ErrorsProps['status'], since?: number): Column<ErrorCount>[] {
   const [first, last] = wordings[status].times;
   function renderButtons({ name, errorId: error, count }: ErrorCount) {
-    const of = { kind: 'filters', status, name, error, since } as const;
+    const filters = { status, name, error, since };
     const retry = status === 'failed' ? `Retry ${formatNumber(count)}` : 'Retry now';
     return (
       <div class="buttons">
-        <ActionButton
-          label={retry}
-          alwaysOpensDialog
-          createAction={() => createBulkAction({ kind: 'retry', of })}
-        />
-        <ActionButton
-          label="Cancel"
-          alwaysOpensDialog
-          createAction={() => createBulkAction({ kind: 'cancel', of })}
-        />
+        <BulkButtons filters={filters} retryLabel={retry} cancelLabel="Cancel" />
       </div>
     );
   }

@@ -3,7 +3,7 @@ import { formatNumber } from '../../../operations/format.ts';
 import type { ChildrenProgress, ChildrenView } from '../../../operations/jobs/views.ts';
 import { Heading } from '../components/card.tsx';
 import { JobLink, StatusIcon } from '../components/job-link.tsx';
-import { Unreadable, UnreadableJobs } from '../components/section.tsx';
+import { Unreadable } from '../components/section.tsx';
 import { Table } from '../components/table.tsx';
 
 /** Has a part for each `job.all` or `job.call`. */
@@ -38,7 +38,7 @@ export function ChildrenCard({
 }
 
 function Progress({ progress }: { progress: ChildrenProgress }) {
-  const { succeeded, failed, open, examples, unreadable } = progress;
+  const { succeeded, failed, open, examples } = progress;
   return (
     <>
       <p class="note buttons">
@@ -46,7 +46,6 @@ function Progress({ progress }: { progress: ChildrenProgress }) {
         {open > 0 && <span class="pill blue">{formatNumber(open)} unfinished</span>}
         <span class="pill green">{formatNumber(succeeded)} succeeded</span>
       </p>
-      <UnreadableJobs jobs={unreadable} />
       {examples.length > 0 && (
         <Table
           rows={examples}

@@ -1,6 +1,6 @@
+import { Lock } from 'lucide-preact';
 import type { ComponentChildren } from 'preact';
 import type { JobData } from '../../../operations/jobs/views.ts';
-import { RevealButton } from '../components/reveal-button.tsx';
 import { Unreadable } from '../components/section.tsx';
 import type { Poll } from '../use-poll.ts';
 
@@ -17,7 +17,16 @@ interface RevealedProps {
 }
 
 export function Revealed({ access: { answer, error, reveal }, label, children }: RevealedProps) {
-  if (reveal) return <RevealButton label={label} onClick={reveal} />;
+  if (reveal)
+    return (
+      <div class="hidden-data">
+        <span class="masked wide" />
+        <button type="button" class="link" onClick={reveal}>
+          <Lock />
+          {label}
+        </button>
+      </div>
+    );
   if (answer) return <>{children(answer.data)}</>;
   return error ? <Unreadable subject="the job's data" reason={error.message} /> : null;
 }

@@ -19,7 +19,7 @@ export function SubmitButton({
 }) {
   const choices = useSource().catalog.jobs.map((job) => job.name);
   if (choices.length === 0) return null;
-  const createAction = () => createSubmission(choices, name ?? choices[0] ?? '', '{}');
+  const createAction = () => createSubmission(choices, name ?? choices[0] ?? '');
   return (
     <ActionButton
       label="Submit a job"
@@ -45,9 +45,9 @@ export function OfferButtons({ offers, hasPrimary }: OfferButtonsProps) {
           key={`${offer.job.id} ${offer.label}`}
           label={offer.label}
           Icon={['retry', 'retry-from'].includes(offer.kind) ? RotateCw : undefined}
-          isPrimary={hasPrimary && index === 0 && !['cancel', 'copy'].includes(offer.kind)}
+          isPrimary={hasPrimary && index === 0 && offer.kind !== 'cancel'}
           alwaysOpensDialog={
-            ['notify', 'retry-from', 'correct', 'copy'].includes(offer.kind) ||
+            ['notify', 'retry-from', 'correct'].includes(offer.kind) ||
             ('force' in offer && offer.force)
           }
           createAction={() => acceptOffer(offer)}
@@ -63,19 +63,23 @@ async function acceptOffer(offer: Offer): Promise<Action> {
     case 'retry':
     case 'cancel': {
       const { kind, force } = offer;
-      return { label, takesReason: true, ...send((_, reason) => ({ kind, job, force, reason })) };
+      return {
+        label,
+        takesReason: true,
+        ...toRequests((_, reason) => ({ kind, job, force, reason })),
+      };
     }
     case 'retry-from':
       return createRetryFromStep(offer);
     case 'skip':
-      return { label, ...send(() => ({ kind: 'skip', job })) };
+      return { label, ...toRequests(() => ({ kind: 'skip', job })) };
     case 'correct':
       return {
         label,
         takesReason: true,
         fields: [createInputField(await readInput(job.id)), ...listStepFields(offer)],
-        ...send(({ input, from, force }, reason) => ({
-          kind: 'correct',
+        ...toRequests(({ input, from, force }, reason) => ({
+          kind: 'retry',
           job,
           input: parseJsonField(input),
           from: from || undefined,
@@ -85,8 +89,6 @@ async function acceptOffer(offer: Offer): Promise<Action> {
       };
     case 'notify':
       return createNotification(offer);
-    case 'copy':
-      return createSubmission([offer.name], offer.name, await readInput(job.id));
     default:
       return assertNever(offer);
   }
@@ -94,7 +96,7 @@ async function acceptOffer(offer: Offer): Promise<Action> {
 
 function createRetryFromStep(offer: Offer & { kind: 'retry-from' }): Action {
   const { label, job } = offer;
-  const { preview, apply } = send(({ from, force }, reason) => ({
+  const { preview, apply } = toRequests(({ from, force }, reason) => ({
     kind: 'retry',
     job,
     force: offer.force || force === 'yes',
@@ -138,7 +140,7 @@ function createNotification({ label, job, names }: Offer & { kind: 'notify' }): 
       },
       { kind: 'json', name: 'data', label: 'Data, as JSON', initial: '{}' },
     ],
-    ...send(({ name = '', data }) => ({
+    ...toRequests(({ name = '', data }) => ({
       kind: 'notify',
       job,
       id,
@@ -148,7 +150,7 @@ function createNotification({ label, job, names }: Offer & { kind: 'notify' }): 
   };
 }
 
-function createSubmission(choices: readonly string[], initial: string, input: string): Action {
+function createSubmission(choices: readonly string[], initial: string): Action {
   return {
     label: 'Submit a job',
     fields: [
@@ -159,9 +161,9 @@ function createSubmission(choices: readonly string[], initial: string, input: st
         label: 'Key',
         initial: `console-${crypto.randomUUID().slice(0, 8)}`,
       },
-      createInputField(input),
+      createInputField('{}'),
     ],
-    ...send(({ name = '', key = '', input }) => ({
+    ...toRequests(({ name = '', key = '', input }) => ({
       kind: 'submit',
       name,
       key,
@@ -180,7 +182,7 @@ async function readInput(id: JobId): Promise<string> {
   return JSON.stringify(input ? input.value : {}, undefined, 2);
 }
 
-function send(
+function toRequests(
   toRequest: (values: Values, reason?: string) => JobAction,
 ): Pick<Action, 'preview' | 'apply'> {
   return {

@@ -1,22 +1,21 @@
-import { useState } from 'preact/hooks';
 import type { JobsQuery, JobsView } from '../../../operations/jobs/views.ts';
 import { toAddress, useQuery } from '../address.ts';
 import { api, readBody } from '../api.ts';
 import { ListSection, UnreadableJobs } from '../components/section.tsx';
+import { Table } from '../components/table.tsx';
 import { Title } from '../components/title.tsx';
 import { SubmitButton } from '../job/job-buttons.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
 import { BulkButtons } from './bulk-buttons.tsx';
+import { jobColumns } from './job-columns.tsx';
 import { JobFilters } from './job-filters.tsx';
-import { JobTable, type Selection } from './job-table.tsx';
 
 export function JobsPage() {
   const parameters = useQuery<keyof JobsQuery>();
   // The server refuses a tab that it doesn't know.
   const query = parameters as JobsQuery;
-  const key = JSON.stringify(query);
-  const poll = usePoll(key, () => readBody(api.jobs.$get({ query: parameters })));
+  const poll = usePoll(JSON.stringify(query), () => readBody(api.jobs.$get({ query: parameters })));
   return (
     <>
       <Title text="Jobs">
@@ -25,13 +24,13 @@ export function JobsPage() {
         </div>
       </Title>
       <JobFilters query={query} />
-      <Loaded poll={poll}>{(view) => <JobList key={key} query={query} view={view} />}</Loaded>
+      <Loaded poll={poll}>{(view) => <JobList query={query} view={view} />}</Loaded>
     </>
   );
 }
 
 function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
-  const [selection, select] = useState<Selection>(new Map());
+  const { tab = 'all', name, group, error } = query;
   // The link to the next page already says that there are more.
   const { jobs } = view;
   const section =
@@ -44,7 +43,7 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
         subject="the jobs"
         empty={view.unreadable.length > 0 ? 'No other job matches.' : 'No job matches.'}
       >
-        {(rows) => <JobTable jobs={rows} selection={selection} onSelect={select} />}
+        {(rows) => <Table rows={rows} columns={jobColumns} getKey={({ id }) => id} />}
       </ListSection>
       {view.skipsJobs && (
         <p class="note">
@@ -53,11 +52,13 @@ function JobList({ query, view }: { query: JobsQuery; view: JobsView }) {
         </p>
       )}
       <footer>
-        <BulkButtons
-          query={query}
-          selected={[...selection.values()]}
-          onDone={() => select(new Map())}
-        />
+        {tab !== 'all' && (
+          <BulkButtons
+            filters={{ status: tab, name, group, error }}
+            retryLabel={tab === 'active' ? undefined : 'Retry all'}
+            cancelLabel="Cancel all"
+          />
+        )}
         <small class="end">
           {view.order === 'newest' ? 'Newest first' : 'Roughly in the order in which they continue'}
         </small>

@@ -9,7 +9,7 @@ import { OfferButtons } from '../job/job-buttons.tsx';
 import { MessageButtons } from '../queues/failing-messages.tsx';
 import { Loaded } from '../shell/loaded.tsx';
 import { usePoll } from '../use-poll.ts';
-import { LargeLane } from './lane.tsx';
+import { Lane } from './lane.tsx';
 import { LineTable } from './line-table.tsx';
 
 export function GroupPage() {
@@ -21,13 +21,17 @@ export function GroupPage() {
     <>
       {!poll.answer && <Title text={key} trail={trail} />}
       <Loaded poll={poll}>
-        {({ isBlocked, line, lastEnded, causes }) => (
+        {({ isBlocked, line, causes }) => (
           <>
             <Title text={key} trail={trail}>
               {isBlocked && <span class="pill red">Blocked</span>}
             </Title>
             <section class="card" aria-label="Why the group waits">
-              {line && <LargeLane line={line} lastEnded={lastEnded} />}
+              {line && (
+                <div class="road">
+                  <Lane line={line} shown={6} />
+                </div>
+              )}
               <Chain causes={causes} />
             </section>
             {line && (

@@ -4,7 +4,7 @@ import { NameLink } from '../components/job-link.tsx';
 import { ListSection } from '../components/section.tsx';
 import { type Column, Table } from '../components/table.tsx';
 import { Time } from '../components/time.tsx';
-import { SmallLane } from './lane.tsx';
+import { Lane } from './lane.tsx';
 
 const toGroup = ({ name, key }: GroupLine) => toAddress({ kind: 'group', name, key });
 
@@ -13,7 +13,7 @@ const columns: readonly Column<GroupLine>[] = [
     title: 'Group',
     render: ({ name, key }) => <NameLink to={{ kind: 'group', name, key }} text={key} />,
   },
-  { title: 'Jobs', class: 'wide lane-cell', render: (line) => <SmallLane line={line} /> },
+  { title: 'Jobs', class: 'wide lane-cell', render: (line) => <Lane line={line} shown={2} /> },
   { title: 'First job', render: ({ cause }) => cause },
   {
     title: 'First since',

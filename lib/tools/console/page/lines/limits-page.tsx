@@ -51,7 +51,7 @@ function LimitCard({ limit, searched }: { limit: LimitView; searched: string | u
         {(found) =>
           found.map((line) => (
             <Fragment key={line.key}>
-              <Slots limit={limit} line={line} label={line.key} />
+              <Slots limit={limit} line={line} />
               <LineTable line={line} />
             </Fragment>
           ))

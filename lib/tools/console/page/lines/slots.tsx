@@ -6,14 +6,13 @@ import { formatSectionCount } from '../format.ts';
 interface SlotsProps {
   readonly limit: LimitView;
   readonly line: LimitLine;
-  readonly label: string;
 }
 
 /** With more slots than this, the gaps between them would hide them. */
 const maxSegments = 40;
 
 /** Draws how many slots of one key of a limit are taken. */
-export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps) {
+export function Slots({ limit: { name, concurrency }, line }: SlotsProps) {
   const { key, used } = line;
   const style = {
     '--used': used / concurrency,
@@ -21,7 +20,7 @@ export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps)
   };
   return (
     <div class="limit">
-      {label && <a href={toAddress({ kind: 'limit', name, key })}>{label}</a>}
+      {key && <a href={toAddress({ kind: 'limit', name, key })}>{key}</a>}
       <small>
         {formatNumber(used)} of {formatNumber(concurrency)} slots taken · {describeLine(line)}
       </small>
@@ -31,7 +30,6 @@ export function Slots({ limit: { name, concurrency }, line, label }: SlotsProps)
 }
 
 function describeLine({ waiting }: LimitLine): string {
-  if (waiting.kind === 'failed') return 'could not read which jobs wait';
-  if (waiting.kind === 'read' && waiting.value.length === 0) return 'none waiting';
+  if (waiting.value.length === 0) return 'none waiting';
   return `${formatSectionCount(waiting.value.length, waiting.kind)} waiting`;
 }

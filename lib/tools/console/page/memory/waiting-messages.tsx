@@ -50,11 +50,11 @@ const listColumns = (failingIds: readonly string[]): readonly Column<Group>[] =>
     title: 'Messages',
     isUntitled: true,
     class: 'messages',
-    render: (group) => <Lane {...group} failingIds={failingIds} />,
+    render: (group) => <MessageLane {...group} failingIds={failingIds} />,
   },
 ];
 
-function Lane({ messages, count, failingIds }: Group & { failingIds: readonly string[] }) {
+function MessageLane({ messages, count, failingIds }: Group & { failingIds: readonly string[] }) {
   return (
     <div class="lane">
       {messages.map(({ id, label, isInFlight }, index) => {

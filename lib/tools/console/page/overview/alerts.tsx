@@ -1,5 +1,5 @@
 import { BellRing, Calendar, Inbox, Send } from 'lucide-preact';
-import type { Alert } from '../../../operations/findings.ts';
+import type { Alert } from '../../../operations/alert.ts';
 import { toAddress } from '../address.ts';
 import { Finding } from '../components/finding.tsx';
 import { type Look, looks } from '../components/looks.ts';
@@ -34,14 +34,14 @@ export function Alerts({ alerts }: { alerts: readonly Alert[] }) {
           look={alertLooks[alert.kind]}
           title={alert.title}
           detail={alert.detail}
-          buttons={(alert.link ?? alert.command) && <Buttons alert={alert} />}
+          buttons={(alert.link ?? alert.command) && <AlertButtons alert={alert} />}
         />
       ))}
     </ul>
   );
 }
 
-function Buttons({ alert: { link, command, offers = [], message } }: { alert: Alert }) {
+function AlertButtons({ alert: { link, command, offers = [], message } }: { alert: Alert }) {
   if (link === undefined) return <code>{command}</code>;
   return (
     <>

@@ -1,4 +1,4 @@
-import { ArrowUpRight, Lock } from 'lucide-preact';
+import { Lock } from 'lucide-preact';
 import { useEffect, useReducer } from 'preact/hooks';
 import type { Duration } from '../../../../core/time.ts';
 import { formatAge, formatCount } from '../../../operations/format.ts';
@@ -30,11 +30,6 @@ export function Header({ lastRead }: { lastRead: LastRead | undefined }) {
       {source.kind === 'deployment' && (
         <>
           <Permission canWrite={source.canWrite} />
-          {source.links.map(({ label, url }) => (
-            <a key={url} class="wide outside" href={url} target="_blank" rel="noreferrer">
-              {label} <ArrowUpRight />
-            </a>
-          ))}
           <Freshness lastRead={lastRead} />
           <UpdateButton lastRead={lastRead} />
         </>

@@ -67,17 +67,11 @@ async function change(
     case 'retry':
     case 'cancel': {
       const { kind, force = false, reason, from } = action;
+      if (hasNewInput(action)) return correct(source, { engine, check }, action);
       return describeChange(
         kind,
         await changeJob(engine, id, { kind, force, reason, from }, check),
       );
-    }
-    case 'correct': {
-      const { backend } = source;
-      const job = await readJobOrThrow(backend.store, id);
-      check(job);
-      const correction = await checkCorrection(source, action, job);
-      return describeChange('retry', await applyCorrection({ backend, engine }, correction, check));
     }
     case 'notify': {
       const { kind } = await notifyJob(engine, id, await checkNotification(source, action), check);
@@ -96,6 +90,21 @@ async function change(
   }
 }
 
+async function correct(
+  source: JobSource,
+  { engine, check }: { readonly engine: Engine; readonly check: JobCheck },
+  action: ActionOf<'retry' | 'cancel'>,
+): Promise<Outcome> {
+  const { backend } = source;
+  const job = await readJobOrThrow(backend.store, action.job.id);
+  check(job);
+  const correction = await checkCorrection(source, action, job);
+  return describeChange('retry', await applyCorrection({ backend, engine }, correction, check));
+}
+
+export const hasNewInput = (action: JobAction): boolean =>
+  action.kind === 'retry' && action.input !== undefined;
+
 /** Refuses an action if the job no longer has the generation and the status that the operator saw. */
 export function describeStale(seen: JobReference, job: JobRow | undefined): Outcome | undefined {
   if (job === undefined || !('status' in seen)) return undefined;
@@ -112,7 +121,7 @@ export function checkNotification(source: JobSource, { job, name, id, data }: Ac
 
 export async function checkCorrection(
   source: JobSource,
-  { job: { id }, input, force = false, from, reason }: ActionOf<'correct'>,
+  { job: { id }, input, force = false, from, reason }: ActionOf<'retry' | 'cancel'>,
   job: JobRow | undefined,
 ) {
   // The key doesn't matter for the check, and a missing job is reported afterwards.

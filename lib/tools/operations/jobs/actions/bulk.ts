@@ -33,11 +33,9 @@ interface Selected {
 /** Fixes the list of jobs that `applyBulkAction` will change, and says what that does. Filters without a status retry failed jobs. */
 export async function previewBulkAction(
   source: JobSource,
-  { kind, of }: BulkSelection,
+  { kind, filters }: BulkSelection,
 ): Promise<BulkPreview> {
-  const selected = await (of.kind === 'jobs'
-    ? readTicked(source, kind, of.jobs)
-    : readMatches(source, kind, of));
+  const selected = await readMatches(source, kind, filters);
   const { jobs, ...stopped } =
     kind === 'retry' ? stopAtReplays(selected.jobs) : { jobs: selected.jobs, notes: [], left: 0 };
   const errors = countErrors(jobs);
@@ -48,30 +46,17 @@ export async function previewBulkAction(
     ...stopped.notes,
   ];
   const button = `${kind === 'retry' ? 'Retry' : 'Cancel'} ${formatCount(jobs.length, 'job')}`;
-  const now = source.backend.clock.now();
   return {
     title: `${button}?`,
     button,
     effects: effects.filter((text) => text !== false),
     isPossible: jobs.length > 0,
     confirmation: source.kind === 'deployment' ? String(jobs.length) : undefined,
-    command: of.kind === 'filters' ? formatBulkCommand(source, kind, of) : undefined,
+    command: formatBulkCommand(source, kind, filters),
     jobs: jobs.map(toSeenJob),
-    examples: jobs.slice(0, 10).map((job) => summarizeJob(job, now)),
     errors,
     left: selected.left + stopped.left,
   };
-}
-
-async function readTicked(
-  source: JobSource,
-  kind: BulkAction['kind'],
-  seen: readonly SeenJob[],
-): Promise<Selected> {
-  const jobs = (await readUnchanged(source, seen)).filter((job) => canChange(kind, job));
-  const left = seen.length - jobs.length;
-  const note = say`This leaves out ${formatCount(left, 'job')} that it can't ${kind}.`;
-  return { jobs, notes: [left > 0 && note], left };
 }
 
 async function readMatches(

@@ -52,7 +52,7 @@ export function listRetryEffects(
     saved && say`${saved}, and won't run again.`,
     hasEnded(job) &&
       failed.length > 0 &&
-      say`Its code gets the saved error or timeout of ${listNames(failed)} again.`,
+      say`Its code gets the saved error or timeout of ${nameSteps(failed)} again.`,
     job.limit && say`It needs a slot of the limit ${linkLimit(job)} first.`,
   );
 }
@@ -79,18 +79,18 @@ function listRepeatEffects(job: JobRow, calls: readonly SavedCall[]): readonly T
   );
   return listPresent(
     calls.length > 0 &&
-      say`These saved steps and waits are deleted, and run again if its code gets there: ${listNames(calls)}.`,
+      say`These saved steps and waits are deleted, and run again if its code gets there: ${nameSteps(calls)}.`,
     succeeded.length > 0 &&
-      say`These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: ${listNames(succeeded)}.`,
+      say`These steps had succeeded, and get a new idempotency key, so a partner does their work a second time: ${nameSteps(succeeded)}.`,
     succeeded.length > 0 &&
       say`Any other step keeps its key. If a partner has seen that key, it repeats its old answer and does nothing.`,
     starters.length > 0 &&
-      say`The jobs of ${listNames(starters)} are not started again. It continues with their current results.`,
+      say`The jobs of ${nameSteps(starters)} are not started again. It continues with their current results.`,
   );
 }
 
 /** Unlike `listParts`, it leaves out none, because the operator must see each step that runs again. */
-function listNames(calls: readonly SavedCall[]): Text {
+function nameSteps(calls: readonly SavedCall[]): Text {
   return nameCalls(calls).flatMap((name, i) => (i === 0 ? [code(name)] : [', ', code(name)]));
 }
 

@@ -16,8 +16,7 @@ export const toSeenJob = ({ id, generation, status }: SeenJob): SeenJob => ({
 export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
   const seen = toSeenJob(job);
   const toContinue = listOffersToContinue(source, job);
-  const known = source.catalog.jobs.find(({ name }) => name === job.name);
-  const names = known?.notifications ?? [];
+  const names = source.catalog.jobs.find(({ name }) => name === job.name)?.notifications ?? [];
   const canNotify = names.length > 0 && !hasEnded(job) && job.waitsFor === undefined;
   const offers: (Offer | false | undefined)[] = [
     ...toContinue,
@@ -29,13 +28,6 @@ export function listOffers(source: JobSource, job: JobRow): readonly Offer[] {
         label: 'Force a retry',
         job: seen,
         force: true,
-      },
-    known &&
-      job.erasedAt === undefined && {
-        kind: 'copy',
-        label: 'Submit a copy',
-        job: seen,
-        name: job.name,
       },
   ];
   return offers.filter((offer) => typeof offer === 'object');

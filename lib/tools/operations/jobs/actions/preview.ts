@@ -13,6 +13,7 @@ import {
   checkCorrection,
   checkNotification,
   describeStale,
+  hasNewInput,
   missingSchemas,
   requireChecks,
 } from './actions.ts';
@@ -66,8 +67,7 @@ async function forecast(
   action: JobAction,
   job: JobRow | undefined,
 ): Promise<Forecast> {
-  const needsChecks =
-    action.kind === 'submit' || action.kind === 'notify' || action.kind === 'correct';
+  const needsChecks = action.kind === 'submit' || action.kind === 'notify' || hasNewInput(action);
   if (needsChecks && source.checks === undefined) {
     const message = say`This needs ${missingSchemas}.`;
     return { outcome: { kind: 'refused', message }, effects: [] };
@@ -80,7 +80,6 @@ async function forecast(
   switch (action.kind) {
     case 'retry':
     case 'cancel':
-    case 'correct':
       return forecastChange(source, action, job);
     case 'notify': {
       const { result } = decideNotification(job, await checkNotification(source, action), now);
@@ -108,27 +107,23 @@ async function forecastSubmission(
 
 async function forecastChange(
   source: JobSource,
-  action: ActionOf<'retry' | 'cancel' | 'correct'>,
+  action: ActionOf<'retry' | 'cancel'>,
   job: JobRow | undefined,
 ): Promise<Forecast> {
   const { reason, from } = action;
   checkReason(reason);
-  const change =
-    action.kind === 'correct'
-      ? (await checkCorrection(source, action, job)).action
-      : { kind: action.kind, force: action.force ?? false, from, reason };
+  const change = hasNewInput(action)
+    ? (await checkCorrection(source, action, job)).action
+    : { kind: action.kind, force: action.force ?? false, from, reason };
   const { result } = decideOperatorAction(change, job, source.backend.clock.now());
-  const outcome = describeChange(action.kind === 'cancel' ? 'cancel' : 'retry', {
-    kind: result,
-    job,
-  });
+  const outcome = describeChange(action.kind, { kind: result, job });
   if (job === undefined || outcome.kind !== 'done') return { outcome, effects: [] };
   // A retry by force of a job that was asked to stop cancels it.
   const cancels =
     action.kind === 'cancel' || (job.status === 'running' && job.cancelRequestedAt !== undefined);
   const effects = cancels
     ? await listCancelEffects(source, job, result === 'requested')
-    : listRetryEffects(job, { hasNewInput: action.kind === 'correct', from });
+    : listRetryEffects(job, { hasNewInput: hasNewInput(action), from });
   return { outcome, effects };
 }
 
@@ -140,11 +135,11 @@ function nameAction(action: JobAction, job: JobRow | undefined): Pick<Preview, '
   switch (action.kind) {
     case 'notify':
       return { title: `Send ${action.name} to ${name}?`, button: 'Send' };
-    case 'correct':
-      return { title: `Retry ${name} with another input?`, button: 'Retry' };
     case 'skip':
       return { title: `Skip the wait of ${name}?`, button: 'Skip' };
     case 'retry':
+      if (hasNewInput(action))
+        return { title: `Retry ${name} with another input?`, button: 'Retry' };
       return nameRetry(
         action.from === undefined ? name : `${name} from ${action.from}`,
         job,
@@ -181,11 +176,8 @@ function formatJobCommand(
     case 'retry':
     case 'cancel': {
       const { kind, force, from, reason } = action;
-      return formatCommand(source, `jobs ${kind}`, job, { from, force, reason });
-    }
-    case 'correct': {
-      const { input, force, from, reason } = action;
-      return formatCommand(source, 'jobs retry', job, { input: json(input), from, force, reason });
+      const input = hasNewInput(action) && json(action.input);
+      return formatCommand(source, `jobs ${kind}`, job, { input, from, force, reason });
     }
     case 'skip':
       return undefined;

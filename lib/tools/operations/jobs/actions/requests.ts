@@ -18,7 +18,6 @@ export interface SeenJob {
 export type JobReference = SeenJob | { readonly id: JobId };
 
 export type JobAction =
-  /** For a copy, the page fills in the input of `readJobData`. */
   | {
       readonly kind: 'submit';
       readonly name: string;
@@ -40,15 +39,8 @@ export type JobAction =
       readonly force?: boolean | undefined;
       /** For a retry: the first step or wait that runs again. */
       readonly from?: string | undefined;
-      readonly reason?: string | undefined;
-    }
-  /** Retries a failed job with another input. */
-  | {
-      readonly kind: 'correct';
-      readonly job: JobReference;
-      readonly input: unknown;
-      readonly force?: boolean | undefined;
-      readonly from?: string | undefined;
+      /** For a retry of a failed job: its corrected input. */
+      readonly input?: unknown;
       readonly reason?: string | undefined;
     }
   /** Ends a sleep, or lets the wait for a notification time out. A deployment refuses it. */
@@ -68,7 +60,6 @@ export type Offer = { readonly label: string; readonly job: SeenJob } & (
   | { readonly kind: 'skip' }
   /** `names` has the notifications that the job waits for first. */
   | { readonly kind: 'notify'; readonly names: readonly string[] }
-  | { readonly kind: 'copy'; readonly name: string }
 );
 
 export interface StepChoice {
@@ -78,19 +69,15 @@ export interface StepChoice {
   readonly hasStartedJobs: boolean;
 }
 
-/** Selects the jobs to retry or cancel: those that the operator has ticked, or all that match the filters. */
+/** Selects the jobs to retry or cancel. */
 export interface BulkSelection {
   readonly kind: 'retry' | 'cancel';
-  readonly of:
-    | { readonly kind: 'jobs'; readonly jobs: readonly SeenJob[] }
-    | ({ readonly kind: 'filters' } & JobFilters);
+  readonly filters: JobFilters;
 }
 
 export interface BulkPreview extends Preview {
   /** Pass them to `applyBulkAction`, so that it changes no job that the operator has not counted. */
   readonly jobs: readonly SeenJob[];
-  /** The first ten. */
-  readonly examples: readonly JobSummary[];
   /** How many of the jobs have each error, the most frequent first. */
   readonly errors: readonly { readonly error: string; readonly count: number }[];
   /** How many jobs match, but need the operator first. `effects` says why. */
