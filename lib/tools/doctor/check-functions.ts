@@ -6,6 +6,7 @@ import {
   GetFunctionRecursionConfigCommand,
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
+import { importOptional } from '../../aws/clients.ts';
 import type { NameMap } from '../../aws/settings.ts';
 import { targets } from '../../core/resources/resources.ts';
 import type { DoctorContext } from './context.ts';
@@ -94,4 +95,37 @@ export async function checkConcurrency(
   });
   const message = `the account may run ${quota} invocations at once, and the queues may take ${queueConcurrency}. So a backlog can throttle all other functions, such as the relay. Lower maxConcurrency, or raise the quota: ${command}`;
   return [{ level: 'warning', code: 'concurrency-quota-low', message }];
+}
+
+/** Checks that an enabled rule starts the timer. */
+export async function checkTimerRule(
+  { config, access }: DoctorContext,
+  timer: Resource,
+): Promise<readonly Finding[]> {
+  const sdk = await importOptional(
+    '@aws-sdk/client-eventbridge',
+    () => import('@aws-sdk/client-eventbridge'),
+  );
+  const consequence =
+    'so jobs never continue after long waits, and what the relay misses is not repeated';
+  const client = new sdk.EventBridgeClient(config);
+  const { RuleNames = [] } = await access(timer, 'events:ListRuleNamesByTarget', () =>
+    client.send(new sdk.ListRuleNamesByTargetCommand({ TargetArn: timer.id })),
+  );
+  if (RuleNames.length === 0) {
+    const problem = `is started by no rule, ${consequence}. Create an EventBridge rule with the schedule rate(1 minute) for it`;
+    return [createFinding(timer, 'rule-missing', problem)];
+  }
+  const findings: Finding[] = [];
+  for (const Name of RuleNames) {
+    const rule: Resource = { kind: 'rule', id: Name, names: [] };
+    const { State } = await access(rule, 'events:DescribeRule', () =>
+      client.send(new sdk.DescribeRuleCommand({ Name })),
+    );
+    if (State !== 'DISABLED') return [];
+    const command = formatAwsCommand('events enable-rule', { name: Name });
+    const problem = `is disabled and doesn't start the timer, ${consequence}. Enable it: ${command}`;
+    findings.push(createFinding(rule, 'rule-disabled', problem));
+  }
+  return findings;
 }

@@ -2,7 +2,6 @@
 
 import { DescribeTableCommand } from '@aws-sdk/client-dynamodb';
 import { GetEventSourceMappingCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { importOptional } from '../../aws/clients.ts';
 import { readFunctionLimits, resolveTargets } from '../../aws/settings.ts';
 import { findDeadLetterArn } from '../../aws/sqs/queues.ts';
 import { sqsMaximum, visibilityTimeoutFactor } from '../../core/resources/queue-limits.ts';
@@ -14,7 +13,12 @@ import {
   targets,
 } from '../../core/resources/resources.ts';
 import { seconds, zero } from '../../core/time.ts';
-import { checkConcurrency, checkRecursion, readFunction } from './check-functions.ts';
+import {
+  checkConcurrency,
+  checkRecursion,
+  checkTimerRule,
+  readFunction,
+} from './check-functions.ts';
 import { checkSubscriptions } from './check-subscriptions.ts';
 import type { DoctorContext } from './context.ts';
 import { collectFindings, type Finding, type Resource } from './finding.ts';
@@ -47,7 +51,7 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
       // An operator may lack the permissions for these, or the SDK client of EventBridge.
       ...(await collectFindings(
         [
-          ...(isTimer ? [loadAndCheckRule(context, handler)] : []),
+          ...(isTimer ? [checkTimerRule(context, handler)] : []),
           checkRecursion(context, lambda, handler),
         ],
         'warning',
@@ -67,14 +71,6 @@ export async function checkMappings(context: DoctorContext): Promise<readonly Fi
     ...(await collectFindings([checkConcurrency(context, lambda, queueConcurrency)], 'warning')),
     ...(await collectFindings([checkSubscriptions(context, consumerQueues)])),
   ];
-}
-
-async function loadAndCheckRule(context: DoctorContext, timer: Resource) {
-  const load = () => import('./check-rule.ts');
-  return (await importOptional('@aws-sdk/client-eventbridge', load)).checkTimerRule(
-    context,
-    timer.id,
-  );
 }
 
 /** Ignores errors, because `checkTables` reports them. */

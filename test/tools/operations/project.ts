@@ -126,7 +126,8 @@ export function startProject(settings: LocalSettings<never, 'manual'> = {}) {
     readSeller: (key = 'ada') => readGroup(source, { name: 'seller', key }),
     /** Presses a button, and fills in its dialog. */
     async press(offer: Offer | undefined, fields: object = {}, on = source) {
-      const outcome = await applyJobAction(on, { ...offer, ...fields } as JobAction);
+      const kind = offer?.kind === 'correct' ? 'retry' : offer?.kind;
+      const outcome = await applyJobAction(on, { ...offer, kind, ...fields } as JobAction);
       await settle();
       return outcome;
     },

@@ -49,7 +49,7 @@ export async function readStackResources(
 }
 
 /** The ARN of a stack has two slashes of its own. */
-export function parseAddress(address: string): { stack: string; construct: string } {
+function parseAddress(address: string): { stack: string; construct: string } {
   const parts = address.split('/');
   const length = address.startsWith('arn:') ? 3 : 1;
   return { stack: parts.slice(0, length).join('/'), construct: parts.slice(length).join('/') };

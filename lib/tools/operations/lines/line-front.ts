@@ -13,7 +13,7 @@ import { summarizeJob } from '../jobs/state.ts';
 import type { LineView } from '../jobs/views.ts';
 import { cutOff, type Found } from '../section.ts';
 
-export interface Holders {
+interface Holders {
   /** Of all taken slots. */
   readonly ids: readonly JobId[];
   /** The rows of the first few. */
