@@ -63,7 +63,11 @@ export const queueCases = rows.map(([kind, queue, deadLetters, problem]) => ({
   name: JSON.stringify({ queue, deadLetters }),
   queue: { ...best, ...queue },
   deadLetters: { ...best, ...deadLetters },
-  problem: problem && { text: problem[0], pattern: new RegExp(problem.join('.*')) },
+  problem: problem && {
+    text: problem[0],
+    pattern: new RegExp(problem.join('.*')),
+    isAboutDeadLetters: Object.keys(deadLetters).length > 0,
+  },
 }));
 
 /** Returns the attributes as SQS reports them. */

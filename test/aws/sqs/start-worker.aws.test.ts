@@ -88,7 +88,7 @@ describe('startWorker', () => {
   });
 
   it.each(queueCases)(
-    'checks the queue of a $kind with $name',
+    'checks the queue of a $kind, but not the dead-letter queue that it may not read, with $name',
     async ({ kind, problem, ...given }) => {
       vi.stubEnv('LANEKEEPER_TABLES', '{"messages":"messages","jobs":"jobs"}');
       vi.stubEnv('LANEKEEPER_BUCKET', 'bucket');
@@ -108,7 +108,8 @@ describe('startWorker', () => {
         signal: AbortSignal.abort(),
       }).catch(String);
 
-      expect(outcome).toEqual(problem && expect.stringMatching(problem.pattern));
+      const expected = problem?.isAboutDeadLetters ? undefined : problem;
+      expect(outcome).toEqual(expected && expect.stringMatching(expected.pattern));
     },
   );
 
