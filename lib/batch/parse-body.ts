@@ -4,7 +4,7 @@ import { fatal, settingFailure } from '../core/failures/failure.ts';
 import { redactMessage } from '../core/failures/failure-text.ts';
 import type { SettingNames } from '../core/setting-names.ts';
 import { type ParseJson, parseForeignJson, tryParseJson } from '../core/values/json.ts';
-import { formatIssues, type Schema } from '../core/values/schema.ts';
+import { formatForeignIssues, type Schema } from '../core/values/schema.ts';
 import type { Message } from './sqs-messages.ts';
 
 /**
@@ -114,7 +114,8 @@ export async function validateBody<Body>(
 ): Promise<Body> {
   const result = await schema['~standard'].validate(value);
   if (result.issues === undefined) return result.value;
-  throw fatal('body-invalid', `the body does not match the schema: ${formatIssues(result.issues)}`);
+  const issues = formatForeignIssues(result.issues, value);
+  throw fatal('body-invalid', `the body does not match the schema: ${issues}`);
 }
 
 /** Checks that the settings have one way to parse bodies. @throws Failure `setting-invalid` */

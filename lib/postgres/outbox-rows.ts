@@ -6,7 +6,7 @@ import type { OutgoingMessage } from '../core/ports/sender.ts';
 import { sizeLimits } from '../core/resources/resources.ts';
 import { checkRequestFields } from '../core/setting-names.ts';
 import { countBytes, parseForeignJson, tryParseJson } from '../core/values/json.ts';
-import { formatIssues, type Schema } from '../core/values/schema.ts';
+import { formatForeignIssues, type Schema } from '../core/values/schema.ts';
 import { checkValue } from '../core/values/values.ts';
 
 export interface OutboxRow {
@@ -53,8 +53,10 @@ export async function createMessageRow(
   const subject = `the body of a message for "${target}"`;
   const body = formatBody(message.body, subject);
   // The queue's handler parses the body in this way, so a number that it would refuse is refused here.
-  const { issues } = await schema['~standard'].validate(parseForeignJson(body));
-  if (issues) throw fatal('body-invalid', `${subject} is invalid: ${formatIssues(issues)}`);
+  const received = parseForeignJson(body);
+  const { issues } = await schema['~standard'].validate(received);
+  if (issues)
+    throw fatal('body-invalid', `${subject} is invalid: ${formatForeignIssues(issues, received)}`);
   return { target, group: toMessageGroupId(group), body };
 }
 

@@ -64,7 +64,7 @@ export class Waker {
       );
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const reason = `this process can't wake the relay of postgres, so its rows wait for the next scheduled run. Call lanekeeper.grantWake for its function. With lanekeeper dev, load .lanekeeper/dev.env`;
+    const reason = `this process can't wake the relay of postgres, so its rows wait for the next scheduled run. In a job, a queue or a consumer, add postgres to uses. For a function of your own, call lanekeeper.grantWake. With lanekeeper dev, load .lanekeeper/dev.env`;
     const observe = ignoreObserverErrors(backend.observe);
     observe({ kind: 'relay-missing', at: backend.clock.now(), reason });
   }

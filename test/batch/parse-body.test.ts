@@ -238,13 +238,17 @@ describe('an integer that is too long for JavaScript', () => {
     expect(bodies).toEqual([{ id }]);
   });
 
-  it('fails a schema that wants a number, with the name of its field', async () => {
-    const { failure } = await deliver({ schema: z.object({ id: z.number() }) }, order);
+  it('fails a schema that wants a number, with the name of its field and the way out', async () => {
+    const numbers = z.object({ ids: z.array(z.number()), name: z.string().optional() });
 
-    expect(failure).toMatchObject({
+    const long = await deliver({ schema: numbers }, `{"ids":[1,-${id}]}`);
+    const other = await deliver({ schema: numbers }, `{"ids":["1"],"name":${id}}`);
+
+    expect(long.failure).toMatchObject({
       code: 'body-invalid',
-      message: expect.stringContaining(': id'),
+      message: expect.stringMatching(/: ids\.1: .*beyond 2\^53.*z\.coerce\.string/),
     });
+    expect(other.failure?.message).toMatch(/: ids\.0: .*received string$/);
   });
 
   it('leaves strings, decimals and shorter integers as they are', async () => {

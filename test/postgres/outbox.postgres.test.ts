@@ -71,6 +71,17 @@ describe('send', () => {
     await expect(sending).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
   });
 
+  it("refuses a number that the queue's handler would get as a string", async () => {
+    const targets = { stars: z.object({ count: z.number() }) };
+    const postgres = createPostgres({ connect: () => adapter, targets }, onAws());
+
+    const sending = postgres.transaction((tx) =>
+      postgres.send(tx, 'stars', { group: 'sky', body: { count: 1e20 } }),
+    );
+
+    await expect(sending).rejects.toThrow(/is invalid: count: .*beyond 2\^53/);
+  });
+
   it('delivers the largest body, and any text as group or body', async () => {
     const shop = createShop(adapter);
     await using local = await startLocal({ postgres: shop.postgres });
@@ -175,7 +186,7 @@ describe('the relay', () => {
 
     expect(textsOf(local.sentTo('audit'))).toEqual(['a', 'b']);
     expect(events).toMatchObject([
-      { kind: 'relay-missing', reason: expect.stringMatching(/grantWake.*dev\.env/) },
+      { kind: 'relay-missing', reason: expect.stringMatching(/uses.*grantWake.*dev\.env/) },
     ]);
   });
 

@@ -16,11 +16,13 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 export function parseForeignJson(text: string): Json {
   const value = JSON.parse(text);
   if (!/\d{16}/.test(text)) return value;
-  const isTooLong = (token: string) =>
-    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
   return JSON.parse(
-    text.replace(stringOrNumber, (token) => (isTooLong(token) ? `"${token}"` : token)),
+    text.replace(stringOrNumber, (token) => (isLongInteger(token) ? `"${token}"` : token)),
   );
+}
+
+export function isLongInteger(text: string): boolean {
+  return /^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text));
 }
 
 export type ParseJson = (text: string) => Json;

@@ -1,3 +1,5 @@
+import { isLongInteger } from './json.ts';
+
 /**
  * A Standard Schema v1, for example from Zod, Valibot or ArkType.
  *
@@ -38,10 +40,25 @@ export function formatIssues(issues: readonly Issue[]): string {
   return texts.join('; ');
 }
 
-function formatIssue({ message, path }: Issue): string {
-  const field = path?.map((step) => String(typeof step === 'object' ? step.key : step)).join('.');
-  const text = message.slice(0, 1_000).replace(receivedValue, '');
+/** Formats the issues of a result of `parseForeignJson`. The sender of a long number would not understand "received string". */
+export function formatForeignIssues(issues: readonly Issue[], value: unknown): string {
+  const hasLongInteger = issues.some((issue) => {
+    const field = listKeys(issue).reduce((parent, key) => Object(parent)[key], value);
+    return typeof field === 'string' && isLongInteger(field);
+  });
+  const advice =
+    '. An integer beyond 2^53 arrives as a string of its digits, so let the schema accept that, as z.coerce.string() does';
+  return formatIssues(issues) + (hasLongInteger ? advice : '');
+}
+
+function formatIssue(issue: Issue): string {
+  const field = listKeys(issue).map(String).join('.');
+  const text = issue.message.slice(0, 1_000).replace(receivedValue, '');
   return field ? `${field}: ${text}` : text;
+}
+
+function listKeys({ path }: Issue): PropertyKey[] {
+  return path?.map((step) => (typeof step === 'object' ? step.key : step)) ?? [];
 }
 
 /**
