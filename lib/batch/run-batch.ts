@@ -176,7 +176,8 @@ function findDeadline(
   const remaining = getRemainingTime(lambdaContext);
   if (remaining === undefined) return undefined;
   const rule = marginLeavesTimeRule(margin, remaining);
-  if (!rule.holds) throw fatal('margin-too-long', rule.message);
+  const advice = "In a test, let the context's getRemainingTimeInMillis return more";
+  if (!rule.holds) throw fatal('margin-too-long', `${rule.message}. ${advice}`);
   return planDeadline(addDuration(now, remaining), margin);
 }
 

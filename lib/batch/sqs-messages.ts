@@ -34,7 +34,7 @@ export function parseSqsEvent(event: SQSEvent): readonly Message<string>[] {
   if (!Array.isArray(event?.Records))
     throw fatal(
       'event-invalid',
-      `an SQS event must have a list of Records, got ${typeof event?.Records}. Is another source mapped to this function?`,
+      `an SQS event must have a list of Records, got ${describeShape(event)}. ${otherSourceAdvice}`,
     );
   return event.Records.map((record, index) => {
     checkRecord(record, index);
@@ -57,11 +57,9 @@ export function refusePipeEvent(event: unknown): void {
 function checkRecord(record: SQSRecord, index: number): void {
   if (record?.body === undefined) {
     // SNS writes the name of the field with a capital letter.
-    const { eventSource, EventSource } = Object(record);
-    throw fatal(
-      'event-invalid',
-      `Records[${index}] has no body, and its eventSource is ${JSON.stringify(eventSource ?? EventSource)}. This handler takes only the events of SQS, so send the messages through a queue`,
-    );
+    const source = record?.eventSource ?? Object(record).EventSource;
+    const got = source ? `a record from ${JSON.stringify(source)}` : describeShape(record);
+    throw fatal('event-invalid', `Records[${index}] has no body, got ${got}. ${otherSourceAdvice}`);
   }
   const { messageId, eventSourceARN, attributes } = record;
   // With an empty id in the response, Lambda would keep or delete the wrong messages.
@@ -70,6 +68,15 @@ function checkRecord(record: SQSRecord, index: number): void {
     throw missingFieldFailure(index, 'eventSourceARN', eventSourceARN);
   if (isFifoRecord(record) && !attributes?.MessageGroupId)
     throw missingFieldFailure(index, 'attributes.MessageGroupId', attributes?.MessageGroupId);
+}
+
+const otherSourceAdvice =
+  'This handler takes only the events of SQS, so send the messages through a queue';
+
+/** Names the fields of an object, but not their values, which may be personal data. */
+function describeShape(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return value === null ? 'null' : typeof value;
+  return `an object with the fields ${JSON.stringify(Object.keys(value).slice(0, 5))}`;
 }
 
 const isMessageId = (id: unknown): boolean => typeof id === 'string' && id !== '';

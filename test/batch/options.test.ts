@@ -108,7 +108,7 @@ describe("the remaining time in Lambda's context", () => {
   it('means that no time is left if it is negative', async () => {
     const response = fifoHandler(validSettings)(sqsEvent('A1'), contextWithTimeLeft(-5));
 
-    await expect(response).rejects.toThrow('leaves no time to work within 0 ms');
+    await expect(response).rejects.toThrow(/no time to work within 0 ms.*getRemainingTimeInMillis/);
   });
 });
 

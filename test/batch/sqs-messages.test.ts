@@ -23,11 +23,12 @@ describe('an event', () => {
   });
 
   it.each([
-    [{}, 'got undefined'],
+    [{ routeKey: 'GET /', body: 'secret' }, 'got an object with the fields ["routeKey","body"]. '],
     [undefined, 'got undefined'],
-    [{ Records: 'x' }, 'got string'],
+    [{ Records: 'x' }, 'must have a list of Records'],
+    [{ Records: [{ Body: '{}' }] }, 'has no body, got an object with the fields ["Body"]'],
     [{ Records: [null] }, 'Records[0] has no body'],
-    [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'its eventSource is "aws:sns"'],
+    [{ Records: [{ EventSource: 'aws:sns', Sns: {} }] }, 'got a record from "aws:sns"'],
     [{ Records: [sqsRecord('A1'), { eventSource: 'aws:s3' }] }, 'Records[1] has no body'],
   ])('that is not from SQS is refused before any message runs: %j', async (event, text) => {
     const response = fifoHandler(settings)(event as SQSEvent, contextWithoutDeadline);
