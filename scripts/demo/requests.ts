@@ -15,91 +15,44 @@ export type ExportRequest = JobRequest<
 /** This export fails at first, because its dataset arrives late. */
 export const lateExport = { key: 'flights-birds', dataset: 'birdstrikes.csv' } as const;
 
-const films: readonly ExportRequest[] = [
-  { key: 'films-all', input: { groupId: 'films', dataset: 'movies.json' } },
-  {
-    key: 'films-loved',
-    input: {
-      groupId: 'films',
-      dataset: 'movies.json',
+/** Thirteen exports in four groups. The datasets come from the package `vega-datasets`. */
+export const exportRequests: readonly ExportRequest[] = [
+  ...listExports('films', 'movies.json', {
+    'films-all': {},
+    'films-loved': {
       columns: ['Title', 'Director', 'IMDB Rating'],
       where: [{ column: 'IMDB Rating', is: 'greater', value: 8 }],
     },
-  },
-  {
-    key: 'films-archive',
-    input: { groupId: 'films', dataset: 'movies.json', format: 'ndjson', compress: true },
-  },
-  {
-    key: 'films-horror',
-    input: {
-      groupId: 'films',
-      dataset: 'movies.json',
-      columns: ['Title', 'Release Date'],
-      where: [{ column: 'Major Genre', is: 'equals', value: 'Horror' }],
-    },
-  },
-];
-
-const weather: readonly ExportRequest[] = [
-  { key: 'weather-all', input: { groupId: 'weather', dataset: 'seattle-weather.csv' } },
-  {
-    key: 'weather-snow',
-    input: {
-      groupId: 'weather',
-      dataset: 'seattle-weather.csv',
-      where: [{ column: 'weather', is: 'equals', value: 'snow' }],
-    },
-  },
-  {
-    key: 'weather-2015',
-    input: {
-      groupId: 'weather',
-      dataset: 'seattle-weather.csv',
-      columns: ['date', 'temp_max', 'temp_min'],
+    'films-archive': { format: 'ndjson', compress: true },
+    'films-horror': { where: [{ column: 'Major Genre', is: 'equals', value: 'Horror' }] },
+  }),
+  ...listExports('weather', 'seattle-weather.csv', {
+    'weather-all': {},
+    'weather-snow': { where: [{ column: 'weather', is: 'equals', value: 'snow' }] },
+    'weather-2015': {
       where: [{ column: 'date', is: 'contains', value: '2015-' }],
       format: 'ndjson',
     },
-  },
-];
-
-const cars: readonly ExportRequest[] = [
-  { key: 'cars-all', input: { groupId: 'cars', dataset: 'cars.json' } },
-  {
-    key: 'cars-usa',
-    input: {
-      groupId: 'cars',
-      dataset: 'cars.json',
-      columns: ['Name', 'Year', 'Horsepower'],
-      where: [{ column: 'Origin', is: 'equals', value: 'USA' }],
-    },
-  },
-  {
-    key: 'cars-archive',
-    input: { groupId: 'cars', dataset: 'cars.json', format: 'ndjson', compress: true },
-  },
-];
-
-const flights: readonly ExportRequest[] = [
-  {
-    key: 'flights-late',
-    input: {
-      groupId: 'flights',
-      dataset: 'flights-20k.json',
-      where: [{ column: 'delay', is: 'greater', value: 120 }],
-    },
-  },
-  {
-    key: 'flights-archive',
-    input: {
-      groupId: 'flights',
-      dataset: 'flights-20k.json',
-      columns: ['delay', 'distance'],
-      compress: true,
-    },
-  },
+  }),
+  ...listExports('cars', 'cars.json', {
+    'cars-all': {},
+    'cars-usa': { where: [{ column: 'Origin', is: 'equals', value: 'USA' }] },
+    'cars-archive': { format: 'ndjson', compress: true },
+  }),
+  ...listExports('flights', 'flights-20k.json', {
+    'flights-late': { where: [{ column: 'delay', is: 'greater', value: 120 }] },
+    'flights-archive': { columns: ['delay', 'distance'], compress: true },
+  }),
   { key: lateExport.key, input: { groupId: 'flights', dataset: lateExport.dataset } },
 ];
 
-/** Thirteen exports in four groups. The datasets come from the package `vega-datasets`. */
-export const exportRequests: readonly ExportRequest[] = [...films, ...weather, ...cars, ...flights];
+function listExports(
+  groupId: string,
+  dataset: string,
+  inputs: Record<string, Partial<ExportInput>>,
+) {
+  return Object.entries(inputs).map(([key, input]) => ({
+    key,
+    input: { groupId, dataset, ...input },
+  }));
+}
