@@ -90,10 +90,12 @@ async function getResult(event: ApiEvent) {
 }
 
 async function cancel(event: ApiEvent) {
-  const finished = permanent('job-finished', 'the export has already finished');
+  // The library's own errors show the whole job key, with its prefix, so the caller gets others.
   const job = await jobs.cancel(exportJob, getJobKey(event)).catch((error) => {
     if (isFailure(error, 'job-missing')) throw notFoundFailure();
-    throw isFailure(error, 'job-ended') ? finished : error;
+    if (isFailure(error, 'job-ended'))
+      throw permanent('job-finished', 'the export has already finished');
+    throw error;
   });
   return respond(job.ended ? 200 : 202, describeJob(job));
 }

@@ -28,9 +28,8 @@ api.put('/orders/:id', async (c) => {
 // This reads the order's row, which exists as soon as the order is placed. Its job exists only a moment later.
 api.get('/orders/:id', async (c) => {
   const id = parse(Id, c.req.param('id'));
-  const { rows } = await pool.query('select product, count, status from orders where id = $1', [
-    id,
-  ]);
+  const query = 'select product, count, status from orders where id = $1';
+  const { rows } = await pool.query(query, [id]);
   if (rows[0] === undefined) throw createNotFound(id);
   return c.json(rows[0]);
 });

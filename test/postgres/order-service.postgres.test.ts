@@ -144,6 +144,18 @@ describe('the API of the order service', () => {
     expect(await local.jobs.get(checkout, '1')).toBeUndefined();
   });
 
+  it('survives a lost connection in a process that has not begun a transaction yet', async () => {
+    const anotherProcess = '../../functions/orders/db.ts?again';
+    const own: typeof pool = (await import(anotherProcess)).pool;
+    const { rows } = await own.query('select pg_backend_pid() as pid');
+
+    await pool.query('select pg_terminate_backend($1)', [rows[0].pid]);
+    await vi.waitUntil(() => own.totalCount === 0, { timeout: 60_000 });
+
+    expect((await own.query('select from stock')).rowCount).toBe(1);
+    await own.end();
+  });
+
   it('does not cancel a confirmed order', async () => {
     await order();
     await pay();
