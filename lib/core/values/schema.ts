@@ -40,7 +40,7 @@ export function formatIssues(issues: readonly Issue[]): string {
   return texts.join('; ');
 }
 
-/** Formats the issues of a result of `parseForeignJson`. The sender of a long number would not understand "received string". */
+/** For a value that may come from `parseForeignJson`. Whoever has sent a long number would not understand "expected number". */
 export function formatForeignIssues(issues: readonly Issue[], value: unknown): string {
   const hasLongInteger = issues.some((issue) => {
     const field = listKeys(issue).reduce((parent, key) => Object(parent)[key], value);

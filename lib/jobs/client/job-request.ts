@@ -5,7 +5,7 @@ import { checkRequestFields } from '../../core/setting-names.ts';
 import { fromDate, type Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
 import { countBytes } from '../../core/values/json.ts';
-import { formatIssues } from '../../core/values/schema.ts';
+import { formatForeignIssues } from '../../core/values/schema.ts';
 import { checkValue } from '../../core/values/values.ts';
 import type { JobDefinition, JobRequest } from '../define/define-job.ts';
 import { chooseLines } from '../lines/settings.ts';
@@ -113,9 +113,13 @@ export async function checkInput(
     );
   const checked = await job.input['~standard'].validate(JSON.parse(json));
   if (checked.issues === undefined) return { json, value: checked.value };
-  throw fatal('input-invalid', `${subject} is invalid: ${formatIssues(checked.issues)}`, {
-    facts: { job: job.name },
-  });
+  throw fatal(
+    'input-invalid',
+    `${subject} is invalid: ${formatForeignIssues(checked.issues, input)}`,
+    {
+      facts: { job: job.name },
+    },
+  );
 }
 
 function checkStartAt(startAt: unknown): Instant | undefined {

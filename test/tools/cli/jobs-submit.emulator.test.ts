@@ -49,7 +49,7 @@ describe('lanekeeper jobs submit', () => {
     ['count used --input {"n":2}', 1, /^job-key-conflict: /],
     ['count used --input {"n":2} --dry-run', 1, /^job-key-conflict: /],
     ['count new --input {"n":"2"}', 1, /^input-invalid: /],
-    ['count new --input {"n":1800000000000000123}', 1, /^input-invalid: .*string/],
+    ['count new --input {"n":1800000000000000123}', 1, /^input-invalid: .*beyond 2\^53/],
     ['count new --input {n:2}', 2, /--input must be JSON .* got \{n:2\}/],
     ['count new --input @none.json', 2, /could not read .*none\.json/],
     ['sum new', 2, /^job-unknown: .* has no job "sum"/],

@@ -7,7 +7,7 @@ import { checkRequestFields } from '../../../core/setting-names.ts';
 import type { Instant } from '../../../core/time.ts';
 import { countRowBytes } from '../../../core/values/dynamodb-json.ts';
 import { countBytes } from '../../../core/values/json.ts';
-import { formatIssues, type Schema } from '../../../core/values/schema.ts';
+import { formatForeignIssues, formatIssues, type Schema } from '../../../core/values/schema.ts';
 import { checkValue } from '../../../core/values/values.ts';
 import type { JobDefinition } from '../../define/define-job.ts';
 import { type Decision, type Engine, type JobCheck, updateJob } from '../../engine.ts';
@@ -40,7 +40,7 @@ export async function prepareNotification(
   if (issues === undefined) return notification;
   throw fatal(
     'notification-invalid',
-    `the data of notification "${name}" is invalid: ${formatIssues(issues)}`,
+    `the data of notification "${name}" is invalid: ${formatForeignIssues(issues, data)}`,
   );
 }
 
