@@ -15,7 +15,7 @@ export const pool = new Pool({
   // `pg` calls this for each new connection, so a rotated password needs no restart.
   password: secretArn ? fetchPassword : undefined,
 });
-// Without a listener, an idle connection that breaks would end the process. The pool replaces it by itself.
+// Otherwise an idle connection that breaks ends the process.
 pool.on('error', () => {});
 
 export const postgres = createPostgres({ connect: () => fromPg(pool) }, onAws());
