@@ -64,7 +64,7 @@ describe('IAM permissions', () => {
       'a consumer to its queue and its rows in messages',
       'ConsumerauditFunctionRole',
       [
-        ...table('Messages', 'GetItem', 'PutItem', 'UpdateItem'),
+        ...table('Messages', 'DeleteItem', 'GetItem', 'PutItem', 'UpdateItem'),
         ...logs('Consumeraudit'),
         ...queue('Consumeraudit'),
       ],
@@ -83,11 +83,12 @@ describe('IAM permissions', () => {
       ],
     ],
     [
-      'the timer to the jobs that are due, its wake-ups and the targets',
+      'the timer to the jobs that are due, the rows of schedules, its wake-ups and the targets',
       'TimerFunctionRole',
       [
         ...jobs,
         'dynamodb:Query on TablesJobs/index/due',
+        ...table('Messages', 'DeleteItem', 'Query'),
         ...logs('Timer'),
         ...sendToAll,
         'sqs:GetQueueAttributes on JobcopyMessagesQueue',
