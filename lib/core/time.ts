@@ -83,3 +83,6 @@ export function fromDate(value: unknown): Instant | undefined {
 
 /** The last millisecond that a `Date` can represent. */
 export const maxTime: Instant = 8.64e15 as Instant;
+
+/** Rounds up to whole seconds, in which SQS and Lambda take their times. */
+export const toSeconds = (duration: Duration): number => Math.ceil(duration / 1_000);

@@ -3,7 +3,7 @@
 import { formatDeployedJobs } from '../aws/deployed-jobs.ts';
 import { type KeyAttribute, type ResolvedTable, resolveTable } from '../core/ports/table.ts';
 import { jobIndexes, relayStreamFilter, tables, targets } from '../core/resources/resources.ts';
-import { minutes } from '../core/time.ts';
+import { minutes, toSeconds } from '../core/time.ts';
 import { wakeUpGroup } from '../postgres/waker.ts';
 import { allowAllCalls, listCommandTargets } from './access/job-access.ts';
 import { shareConcurrency } from './access/queue-access.ts';
@@ -220,5 +220,3 @@ function describeCommandLine(plan: Plan) {
     }),
   };
 }
-
-const toSeconds = (duration: number): number => Math.ceil(duration / 1_000);

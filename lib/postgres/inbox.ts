@@ -7,7 +7,7 @@ import { type Database, throwAsOutage } from './database.ts';
 import type { Transactions } from './transactions.ts';
 
 /** Identifies work that may commit only once. */
-export interface InboxEntry {
+export interface InboxKey {
   readonly consumer: string;
   readonly id: string;
   /** The fencing token of a job's attempt. */
@@ -55,13 +55,13 @@ export class Inbox<Tx> {
   }
 
   /**
-   * Runs `code` in a transaction, unless one for this entry has committed before. Returns the text that the code of the
+   * Runs `code` in a transaction, unless one for this key has committed before. Returns the text that the code of the
    * committed transaction returned.
    *
    * @throws Failure `superseded` if a transaction of a higher generation has committed
    */
   async runOnce(
-    { consumer, id, generation }: InboxEntry,
+    { consumer, id, generation }: InboxKey,
     context: Pick<HandlerContext, 'signal' | 'remaining'>,
     code: (tx: Tx) => Promise<string | undefined>,
   ): Promise<string | undefined> {

@@ -81,7 +81,7 @@ function createOutboxRelay(database: Database, backend: Backend): SqsHandler {
   return traceInvocation(observe, async (event, lambdaContext) => {
     // In a container, one run then stands for all wake-ups that have arrived, as it does on Lambda.
     findWorkerLink(lambdaContext)?.requestWholeGroups();
-    const { lingerUntil, deadline, end } = planRun(clock.now(), event, lambdaContext);
+    const { lingerUntil, deadline, end } = planRelayRun(clock.now(), event, lambdaContext);
     const scope: InvocationScope = { isOpen: () => clock.now() < end };
     const drain = new Drain(database, { clock, observe }, openSends(scope));
     const run = {
@@ -101,7 +101,7 @@ function createOutboxRelay(database: Database, backend: Backend): SqsHandler {
 }
 
 /** Returns the times of a {@link RelayRun}, and the `end` at which the invocation responds in any case. */
-function planRun(start: Instant, ...[event, lambdaContext]: Parameters<SqsHandler>) {
+function planRelayRun(start: Instant, ...[event, lambdaContext]: Parameters<SqsHandler>) {
   // SQS's clock may be ahead of ours.
   const sendTimes = parseSqsEvent(event).map(({ sentAt }) => Math.min(sentAt || start, start));
   const lingerUntil = (Math.max(...sendTimes) + timing.linger) as Instant;

@@ -27,9 +27,9 @@ export function runSqlStep<Tx>(
   // It returns the promise of `job.step` itself, by which the job notices a missing `await`.
   return job.step(name, async ({ generation, idempotencyKey }) => {
     // The step's key changes when a retry with `from` repeats it, and its SQL must then run again.
-    const entry = { consumer: job.idempotencyKey, id: `${name}:${idempotencyKey}`, generation };
+    const key = { consumer: job.idempotencyKey, id: `${name}:${idempotencyKey}`, generation };
     // A value that the job can't save throws here, and so rolls the SQL back.
-    const json = await inbox.runOnce(entry, job, async (tx) => {
+    const json = await inbox.runOnce(key, job, async (tx) => {
       const value = await work(tx);
       return value === undefined ? undefined : formatStepValue(name, value);
     });

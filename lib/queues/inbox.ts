@@ -38,11 +38,11 @@ type CompletionResult =
   /** The user's writes can't be committed. */
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** DynamoDB takes 100 writes in a transaction, and one of them is the inbox entry. */
+/** DynamoDB takes 100 writes in a transaction, and one of them is the row in the inbox. */
 const maxWrites = 99;
 
 /**
- * Commits the user's writes in one transaction with the message's inbox entry.
+ * Commits the user's writes in one transaction with the message's row in the inbox.
  *
  * A message with writes is always recorded, so a redelivery can't commit them again. Without writes and without an
  * inbox, nothing is sent.

@@ -245,7 +245,7 @@ async function callHandler(
   }
 }
 
-/** Commits the writes of a handler that succeeded, in one transaction with the inbox entry that stops duplicates. */
+/** Commits the writes of a handler that succeeded, in one transaction with the inbox's row that stops duplicates. */
 async function completeMessage(delivery: Delivery, completion: Completion): Promise<Outcome> {
   const result = await commitMessage(delivery, completion);
   switch (result.kind) {

@@ -14,7 +14,7 @@ import type { Clock } from '../../core/ports/clock.ts';
 import type { EntryResult, ReceiveRequest, Receiver } from '../../core/ports/receiver.ts';
 import type { VisibilityChange } from '../../core/ports/visibility.ts';
 import { durations } from '../../core/resources/resources.ts';
-import { add, addDuration, type Duration, elapsed, min, seconds, zero } from '../../core/time.ts';
+import { add, addDuration, elapsed, min, seconds, toSeconds, zero } from '../../core/time.ts';
 import { mapValues } from '../../core/values/json.ts';
 import { type Connection, createClientConfig } from '../clients.ts';
 import { getErrorName } from '../errors.ts';
@@ -130,8 +130,6 @@ class SqsReceiver implements Receiver {
     return Entries.map(({ Id }) => findResult(response, Id));
   }
 }
-
-const toSeconds = (duration: Duration): number => Math.ceil(duration / 1_000);
 
 function explainReceiverError(action: string, url: string): (cause: unknown) => never {
   return (cause) => {

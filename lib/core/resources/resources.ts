@@ -163,7 +163,7 @@ export const durations = {
   /** The messages behind a failed one return this much later, so that it is usually retried alone. */
   followerDelay: seconds(3),
   /**
-   * How long these rows are kept: inbox entries, failure counts, the history of jobs, and a snapshot projection's
+   * How long these rows are kept: the inbox, failure counts, the history of jobs, and a snapshot projection's
    * `_removed` rows. A duplicate of an event that is sent within 8 days can then wait for 14 days in the queue, and 14
    * more in its FIFO dead-letter queue, which resets its age.
    */

@@ -50,7 +50,7 @@ const scheduleSettingNames: SettingNames<ScheduleSettings<unknown>> = {
 /** Checks the names of all settings of `defineJob(settings)`, and returns the part that `declareJob` would take. */
 export function extractContract(settings: object): Contract {
   const { name, input, group, limit, notifications } = settings as Required<Contract>;
-  checkJobName(name);
+  checkDefinedName(name);
   if ('kind' in settings && settings.kind === 'job')
     throw settingFailure(
       `defineJob got the declaration of job "${name}" without its code. Pass { run } as the second argument`,
@@ -61,7 +61,7 @@ export function extractContract(settings: object): Contract {
 
 export function checkContract(settings: object): Contract {
   const { name, input, output } = settings as Contract;
-  checkJobName(name);
+  checkDefinedName(name);
   checkSettingNames<object>(`job "${name}"`, settings, { ...contractNames, output: true });
   if (!isSchema(input))
     throw fatal(
@@ -92,7 +92,7 @@ export function checkCode(
     throw fatal('job-code-invalid', `run of job "${name}" must be a function, got ${typeof run}`);
 }
 
-function checkJobName(name: string): void {
+function checkDefinedName(name: string): void {
   if (isName(name)) return;
   throw fatal(
     'job-name-invalid',

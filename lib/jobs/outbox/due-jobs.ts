@@ -86,14 +86,14 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
     }));
 
   await Promise.all([
-    ...open('check').map(readShard),
-    ...open('send').map(stopAtFailedSends).map(readShard),
+    ...open('check').map(followUpShard),
+    ...open('send').map(stopAtFailedSends).map(followUpShard),
     ...Object.keys(run.deployed).flatMap((name) => {
       const countMessages = askOnce(() => sender.countMessages(targets.commands(name)));
       const queued = open(`run#${name}`).map((shard) =>
         stopAtBacklog(stopAtFailedSends(shard), countMessages),
       );
-      return [...queued.map(readShard), ...open(`wake#${name}`).map(endWaits)];
+      return [...queued.map(followUpShard), ...open(`wake#${name}`).map(endWaits)];
     }),
   ]);
   reportUnreadShards(run, findings);
@@ -105,7 +105,7 @@ export async function followUpDueJobs(run: FollowUpRun, sender: Sender): Promise
 async function endWaits(shard: Shard): Promise<void> {
   try {
     const earliest = await sendWakeUps(shard);
-    if (earliest <= shard.until) await readShard(shard);
+    if (earliest <= shard.until) await followUpShard(shard);
   } catch (error) {
     shard.findings.unread.set(shard.dueKey, error);
   }
@@ -136,7 +136,7 @@ async function sendWakeUps(shard: Shard): Promise<number> {
   return earliest;
 }
 
-async function readShard(shard: Shard): Promise<void> {
+async function followUpShard(shard: Shard): Promise<void> {
   const visit = (indexRow: Row) =>
     visitJob(shard, indexRow).catch((error) =>
       reportFailedFollowUp(shard, parseJobId(indexRow), error),

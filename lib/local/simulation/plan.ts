@@ -104,7 +104,7 @@ export function planRun<Action>(scenario: Scenario<Action>, seed: number): Plan<
   const workers = random.oneOf([2, 2, 3]);
   const faultCount = scenario.faults.length === 0 ? 0 : random.oneOf([0, 1, 1, 2, 2, 3, 3, 4, 6]);
   const { actions, faults = [], jobDelay } = scenario.generate(random, seed);
-  const queues = listQueueNames(scenario);
+  const queues = listScenarioQueues(scenario);
   const pickFault = () => generateFault(random, random.oneOf(scenario.faults), queues, workers);
   return {
     seed,
@@ -126,7 +126,7 @@ export function createRandom(seed: number): SeededRandom {
   return new SeededRandom(hash, { now: () => 0 as Instant });
 }
 
-function listQueueNames<Action>(scenario: Scenario<Action>): readonly string[] {
+function listScenarioQueues<Action>(scenario: Scenario<Action>): readonly string[] {
   const { queues } = createLocalTopology(scenario.getSettings([]));
   return ['job', 'consumer', 'queue'].flatMap((kind) =>
     queues.filter((queue) => queue.kind === kind).map(({ localName }) => localName),

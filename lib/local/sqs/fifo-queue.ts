@@ -5,12 +5,12 @@ import { addDuration, type Duration, days, type Instant, zero } from '../../core
 import { compareUtf8 } from '../../core/values/compare-utf8.ts';
 import { SortedList } from '../sorted-list.ts';
 import {
+  createSqsRecord,
   DeduplicationWindow,
   type MessageGroup,
   MessageGroups,
   type MessageInput,
   type StoredMessage,
-  toSqsRecord,
   validateMessage,
 } from './queue-messages.ts';
 
@@ -84,7 +84,7 @@ export class MemoryQueue {
       messages.push(...this.#receiveFromGroup(group, limit - messages.length, timeout));
       if (messages.length === limit) break;
     }
-    return messages.map((message) => toSqsRecord(message, this.arn, this.isFifo));
+    return messages.map((message) => createSqsRecord(message, this.arn, this.isFifo));
   }
 
   /** Needs the handle of the last receive. A FIFO queue also refuses it once the visibility timeout has ended. */

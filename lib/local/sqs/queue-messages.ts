@@ -82,7 +82,11 @@ export function validateMessage(
 }
 
 /** Formats a message as Lambda delivers it. A standard queue includes the group too, as SQS fair queues do. */
-export function toSqsRecord(message: StoredMessage, queueArn: string, isFifo: boolean): SQSRecord {
+export function createSqsRecord(
+  message: StoredMessage,
+  queueArn: string,
+  isFifo: boolean,
+): SQSRecord {
   const { body, sequenceNumber, dedupId, attributes = {}, traceHeader } = message;
   return {
     messageId: message.id,

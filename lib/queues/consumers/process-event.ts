@@ -23,7 +23,7 @@ export interface ConsumerPolicy {
   readonly projections: readonly ProjectionDefinition[];
 }
 
-/** Passes events to the user's code. The steps in lib/queues check and write the inbox. */
+/** Passes events to the user's code. process-message.ts checks and writes the inbox. */
 export function createCustomHandler(
   consumer: ConsumerPolicy,
   code: MessageCode<never, QueueContext>,

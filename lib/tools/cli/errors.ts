@@ -43,14 +43,14 @@ export function reportError(
 ): number {
   const errors: readonly unknown[] = thrown instanceof AggregateError ? thrown.errors : [thrown];
   for (const error of errors) {
-    const { code, text } = describeError(commandName, error);
+    const { code, text } = describeCommandError(commandName, error);
     const json = JSON.stringify({ error: code, message: text.replace(`${code}: `, '') });
     for (const line of asJson ? [json] : splitAndIndent(text)) shell.log(line);
   }
   return errors.some((error) => isFailure(error) && usageErrorCodes.has(error.code)) ? 2 : 1;
 }
 
-function describeError(commandName: string, error: unknown) {
+function describeCommandError(commandName: string, error: unknown) {
   const code = isFailure(error) ? error.code : String(Object(error).name ?? 'Error');
   const text = formatError(error);
   if (code === 'usage-wrong')

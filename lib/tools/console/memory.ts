@@ -37,13 +37,15 @@ export function listWaitingMessages(memory: Memory, now: Instant) {
     const firstGroups = [...groups].slice(0, maxGroups).map(([group, messages]) => ({
       group,
       count: messages.length,
-      messages: messages.slice(0, maxMessagesPerGroup).map((one) => describeMessage(one, now)),
+      messages: messages
+        .slice(0, maxMessagesPerGroup)
+        .map((one) => describeStoredMessage(one, now)),
     }));
     return { addresses: [queue.name, queue.arn], groupCount: groups.size, groups: firstGroups };
   });
 }
 
-function describeMessage(message: StoredMessage, now: Instant) {
+function describeStoredMessage(message: StoredMessage, now: Instant) {
   const { id, body, dedupId, receiveCount, visibleAt } = message;
   const label = findLabel(body) ?? dedupId;
   return { id, label, isInFlight: receiveCount > 0 && visibleAt > now };

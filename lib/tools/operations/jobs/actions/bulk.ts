@@ -40,7 +40,7 @@ export async function previewBulkAction(
     kind === 'retry' ? stopAtReplays(selected.jobs) : { jobs: selected.jobs, notes: [], left: 0 };
   const errors = countErrors(jobs);
   const effects = [
-    errors.length > 0 && say`By error: ${listErrors(errors)}.`,
+    errors.length > 0 && say`By error: ${formatErrorCounts(errors)}.`,
     ...listEffects(kind, jobs),
     ...selected.notes,
     ...stopped.notes,
@@ -75,7 +75,7 @@ async function readMatches(
   const expected = matches.filter(isLeftOut);
   const notes = [
     expected.length > 0 &&
-      say`This leaves out ${formatCount(expected.length, 'expected failure')}: ${listErrors(countErrors(expected))}. To retry those, select them by their error.`,
+      say`This leaves out ${formatCount(expected.length, 'expected failure')}: ${formatErrorCounts(countErrors(expected))}. To retry those, select them by their error.`,
     unreadable.length > 0 &&
       say`This leaves out ${formatCount(unreadable.length, 'job')} that it can't read: ${unreadable[0]}.`,
   ];
@@ -126,7 +126,7 @@ function countErrors(jobs: readonly JobRow[]): BulkPreview['errors'] {
   return [...counts].map(([error, count]) => ({ error, count })).sort((a, b) => b.count - a.count);
 }
 
-function listErrors(errors: BulkPreview['errors']): Text {
+function formatErrorCounts(errors: BulkPreview['errors']): Text {
   const parts = errors
     .slice(0, 10)
     .flatMap(({ error, count }) => [', ', `${formatNumber(count)} with `, code(error)]);
