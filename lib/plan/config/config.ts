@@ -14,7 +14,7 @@ export interface Config {
   /** The result of `createPostgres`. It gets a relay, which empties its outbox. @default none */
   readonly postgres?: PostgresDefinition | undefined;
   /**
-   * A file whose default export replaces `createHandler` in all generated entry files, for example to add middy. The
+   * A file whose default export replaces `createHandler` for each job, queue and consumer, for example to add middy. The
    * path is relative to the config. Only deployed functions load the file.
    *
    * @default none
