@@ -84,6 +84,42 @@ describe('the sentence on a job', () => {
     );
   });
 
+  it('says that a job which has asked for its retry has no error', async () => {
+    const poll = defineJob({
+      name: 'poll',
+      input: v.null(),
+      run: async (job) => job.retryLater({ after: minutes(10) }),
+    });
+    const { local, read, settle } = startProject({ jobs: [poll] });
+    await local.jobs.submit(poll, { key: 'a', input: null });
+    await settle();
+
+    const { sentence, job } = await read('a', poll);
+    expect(toWords(sentence)).toContain('a retry, without an error, as after "job.retryLater".');
+    expect(toWords(job.activity)).toMatch(/^Retries in \d+ min, without an error$/);
+  });
+
+  it('says that a failed parent needs its children first', async () => {
+    const child = defineJob({
+      name: 'child',
+      input: v.null(),
+      run: (): Promise<void> => Promise.reject(permanent('closed', 'the account is closed')),
+    });
+    const parent = defineJob({
+      name: 'parent',
+      input: v.null(),
+      uses: [child],
+      run: (job) => job.call('pay', child, { input: null }),
+    });
+    const { local, read, settle } = startProject({ jobs: [parent, child] });
+    await local.jobs.submit(parent, { key: 'a', input: null });
+    await settle();
+
+    expect(toWords((await read('a', parent)).sentence)).toContain(
+      'it stays failed. Retry it once its children have succeeded.',
+    );
+  });
+
   it('says where the attempt before the running one ran out of time', async () => {
     const call = defineJob({
       name: 'call',

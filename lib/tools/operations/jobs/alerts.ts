@@ -87,7 +87,10 @@ function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly
   };
   const shape = count > 1 ? 'same' : 'allDiffer';
   const isOnlyParents = jobs.value.every((job) => job.errorId === 'child-failed');
-  const advice = error === 'child-failed' && say`Retry a parent once its children have succeeded.`;
+  const advice = {
+    'child-failed': say`Retry a parent once its children have succeeded.`,
+    deadlock: say`Jobs were waiting for children in each other's groups. The error's message says what to do.`,
+  }[errorId];
   return [
     {
       kind: isOnlyParents ? 'child-failed' : 'failed',

@@ -167,8 +167,8 @@ function describeWaiting(job: WaitingJob, now: Instant): State {
     case 'retry':
       return {
         label: 'Waiting for a retry',
-        activity: say`Retries ${soon}${job.error && say`, after ${code(nameFailure(job))}`}`,
-        predicate: say`waits for a retry${job.error && say`, after ${describeFailure(job)}`}`,
+        activity: say`Retries ${soon}, ${job.error ? say`after ${code(nameFailure(job))}` : 'without an error'}`,
+        predicate: say`waits for a retry, ${job.error ? say`after ${describeFailure(job)}` : say`without an error, as after ${code('job.retryLater')}`}`,
         outlook: describeOutlook('it runs again', wakeAt, now),
       };
     case 'time':
@@ -245,12 +245,15 @@ function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {
 function describeFailed(job: JobRow): State {
   const isBlocking = job.turn !== undefined;
   const failure = describeFailure(job);
+  const advice = job.replaysFailure
+    ? ' A plain retry would only get its saved error or timeout again, so retry it from a step.'
+    : nameFailure(job) === 'child-failed' && ' Retry it once its children have succeeded.';
   const stays = isBlocking ? 'its group stays blocked' : 'it stays failed';
   return {
     label: 'Failed',
     activity: say`${failure}${isBlocking && '. It blocks its group'}`,
     predicate: say`has failed with ${failure}`,
-    outlook: say`If you do nothing, ${stays}.${job.replaysFailure && ' A plain retry would only get its saved error or timeout again, so retry it from a step.'}`,
+    outlook: say`If you do nothing, ${stays}.${advice}`,
   };
 }
 

@@ -34,7 +34,7 @@ describe('a page passes axe in light and dark, works by keyboard, and fits 390 p
   });
 
   it.each([
-    ['job, with its data', sceneAddresses.job, 'Show input and output', 'at buildTarget'],
+    ['job, with its data', sceneAddresses.job, 'Show input and', 'at buildTarget'],
     [
       'queue, with its dead letters',
       sceneAddresses['dead-letters'],

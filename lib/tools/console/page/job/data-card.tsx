@@ -13,9 +13,10 @@ export function DataCard({ job, access }: { job: JobSummary; access: DataAccess 
   const copy = input && input.kind !== 'failed' && (
     <CopyButton text={JSON.stringify(input.value, undefined, 2)} />
   );
+  const result = job.status === 'failed' ? 'failure' : 'output';
   return (
-    <Card title={access.answer ? 'Input' : 'Input and output'} end={copy}>
-      <Revealed access={access} label="Show input and output">
+    <Card title={access.answer ? 'Input' : `Input and ${result}`} end={copy}>
+      <Revealed access={access} label={`Show input and ${result}`}>
         {(data) => (
           <>
             <Input input={data.input} />
