@@ -72,6 +72,10 @@ describe('the project that cdk init makes, with CommonJS, tsx and Jest', () => {
     );
   });
 
+  it('passes the test of "Your first handler" in memory', async () => {
+    expect(await project.shell('npx vitest run outage')).toContain('Tests  1 passed (1)');
+  });
+
   it('passes the test of "Your first handler" on MiniStack', async () => {
     const emulator = await startMiniStack();
     onTestFinished(() => emulator.stop());
