@@ -20,7 +20,7 @@ export type FifoHandlerSettings<Body> = BatchSettings &
   MessageCode<Message<Body>, HandlerContext, never> & {
     /**
      * When a failed message returns. Pass `exponentialBackoff(…)` of `lanekeeper/aws`.
-     * @default after the queue's visibility timeout, or after 3 minutes under `startWorker`
+     * @default after the queue's visibility timeout
      */
     readonly backoff?: Backoff;
   };

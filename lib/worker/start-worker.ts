@@ -40,8 +40,8 @@ export interface WorkerSettings {
  * Polls SQS queues and runs their Lambda handlers in this process, for up to 11 hours per message.
  *
  * Each message is an invocation of its own, unless the handler has `handleBatch`. The messages of a group run in order,
- * and different groups in parallel. If a handler has no `backoff`, its failed message returns after about 3 minutes,
- * whatever the queue's visibility timeout is.
+ * and different groups in parallel. If a handler has no `backoff`, its failed message returns after the queue's
+ * visibility timeout, as on Lambda.
  *
  * On ECS, it turns on task protection, so that scale-in and deployments wait for long work.
  *

@@ -9,8 +9,8 @@ import { onAws } from '../../lib/aws/index.ts';
 import { S3Bucket } from '../../lib/aws/s3/s3-bucket.ts';
 import { createReceiverClient } from '../../lib/aws/sqs/receiver.ts';
 import { seconds } from '../../lib/index.ts';
-import { mebibyte, mebibytes } from './support/fixtures.ts';
 import { useFakeCredentials } from './support/credentials.ts';
+import { mebibyte, mebibytes } from './support/fixtures.ts';
 import { startServer } from './support/stub-endpoint.ts';
 
 useFakeCredentials();

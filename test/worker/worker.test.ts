@@ -93,7 +93,7 @@ describe('a worker', () => {
 });
 
 describe('a message that fails', () => {
-  it('stays hidden for the rest of the 3 minutes if its handler throws, and is logged', async () => {
+  it('returns after the visibility timeout of its queue if its handler throws, and is logged', async () => {
     const test = new TestWorker();
     test.send('A1', 'A2');
     test.start(() => {
@@ -101,7 +101,7 @@ describe('a message that fails', () => {
     });
     await test.advance(1);
 
-    expect(test.visibleAt()).toEqual({ A1: 180, A2: 183 });
+    expect(test.visibleAt()).toEqual({ A1: 30, A2: 33 });
     expect(test.events).toMatchObject([
       { kind: 'message-failed', failure: { code: 'handler-threw' } },
     ]);
@@ -114,7 +114,7 @@ describe('a message that fails', () => {
     test.start(handler);
     await test.advance(1);
 
-    expect(test.visibleAt()).toEqual({ A1: 180 });
+    expect(test.visibleAt()).toEqual({ A1: 30 });
     expect(test.events).toMatchObject([{ failure: { code: 'handler-not-async' } }]);
   });
 

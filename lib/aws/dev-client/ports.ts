@@ -7,7 +7,7 @@ import type { Receiver } from '../../core/ports/receiver.ts';
 import { checkSendRequest, type Sender, type SendResult } from '../../core/ports/sender.ts';
 import type { Store } from '../../core/ports/store.ts';
 import type { Visibility } from '../../core/ports/visibility.ts';
-import { targets } from '../../core/resources/resources.ts';
+import { durations, targets } from '../../core/resources/resources.ts';
 import { DevConnection } from './connection.ts';
 
 /** The methods of `onAws()` that send a request. */
@@ -106,6 +106,7 @@ export function createDevReceiver(
   return {
     arn,
     maxReceiveCount,
+    visibilityTimeout: durations.workerLease,
     receive: (request) => dev.call('receiver/receive', [arn, request]),
     delete: (handles) => dev.call('receiver/delete', [arn, handles]),
     changeVisibility: (changes) => dev.call('receiver/changeVisibility', [arn, changes]),

@@ -6,7 +6,6 @@ import {
   type QueueReader,
   queueAttributes,
 } from '../../core/resources/queue-rules.ts';
-import { durations } from '../../core/resources/resources.ts';
 import { readQueueAttributes, toQueueShape } from './queues.ts';
 
 /**
@@ -18,9 +17,7 @@ export async function checkQueueSettings(
   url: string,
   kind: QueueReader['kind'],
 ): Promise<void> {
-  const attributes = await readQueueAttributes(sqs, url);
-  // A worker sets its own visibility timeout with each receive.
-  const queue = { ...toQueueShape(attributes), visibilitySeconds: durations.workerLease / 1_000 };
+  const queue = toQueueShape(await readQueueAttributes(sqs, url));
   // The relay of `postgres` is a plain handler too. Its queue never gives up, and its messages are meant to expire.
   if (kind === 'fifo-handler' && queue.maxReceiveCount === sqsMaximum.receiveCount) return;
   const problems = findQueueProblems(queue, { kind }).map(

@@ -14,7 +14,16 @@ import type { Clock } from '../../core/ports/clock.ts';
 import type { EntryResult, ReceiveRequest, Receiver } from '../../core/ports/receiver.ts';
 import type { VisibilityChange } from '../../core/ports/visibility.ts';
 import { durations } from '../../core/resources/resources.ts';
-import { add, addDuration, elapsed, min, seconds, toSeconds, zero } from '../../core/time.ts';
+import {
+  add,
+  addDuration,
+  type Duration,
+  elapsed,
+  min,
+  seconds,
+  toSeconds,
+  zero,
+} from '../../core/time.ts';
 import { mapValues } from '../../core/values/json.ts';
 import { type Connection, createClientConfig } from '../clients.ts';
 import { getErrorName } from '../errors.ts';
@@ -73,6 +82,7 @@ export async function openReceiver(
 class SqsReceiver implements Receiver {
   readonly arn: string;
   readonly maxReceiveCount: number;
+  readonly visibilityTimeout: Duration;
   readonly #url: string;
   readonly #sqs: SQSClient;
   readonly #clock: ReceiverClock;
@@ -82,6 +92,7 @@ class SqsReceiver implements Receiver {
     this.maxReceiveCount = findDeadLetterArn(attributes)
       ? readMaxReceiveCount(attributes)
       : Number.POSITIVE_INFINITY;
+    this.visibilityTimeout = seconds(Number(attributes.VisibilityTimeout));
     this.#url = url;
     this.#sqs = sqs;
     this.#clock = clock;

@@ -11,6 +11,8 @@ export interface Receiver {
   readonly arn: string;
   /** After how many receives SQS dead-letters a message, or `Infinity` if the queue has no redrive policy. */
   readonly maxReceiveCount: number;
+  /** The queue's own. A failed message returns after it, unless its handler sets a delay. */
+  readonly visibilityTimeout: Duration;
   /** Returns messages in Lambda's format. It may return none, even before `waitTime` is over. */
   receive(request: ReceiveRequest): Promise<readonly SQSRecord[]>;
   delete(receiptHandles: readonly string[]): Promise<readonly EntryResult[]>;

@@ -33,6 +33,7 @@ export class MemoryQueue {
   readonly arn: string;
   readonly isFifo: boolean;
   readonly maxReceiveCount: number;
+  readonly visibilityTimeout: Duration;
   readonly #settings: MemoryQueueSettings;
   /** By message id, in order of arrival. */
   readonly #messages = new Map<string, StoredMessage>();
@@ -55,6 +56,7 @@ export class MemoryQueue {
     this.arn = `arn:aws:sqs:local:000000000000:${settings.name}`;
     this.isFifo = settings.name.endsWith('.fifo');
     this.maxReceiveCount = settings.redrive?.maxReceiveCount ?? Number.POSITIVE_INFINITY;
+    this.visibilityTimeout = settings.visibilityTimeout;
     this.#settings = settings;
     this.#deduplication = new DeduplicationWindow(settings.clock);
   }
@@ -72,10 +74,7 @@ export class MemoryQueue {
   }
 
   /** Takes up to `limit` messages from the heads of the groups. An invisible message blocks those behind it. */
-  receive(
-    limit: number,
-    timeout: Duration = this.#settings.visibilityTimeout,
-  ): readonly SQSRecord[] {
+  receive(limit: number, timeout: Duration = this.visibilityTimeout): readonly SQSRecord[] {
     if (this.#isPaused) return [];
     this.#removeExpired();
     this.#revealMessages();

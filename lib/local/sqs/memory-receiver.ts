@@ -8,6 +8,7 @@ export function createMemoryReceiver(queue: MemoryQueue): Receiver {
   return {
     arn: queue.arn,
     maxReceiveCount: queue.maxReceiveCount,
+    visibilityTimeout: queue.visibilityTimeout,
     async receive({ limit, visibilityTimeout, attemptId }) {
       const earlier = queue.isFifo && last?.attemptId === attemptId ? last.records : [];
       const repeated = earlier.filter(

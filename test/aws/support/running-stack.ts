@@ -104,6 +104,7 @@ function withShortPolls(receiver: Receiver): Receiver {
   return {
     arn: receiver.arn,
     maxReceiveCount: receiver.maxReceiveCount,
+    visibilityTimeout: receiver.visibilityTimeout,
     delete: (handles) => receiver.delete(handles),
     changeVisibility: (changes) => receiver.changeVisibility(changes),
     async receive(request) {

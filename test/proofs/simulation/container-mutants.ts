@@ -66,7 +66,7 @@ export const containerMutants: Mutants = {
   'container-continues-failed-group': [
     {
       file: runGroup,
-      find: 'returnWaiting(add(timeHidden, durations.followerDelay));',
+      find: 'returnWaiting(add(delay, durations.followerDelay));',
       replace: '',
     },
   ],
