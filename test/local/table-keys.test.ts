@@ -13,7 +13,13 @@ import { startLocal } from '../../lib/local/index.ts';
 import { createHandlerOn } from '../../lib/queues/create-handler.ts';
 import { createTestBackend } from '../support/backend.ts';
 import { keysContract } from '../support/contract/keys.contract.ts';
-import { copyJob, createCopyJobRow, deliverEvents, getEnvelopes } from '../support/copy-job.ts';
+import {
+  copyJob,
+  createCopyJobRow,
+  deliverEvents,
+  getDeadLetterCodes,
+  getEnvelopes,
+} from '../support/copy-job.ts';
 
 const orders = defineTable({
   name: 'orders',
@@ -78,6 +84,31 @@ describe('a table with its own keys', () => {
     expect(backend.store.all('shop')).toMatchObject([{ _removed: true, expiresAt }]);
     backend.store.deleteExpired(expiresAt);
     expect(backend.store.all('shop')).toEqual([]);
+  });
+
+  it("refuses a projection's row that no read could parse", async () => {
+    const backend = createBackend();
+    const table = defineTable({
+      name: 'plain',
+      item: z.object({ pk: z.string(), sk: z.string(), pages: z.number() }),
+      partitionKey: 'pk',
+      sortKey: 'sk',
+    });
+    const projection = snapshotProjection({
+      name: 'list',
+      events: copyJob,
+      table,
+      change: () => ({ kind: 'put', key: { pk: 'a', sk: 'b' }, fields: { pagse: 1 } }),
+    });
+    const handler = createHandlerOn(
+      defineConsumer({ name: 'c', events: copyJob, projections: [projection] }),
+      backend,
+    );
+
+    await deliverEvents(backend, handler, getEnvelopes(createCopyJobRow('a', { events: 1 })));
+
+    expect(getDeadLetterCodes(backend)).toEqual(['item-invalid']);
+    expect(backend.store.all('plain')).toEqual([]);
   });
 
   it("has cursors that the console can tell from the user's rows", () => {

@@ -8,7 +8,8 @@ import { checkSettingNames } from '../../core/setting-names.ts';
 import { type Instant, timeToLive } from '../../core/time.ts';
 import { rowFormat } from '../../core/values/dynamodb-json.ts';
 import { checkValue } from '../../core/values/values.ts';
-import type { KeyOf } from '../../jobs/tables/define-table.ts';
+import { isTable, type KeyOf, type Table } from '../../jobs/tables/define-table.ts';
+import { parseItem } from '../../jobs/tables/items.ts';
 import type { EventFrom, EventSelection } from './event-source.ts';
 import {
   type BaseDefinition,
@@ -30,7 +31,8 @@ export type SnapshotChange<Key = KeyOf<string>> = { readonly key: Key } & (
 
 /**
  * Defines a projection with one row per job. An event replaces the row only if it has a newer version of the job, so
- * the row never goes back in time. Each event costs one write.
+ * the row never goes back in time. Each event costs one write. If the table comes from `defineTable`, a row that its
+ * schema refuses fails the event with `item-invalid`.
  *
  * `remove` leaves a tombstone for 36 days: a row with the field `_removed`. The fields `_job`, `_incarnation` and
  * `_version` are reserved too.
@@ -46,13 +48,13 @@ export type SnapshotChange<Key = KeyOf<string>> = { readonly key: Key } & (
  */
 export function snapshotProjection<
   const S extends EventSelection,
-  const Table extends TableReference = string,
-  Change extends SnapshotChange<KeyOf<Table>> | Skip = SnapshotChange<KeyOf<Table>>,
+  const T extends TableReference = string,
+  Change extends SnapshotChange<KeyOf<T>> | Skip = SnapshotChange<KeyOf<T>>,
 >(
-  settings: ProjectionSettings<S, Change, Table> &
-    ProjectionSettings<S, NoInfer<JsonableWrite<Change>>, Table>,
+  settings: ProjectionSettings<S, Change, T> &
+    ProjectionSettings<S, NoInfer<JsonableWrite<Change>>, T>,
 ): Projection<EventFrom<S>> {
-  checkSettingNames<ProjectionSettings<S, Change, Table>>('snapshotProjection', settings, {
+  checkSettingNames<ProjectionSettings<S, Change, T>>('snapshotProjection', settings, {
     name: true,
     events: true,
     table: true,
@@ -61,11 +63,14 @@ export function snapshotProjection<
   return Object.freeze<SnapshotDefinition>({
     ...resolveProjectionSettings<S, SnapshotChange<PrimaryKey>>(settings),
     kind: 'snapshot',
+    definedTable: isTable(settings.table) ? settings.table : undefined,
   });
 }
 
 export interface SnapshotDefinition extends BaseDefinition<SnapshotChange<PrimaryKey>> {
   readonly kind: 'snapshot';
+  /** A table that is given only by its name has no schema. */
+  readonly definedTable: Table | undefined;
 }
 
 /** Writes the event's change to the row for its job, unless that row already has this version or a newer one. */
@@ -76,7 +81,12 @@ export async function applySnapshot(
 ): Promise<ProjectionResult> {
   const change = await computeChange(snapshot, envelope, ['put', 'remove']);
   if (change === undefined) return { kind: 'skipped' };
-  if (change.kind === 'put') checkFields(snapshot.name, change.fields);
+  if (change.kind === 'put') {
+    const { name, definedTable } = snapshot;
+    checkFields(name, change.fields);
+    const row = { ...change.fields, ...change.key };
+    if (definedTable) await parseItem(definedTable, row, `the row of projection "${name}"`);
+  }
 
   const { subject: job, incarnation, version } = envelope;
   const jobVersion = { job, incarnation, version };
