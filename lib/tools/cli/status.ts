@@ -89,14 +89,17 @@ function renameFields({ failures, groups, schedules }: Status) {
 }
 
 function formatTotals({ jobs, queues }: Overview, now: Instant) {
-  const jobRows = jobs.map(({ name, active, retrying, waiting, waitingSince, failed }) => ({
-    job: name,
-    active: formatTotal(active),
-    retrying: formatTotal(retrying),
-    waiting: formatTotal(waiting),
-    'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
-    'failed in 24 h': formatTotal(failed),
-  }));
+  const jobRows = jobs.map(
+    ({ name, active, retrying, waiting, waitingSince, failed, expected }) => ({
+      job: name,
+      active: formatTotal(active),
+      retrying: formatTotal(retrying),
+      waiting: formatTotal(waiting),
+      'longest wait': waitingSince && formatAge(elapsed(waitingSince, now)),
+      'failed in 24 h':
+        formatTotal(failed) + (expected > 0 ? ` (${formatNumber(expected)} expected)` : ''),
+    }),
+  );
   const queueRows = queues.map(({ name, messages, failing, deadLetters }) => ({
     queue: name,
     messages: formatTotal(messages),

@@ -122,5 +122,6 @@ function countJobs({ name, active, waking, behind, retrying, failed }: NameIndex
     // A job of `behind` that is in no line waits for its children.
     waitingSince: listItems(behind).find(({ line }) => line !== undefined)?.dueAt,
     failed: countItems(failed),
+    expected: listItems(failed).filter(({ isExpected }) => isExpected).length,
   };
 }

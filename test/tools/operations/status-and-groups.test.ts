@@ -59,6 +59,12 @@ describe('lanekeeper status', () => {
     expect(stdout + json.stdout).not.toContain(secret);
   });
 
+  it('says how many of the failures are expected', async () => {
+    const { lanekeeper } = await blockGroups();
+
+    expect((await lanekeeper('status')).stdout).toMatch(/\npayout .* 1 \(1 expected\)\n/);
+  });
+
   it('adds the errors and groups of one name, and lists the names for an unknown one', async () => {
     const { lanekeeper } = await blockGroups();
 

@@ -247,4 +247,6 @@ export interface JobTotals {
   readonly waitingSince: Instant | undefined;
   /** In the last 24 hours, with the expected failures. */
   readonly failed: Section<number>;
+  /** How many of `failed` are expected, such as declined cards. */
+  readonly expected: number;
 }
