@@ -53,7 +53,8 @@ export const jobsRetry = defineCommand({
     ...changeOptions,
     status: { type: 'string', value: 'STATUS', help: 'failed (the default), or retrying' },
   },
-  notes: `A failed job keeps its saved steps. A job that waits for its next attempt starts it now.
+  notes: `A failed job keeps its saved steps. If a bug has saved a wrong value in one, pass --from.
+A job that waits for its next attempt starts it now.
 Without a key, it counts the jobs by their error, asks, and retries each group in order. It leaves out
 expected failures unless --error names them. The exit code is 1 if it had to leave out other jobs.`,
   examples: [
