@@ -38,7 +38,7 @@ const queueArn = /^arn:[\w-]+:sqs:[\w-]+:\d{12}:[\w-]+(\.fifo)?$/;
 const topicArn = /^arn:[\w-]+:sns:[\w-]+:\d{12}:[\w-]+(\.fifo)?$/;
 const busArn = /^arn:[\w-]+:events:[\w-]+:\d{12}:event-bus\/[\w./-]+$/;
 
-export function parseTargets(addresses: NameMap): ReadonlyMap<string, Target> {
+function parseTargets(addresses: NameMap): ReadonlyMap<string, Target> {
   const entries = Object.entries(addresses);
   return new Map(entries.map(([name, address]) => [name, parseTarget(name, address)]));
 }

@@ -1,4 +1,4 @@
-import { Annotations, aws_sqs as sqs, Token } from 'aws-cdk-lib';
+import { Annotations, Stack, aws_sqs as sqs, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { fatal } from '../../core/failures/failure.ts';
 import type { FunctionLimits, Rule } from '../../core/resources/queue-limits.ts';
@@ -48,9 +48,11 @@ export function checkExistingQueues(owner: QueueOwner, props: QueuePairProps): v
   for (const setting of ['queue', 'deadLetterQueue'] as const)
     registerUse(owner, { setting, resource: pair[setting], name: pair[setting].queueName });
   const imported = Object.values(pair).filter((each) => !(each instanceof sqs.Queue));
+  // A nested stack gets its name only when it is deployed.
+  const { stackName } = Stack.of(owner);
   if (imported.length > 0)
     Annotations.of(owner).addInfo(
-      `CDK can't see the settings of ${imported.map(({ node }) => node.path).join(' and ')}. To check them, run "npx lanekeeper doctor --stack STACK" after you deploy`,
+      `CDK can't see the settings of ${imported.map(({ node }) => node.path).join(' and ')}. To check them, run "npx lanekeeper doctor --stack ${Token.isUnresolved(stackName) ? 'STACK' : stackName}" after you deploy`,
     );
   addRules(owner, () => [
     {

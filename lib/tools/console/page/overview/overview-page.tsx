@@ -57,7 +57,12 @@ const jobColumns: readonly Column<JobTotals>[] = [
   {
     title: 'Failed in 24 h',
     class: 'number',
-    render: (job) => <Count section={job.failed} tone="red" />,
+    render: ({ failed, expected }) =>
+      failed.kind === 'read' && failed.value === expected ? (
+        <Count section={failed} />
+      ) : (
+        <Count section={failed} tone="red" />
+      ),
   },
 ];
 
