@@ -33,7 +33,7 @@ it('shows the dead letter of a standard queue in the overview and in "status", a
   await expect
     .poll(() => stack.jobs.get(greet, 'b'), patience)
     .toMatchObject({ status: 'succeeded' });
-  await expect.poll(readAlerts, patience).toEqual(['The queue mails has about 1 dead letter']);
+  await expect.poll(readAlerts, patience).toEqual(['The queue mails has 1 dead letter']);
   const list = await runCli(['status'], { env });
   const redrive = await runCli(['dead-letters', 'redrive', 'mails'], { env });
 

@@ -10,8 +10,9 @@ export async function listFiringAlarms(construct: string) {
   const filter = { AlarmNamePrefix: `${construct}/`, StateValue: 'ALARM' } as const;
   const alarms = [];
   try {
+    // LocalStack ignores the filter by state.
     for await (const { MetricAlarms = [] } of paginateDescribeAlarms({ client }, filter))
-      alarms.push(...MetricAlarms);
+      alarms.push(...MetricAlarms.filter(({ StateValue }) => StateValue === 'ALARM'));
   } finally {
     client.destroy();
   }
