@@ -1,8 +1,7 @@
 // Decides which telemetry events count towards an alarm, and writes their metrics. plan/alarms.ts has the alarms.
 
-import { parseJobName } from '../core/ids.ts';
 import type { Observer } from '../core/ports/backend.ts';
-import { environmentVariables } from '../core/resources/resources.ts';
+import { environmentVariables, parseJobName } from '../core/resources/resources.ts';
 import {
   type MetricDimensions,
   type MetricName,

@@ -11,9 +11,6 @@ export type Branded<Base, Name extends string> = Base & { readonly [brand]: Name
 /** The id of a job. It is computed from the job's name and key, so it is known before the job exists. */
 export type JobId = Branded<string, 'job'>;
 
-/** Returns the name of the job that has this id. */
-export const parseJobName = (id: string): string => id.replace(/-.{32}$/, '');
-
 /** The id of a group: a message's `MessageGroupId`, or the group of a job as you named it. */
 export type GroupId = Branded<string, 'group'>;
 

@@ -3,8 +3,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { runCommand } from '../../lib/tools/cli/commands.ts';
 import { withProgress } from '../../lib/tools/cli/progress.ts';
+import { findRunningDev } from '../../lib/tools/cli/project/dev-files.ts';
 import { payoutRequests } from './requests.ts';
 
 const strong = { column: 'Horsepower', is: 'greater', value: 200 };
@@ -18,6 +20,7 @@ const examples = [
 
 const { stderr } = process;
 const env = { ...process.env, PARTNER_URL: await startBank() };
+waitForConsole().then(submitExamples).catch(console.error);
 process.exitCode = await withProgress('npm start', { stream: stderr, env }, (progress) =>
   runCommand(['dev', ...process.argv.slice(2)], {
     env,
@@ -25,9 +28,6 @@ process.exitCode = await withProgress('npm start', { stream: stderr, env }, (pro
     print(line) {
       progress.clear();
       console.log(line);
-      // `dev` prints this line when it is ready.
-      const [, consoleUrl] = /^console +(\S+)$/.exec(line) ?? [];
-      if (consoleUrl !== undefined) submitExamples(consoleUrl).catch(console.error);
     },
     log(line) {
       progress.clear();
@@ -45,6 +45,15 @@ async function startBank(): Promise<string> {
   const server = createServer((_, response) => response.end());
   await once(server.listen(0, '127.0.0.1').unref(), 'listening');
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Returns the console's URL, which `dev` saves when it is ready. The wait doesn't keep the process alive. */
+async function waitForConsole(): Promise<string> {
+  for (;;) {
+    const server = findRunningDev(process.cwd());
+    if (server?.pid === process.pid) return server.url;
+    await sleep(100, undefined, { ref: false });
+  }
 }
 
 /** Submits as the console's page does. `onAws()` would follow the terminal's variables, which may name a real deployment. */

@@ -68,7 +68,8 @@ it("allows the calls of the console's pages and actions in the operator's polici
   });
   const next = await act('job', { kind: 'submit', name: 'payout', key: 'b', input: '' });
   const countAlerts = async () => (await call('/overview')).data.alerts.length;
-  await expect.poll(countAlerts, { timeout: 100_000 }).toBe(3);
+  // The dead letter and the blocked group. The job's failure itself is expected.
+  await expect.poll(countAlerts, { timeout: 100_000 }).toBe(2);
   await source.backend.sender.send('queue-mails', [
     { id: '2', groupId: parseGroupId('B'), body: '2' },
   ]);
@@ -77,7 +78,7 @@ it("allows the calls of the console's pages and actions in the operator's polici
   await expect.poll(retryNow, { timeout: 30_000 }).toMatchObject({ kind: 'done' });
   await stack.stopWorkers();
 
-  const pages = ['jobs', 'counts', 'groups', 'limits', 'queues', 'schedules', 'events'];
+  const pages = ['jobs', 'failures', 'groups', 'limits', 'queues', 'schedules', 'events'];
   const details = [
     `job?id=${id}`,
     `job/data?id=${id}`,

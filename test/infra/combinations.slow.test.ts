@@ -161,7 +161,8 @@ describe('two constructs in one app', () => {
       Object.values(toTemplate(stack).findResources('AWS::IAM::Policy')),
     );
 
-    expect(new Set(policies.map(({ Properties }) => Properties.PolicyName)).size).toBe(4);
+    expect(policies).toHaveLength(2);
+    expect(new Set(policies.map(({ Properties }) => Properties.PolicyName)).size).toBe(2);
   });
 });
 

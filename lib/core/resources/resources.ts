@@ -55,6 +55,9 @@ export const jobIndexes: readonly IndexDefinition[] = [
 /** Each key of the indexes `due`, `list` and `errors` ends in one of these. Never lower their number, or jobs would be missed. */
 export const shards: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
 
+/** Returns the name of the job that has this id. */
+export const parseJobName = (id: string): string => id.replace(/-.{32}$/, '');
+
 /** The format of a job's row. A worker that finds a newer one leaves the job's message in its queue for later. */
 export const schemaVersion = 1;
 

@@ -1,5 +1,5 @@
-import { parseJobName } from '../ids.ts';
 import type { Instrument, Observer } from '../ports/backend.ts';
+import { parseJobName } from '../resources/resources.ts';
 import { parseResourceName, type TelemetryFormat, telemetryFormats } from './formats.ts';
 import type { TelemetryEvent } from './telemetry-event.ts';
 

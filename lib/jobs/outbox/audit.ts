@@ -1,9 +1,9 @@
 // Finds the lines and parents that have stopped, so that none does so in silence.
 
 import { forEachConcurrently } from '../../core/concurrency.ts';
-import { type JobId, parseJobName } from '../../core/ids.ts';
+import type { JobId } from '../../core/ids.ts';
 import type { Row } from '../../core/ports/store.ts';
-import { dueIndex, tables } from '../../core/resources/resources.ts';
+import { dueIndex, parseJobName, tables } from '../../core/resources/resources.ts';
 import { type Instant, subtractDuration } from '../../core/time.ts';
 import { breakDeadlock } from '../children/deadlock.ts';
 import { repairChildren } from '../children/repair-children.ts';

@@ -7,7 +7,7 @@
  * | `<name>#retrying` | whose last attempt failed or crashed, and that will retry | when the attempts began to fail |
  * | `<name>#failed`   | that have failed                                          | when the job failed             |
  */
-import { identifyError } from '../../core/failures/error-names.ts';
+import { identifyError } from '../../core/failures/error-ids.ts';
 import type { FailureText } from '../../core/failures/failure-text.ts';
 import { shards } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';

@@ -1,6 +1,6 @@
 // Counts failures by their error. The index `errors` has each job's error, so only the errors' messages need a job's row.
 
-import { parseErrorName } from '../../core/failures/error-names.ts';
+import { parseErrorName } from '../../core/failures/error-ids.ts';
 import type { JobId } from '../../core/ids.ts';
 import { days, type Instant, subtractDuration } from '../../core/time.ts';
 import type { ErrorPartition } from '../../jobs/row/errors.ts';

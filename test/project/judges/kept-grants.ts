@@ -60,6 +60,9 @@ export const keptGrants: Readonly<Record<string, readonly string[]>> = {
     'cleanup: dynamodb:Query on table jobs',
     'cleanup: keys children# in table jobs',
   ],
+  'The timer deletes the row of a schedule that a deployment has removed': [
+    'timer: dynamodb:DeleteItem on table messages',
+  ],
   "ECS's agent makes this call with the role of the task": [
     'handler: ecs:UpdateTaskProtection on task',
     'worker: ecs:UpdateTaskProtection on task',

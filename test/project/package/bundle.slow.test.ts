@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 /** A function as it is deployed: one file without the AWS SDK, which Lambda provides. */
 interface Bundle {
-  /** The folders of `lib/` that it contains. */
+  /** The folders of `lib/` from which it has files, such as `core` and `core/failures`. */
   readonly folders: readonly string[];
   readonly packages: readonly string[];
   /** The modules that it imports at run time. */
@@ -39,7 +39,7 @@ async function createBundle(code: string): Promise<Bundle> {
   const findInPaths = (pattern: RegExp) =>
     [...new Set(modules.flatMap((id) => pattern.exec(id)?.[1] ?? []))].sort();
   return {
-    folders: findInPaths(/\/lib\/([a-z]+)\/[^/]+\.ts$/),
+    folders: findInPaths(/\/lib\/([a-z/-]+)\/[^/]+\.ts$/),
     packages: findInPaths(/.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//),
     imports: [...new Set(chunks.flatMap(({ imports }) => imports))].sort(),
   };
@@ -49,6 +49,10 @@ async function createBundle(code: string): Promise<Bundle> {
 const exportSampleFile = (name: string, exported: string): string =>
   `export { ${exported} } from ${JSON.stringify(resolve(`functions/${name}.ts`))};`;
 
+const listLayers = (folders: readonly string[]) => [
+  ...new Set(folders.map((folder) => folder.split('/')[0])),
+];
+
 const exportFifoHandler = "export { fifoHandler } from 'lanekeeper';";
 const exportBackoff = "export { exponentialBackoff } from 'lanekeeper/aws';";
 
@@ -56,7 +60,7 @@ describe('the bundle', () => {
   it('of a fifoHandler contains nothing of jobs, tables or the AWS SDK, and no package', async () => {
     const { folders, packages, imports } = await createBundle(exportFifoHandler);
 
-    expect(folders).toEqual(['batch', 'core', 'invocation', 'telemetry']);
+    expect(listLayers(folders)).toEqual(['batch', 'core']);
     expect(packages).toEqual([]);
     expect(imports).toEqual([]);
   });
@@ -64,7 +68,7 @@ describe('the bundle', () => {
   it('of a fifoHandler with a backoff loads no package before the first failure', async () => {
     const { folders, packages, imports } = await createBundle(exportFifoHandler + exportBackoff);
 
-    expect(folders).toEqual(['aws', 'batch', 'core', 'invocation', 'telemetry']);
+    expect(listLayers(folders)).toEqual(['aws', 'batch', 'core']);
     expect(packages).toEqual([]);
     expect(imports).toEqual([]);
   });
@@ -90,7 +94,7 @@ describe('the bundle', () => {
     expect(output?.bytes).toBeLessThanOrEqual(42_000);
     expect([...new Set(imports)]).toEqual(expected);
     expect(Object.keys(output?.inputs ?? {}).join()).not.toMatch(
-      /jobs|tables|queue\/|node_modules/,
+      /jobs|tables|queues\/|node_modules/,
     );
   });
 
@@ -99,7 +103,7 @@ describe('the bundle', () => {
       "export { streamHandler } from 'lanekeeper';",
     );
 
-    expect(folders).toEqual(['batch', 'core', 'invocation', 'streams', 'telemetry']);
+    expect(listLayers(folders)).toEqual(['batch', 'core']);
     expect(packages).toEqual(['canonicalize']);
     // Aggregated records have an MD5 checksum. The bundler adds the second import for a CommonJS package.
     expect(imports).toEqual(['node:crypto', 'node:module']);
@@ -110,7 +114,7 @@ describe('the bundle', () => {
       "export { defineJob } from 'lanekeeper';",
     );
 
-    expect(folders).not.toContain('local');
+    expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(['canonicalize']);
     expect(imports).toEqual(['node:async_hooks', 'node:crypto', 'node:module']);
   });
@@ -120,20 +124,20 @@ describe('the bundle', () => {
       "export { defineJob } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
     );
 
-    expect(folders).not.toContain('local');
+    expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(['canonicalize', 'ulid']);
     expect(imports).toContain('@aws-sdk/client-dynamodb');
   });
 
   it.each([
-    ['defineQueue', ['consumers', 'jobs']],
-    ['defineJob', ['consumers']],
+    ['defineQueue', ['queues/consumers', 'jobs', 'jobs/lines', 'jobs/attempt', 'jobs/outbox']],
+    ['defineJob', ['queues/consumers']],
   ])('of %s and createHandler contains nothing of %j', async (name, foreignFolders) => {
     const { folders } = await createBundle(
       `export { ${name} } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';`,
     );
 
-    expect(folders).toContain('definitions');
+    expect(folders).toContain('queues');
     expect(folders.filter((folder) => foreignFolders.includes(folder))).toEqual([]);
   });
 
@@ -143,7 +147,7 @@ describe('the bundle', () => {
   ])("of the sample's %s has its middleware, and nothing of lib/local", async (name, exported) => {
     const { folders, packages } = await createBundle(exportSampleFile(name, exported));
 
-    expect(folders).not.toContain('local');
+    expect(listLayers(folders)).not.toContain('local');
     expect(packages).toEqual(
       expect.arrayContaining(['@aws-lambda-powertools/logger', '@middy/core']),
     );
@@ -157,9 +161,7 @@ describe('the bundle', () => {
 
     expect(bundle.packages).toEqual(packages);
     expect(bundle.imports).toEqual(imports);
-    expect(['core', 'telemetry', 'opentelemetry']).toEqual(
-      expect.arrayContaining([...bundle.folders]),
-    );
+    expect(listLayers(bundle.folders)).toEqual(['core']);
   });
 
   it('of startLocal contains lib/local, which shows that the other tests would detect it', async () => {
@@ -167,7 +169,7 @@ describe('the bundle', () => {
       "export { startLocal } from 'lanekeeper/local';",
     );
 
-    expect(folders).toContain('local');
+    expect(listLayers(folders)).toContain('local');
     expect(packages).toEqual(['canonicalize', 'croner', 'pure-rand', 'ulid']);
     expect(imports.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });

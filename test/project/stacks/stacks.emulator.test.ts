@@ -39,7 +39,7 @@ const request = { key: 'a', input: longText };
 const scenarios: readonly Scenario[] = [
   {
     title: 'existing resources',
-    functionCount: 10,
+    functionCount: 8,
     async start(account) {
       const streamArn = await createExistingResources(account);
       await account.deploy(createExistingStack(account.createApp(), streamArn).stack);
@@ -50,7 +50,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: '60 jobs and 20 consumers',
-    functionCount: 86,
+    functionCount: 84,
     async start(account) {
       const { stack, lanekeeper } = createManyJobsStack(account.createApp());
       await account.deploy(stack);
@@ -63,7 +63,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'callers in another app',
-    functionCount: 8,
+    functionCount: 7,
     async start(account) {
       await account.create('Company', { Legacy: describeRole('legacy') });
       await account.deploy(createOwnerStack(account.createApp()));
@@ -75,7 +75,7 @@ const scenarios: readonly Scenario[] = [
   },
   {
     title: 'a package of a monorepo',
-    functionCount: 7,
+    functionCount: 6,
     async start(account) {
       await account.deploy(createMonorepoStack(account.createApp(), join(account.folder, 'shop')));
       await submit(account, copy);

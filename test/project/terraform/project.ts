@@ -18,7 +18,7 @@ export function copySample(): string {
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
   const paths = {
     lanekeeper: [resolve('lib/index.ts')],
-    'lanekeeper/*': [resolve('lib/*/index.ts')],
+    'lanekeeper/*': [resolve('lib/*/index.ts'), resolve('lib/core/*/index.ts')],
   };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: { paths } }));
   return folder;

@@ -31,6 +31,7 @@ const versionChanges = 'the version changes exactly';
 
 /** These protect lines, counters, batches of children and the timer's postponement, which the model doesn't have. */
 export const guardsOutsideModel = [
+  'schedule-position',
   'slot-free',
   'slot-holder',
   'slot-released',

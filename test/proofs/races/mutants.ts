@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a repeated submission confirms the entry of the first',
     test: 'holds if a job is submitted again before its entry is visible',
-    edits: [['store/submissions.ts', "row?.['reason'] !== 'group'", 'true']],
+    edits: [['jobs/client/commit-submissions.ts', "job?.reason !== 'group'", 'true']],
   },
   {
     rule: 'a submission takes a free slot only if no job waits',
@@ -283,13 +283,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'only a commit shows that a batch is gone',
     test: 'goes on if a child ends before its batch is visible',
-    edits: [
-      [
-        childFollowUp,
-        "(await tryCommit(engine, confirmation, engine.scope)).kind === 'committed'",
-        'true',
-      ],
-    ],
+    edits: [[childFollowUp, 'tryWrites(engine, confirmation)', 'true']],
   },
   {
     rule: 'a child’s success replaces its failure',
@@ -312,7 +306,7 @@ export const mutants: readonly Mutant[] = [
     edits: [
       [
         'jobs/maintenance/retention.ts',
-        'if (!(await commit(sweep, buildExpiryWrite(job, now)))) return false;',
+        'if (!(await commitOnce(sweep, buildExpiryWrite(job, now)))) return false;',
         'return deleteJob(sweep, job);',
       ],
     ],
@@ -331,6 +325,6 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'the timer audits the lines of blocked jobs',
     test: 'starts after the audit if somebody has deleted the holder',
-    edits: [['timer/timer-handler.ts', 'auditWaitingJobs(run)', 'false']],
+    edits: [['jobs/outbox/timer-handler.ts', 'auditWaitingJobs(run)', 'false']],
   },
 ];

@@ -1,4 +1,5 @@
-import { identifyError, nameError } from '../../../core/failures/error-names.ts';
+import { identifyError } from '../../../core/failures/error-ids.ts';
+import { nameError } from '../../../core/failures/error-names.ts';
 import type { Bucket } from '../../../core/ports/bucket.ts';
 import type { Store } from '../../../core/ports/store.ts';
 import { elapsed, formatIsoTime } from '../../../core/time.ts';

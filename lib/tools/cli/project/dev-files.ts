@@ -44,13 +44,15 @@ export function readLastServer(cwd: string): { port: number; token: string } | u
 }
 
 /** Returns the console's address and the variables of the `lanekeeper dev` that is running in this folder, if any. */
-export function findRunningDev(cwd: string): { url: string; variables: object } | undefined {
+export function findRunningDev(
+  cwd: string,
+): (Required<SavedServer> & { variables: object }) | undefined {
   try {
     const { url, pid } = readServer(cwd);
     if (pid === undefined) return undefined;
     // Signal 0 only checks that the process exists. One that was killed has left its id behind.
     process.kill(pid, 0);
-    return { url, variables: parseEnv(readFileSync(join(cwd, envFile), 'utf8')) };
+    return { url, pid, variables: parseEnv(readFileSync(join(cwd, envFile), 'utf8')) };
   } catch {
     return undefined;
   }

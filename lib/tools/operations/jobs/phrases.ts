@@ -1,6 +1,6 @@
 // The names and phrases that several sentences about jobs share.
 
-import { parseErrorName } from '../../../core/failures/error-names.ts';
+import { parseErrorName } from '../../../core/failures/error-ids.ts';
 import type { JobRow, JobState } from '../../../jobs/row/job-row.ts';
 import { nameStartStep } from '../../../jobs/steps/forget-steps.ts';
 import { listRecords } from '../../../jobs/steps/records.ts';

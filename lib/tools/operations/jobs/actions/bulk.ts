@@ -1,7 +1,7 @@
 // Retries or cancels any number of jobs. The preview selects them all, and the action changes exactly those.
 
 import { forEachConcurrently } from '../../../../core/concurrency.ts';
-import { parseErrorName } from '../../../../core/failures/error-names.ts';
+import { parseErrorName } from '../../../../core/failures/error-ids.ts';
 import { formatIsoTime, type Instant } from '../../../../core/time.ts';
 import { canCancel, checkReason } from '../../../../jobs/client/operator-actions.ts';
 import { createEngine } from '../../../../jobs/outbox/early-send.ts';

@@ -1,6 +1,6 @@
 // The filters that `jobs list`, `jobs retry`, `jobs cancel` and the console's bulk actions share.
 
-import { parseErrorName } from '../../../../core/failures/error-names.ts';
+import { parseErrorName } from '../../../../core/failures/error-ids.ts';
 import type { TelemetryEvent } from '../../../../core/telemetry/telemetry-event.ts';
 import { type JobFilter, listJobs } from '../../../../jobs/client/list.ts';
 import type { JobRow } from '../../../../jobs/row/job-row.ts';
