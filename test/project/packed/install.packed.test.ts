@@ -93,7 +93,7 @@ describe('the package in an empty project', () => {
 
       await project.run('node', '-e', code.join(''));
 
-      expect(await project.run('npx', 'lanekeeper')).toContain('lanekeeper doctor');
+      expect(await project.run('npx', 'lanekeeper')).toMatch(/^ +doctor +Check/m);
     });
 
     it('names all packages that dev lacks for an emulator', async () => {

@@ -68,10 +68,6 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
   ],
 
   // It does not use these options and operations.
-  'result queues/define-queue queue': [
-    'test/queues/define-queue.test.ts',
-    'runs from a config, and skips a message whose id its inbox has',
-  ],
   'result queues/consumers/delta-projection table': [
     'test/queues/consumers/delta-projection.test.ts',
     'is not resynced if the cursor has moved in the meantime',
@@ -183,9 +179,9 @@ export const coveredByTests: Readonly<Record<string, TestReference>> = {
     'test/support/contract/visibility.contract.ts',
     'accepts only the receipt handle of the last receive',
   ],
-  'result jobs/telemetry job-overdue': [
-    'test/jobs/lines/groups.test.ts',
-    'go on when a holder whose kind was removed from a shared queue is cancelled',
+  'result jobs/children/deadlock failed': [
+    'test/guarantees/failures.test.ts',
+    'end with the error deadlock in one child, and finish after it and its parent are retried',
   ],
   'result jobs/maintenance/sweeper engine-late': [
     edgeCaseFile,
