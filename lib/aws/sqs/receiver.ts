@@ -92,7 +92,8 @@ class SqsReceiver implements Receiver {
     this.maxReceiveCount = findDeadLetterArn(attributes)
       ? readMaxReceiveCount(attributes)
       : Number.POSITIVE_INFINITY;
-    this.visibilityTimeout = seconds(Number(attributes.VisibilityTimeout));
+    // 30 seconds is the default of SQS.
+    this.visibilityTimeout = seconds(Number(attributes.VisibilityTimeout ?? 30));
     this.#url = url;
     this.#sqs = sqs;
     this.#clock = clock;
