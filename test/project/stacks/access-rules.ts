@@ -1,6 +1,7 @@
 // Lists calls with the functions that may make them. Every other function of the stack must be refused.
 
 import type { ConstructResources } from '../../../lib/aws/settings.ts';
+import { busConsumerName } from '../../../lib/core/resources/resources.ts';
 import { historyKey } from '../../../lib/jobs/row/history.ts';
 import { createJobId, jobRowKey } from '../../../lib/jobs/row/job-row.ts';
 import { arn } from '../../infra/company-stacks.ts';
@@ -84,8 +85,10 @@ function listConsumerRules(
   const { rows } = createBuilders(names);
   const queue = queueUrl.replace(/.*\//, '');
   const inboxes = [`inbox#${inbox}#1`, `inbox#${queue}#1`];
+  // The consumer that forwards events to a bus has no inbox.
+  const inboxUsers = inbox === busConsumerName ? [] : [id];
   return [
-    [inboxes.flatMap((key) => rows('messages', key, 'GetItem PutItem')), [id]],
+    [inboxes.flatMap((key) => rows('messages', key, 'GetItem PutItem')), inboxUsers],
     [inboxes.flatMap((key) => rows('messages', key, 'UpdateItem DeleteItem Query')), []],
     [rows('messages', `failures#${queue}#1`, 'GetItem UpdateItem DeleteItem'), [id]],
     [rows('messages', `failures#${queue}#1`, 'PutItem Query'), []],
