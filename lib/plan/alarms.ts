@@ -5,7 +5,7 @@
 
 import { targets } from '../core/resources/resources.ts';
 import { type MetricName, metricsNamespace, thresholds } from '../core/telemetry/metric-names.ts';
-import { type Duration, hours, minutes, multiply } from '../core/time.ts';
+import { type Duration, hours, minutes, multiply, toSeconds } from '../core/time.ts';
 import type { Plan, PlannedWorker } from './plan.ts';
 
 export interface PlannedAlarm extends Condition {
@@ -139,7 +139,7 @@ function planFailing(
 /** The age of a message includes the time that it has been running, so work that may run long gets that time on top. */
 function planWaiting(names: WorkerNames, timeout: Duration): PlannedAlarm {
   const age = watchQueue('ApproximateAgeOfOldestMessage', names.queue);
-  const [waitSeconds, runSeconds] = [thresholds.waitTime / 1_000, Math.ceil(timeout / 1_000)];
+  const [waitSeconds, runSeconds] = [thresholds.waitTime / 1_000, toSeconds(timeout)];
   if (names.function !== undefined) {
     const threshold = waitSeconds + (runSeconds >= waitSeconds ? runSeconds : 0);
     return { kind: 'Waiting', ...whenAny({ age }), threshold };

@@ -3,7 +3,7 @@
 
 import type { FunctionLimits } from '../core/resources/queue-limits.ts';
 import { busConsumerName, durations, targets } from '../core/resources/resources.ts';
-import { add, type Duration, seconds } from '../core/time.ts';
+import { add, type Duration, seconds, toSeconds } from '../core/time.ts';
 import { jobDurations } from '../jobs/limits.ts';
 import { postgresRelayLimits } from '../postgres/waker.ts';
 import { buildFunctionLimits, containerLimits } from './access/queue-access.ts';
@@ -106,9 +106,7 @@ export function planQueue(settings: QueueSettings): PlannedQueue {
   const id = formatQueueId[kind](name);
   const jobs = kind === 'job' ? definitions : [];
   const limits =
-    runOn === 'container'
-      ? containerLimits
-      : buildFunctionLimits(seconds(Math.ceil(timeout / 1_000)));
+    runOn === 'container' ? containerLimits : buildFunctionLimits(seconds(toSeconds(timeout)));
   return {
     kind,
     name,

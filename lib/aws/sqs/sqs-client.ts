@@ -3,6 +3,7 @@
 
 import type * as SqsSdk from '@aws-sdk/client-sqs';
 import type { Visibility } from '../../core/ports/visibility.ts';
+import { toSeconds } from '../../core/time.ts';
 
 export interface Sqs {
   readonly sdk: typeof SqsSdk;
@@ -52,7 +53,7 @@ export function createSqsVisibility(getSqs: () => Promise<Sqs>): Visibility {
       const Entries = changes.map(({ receiptHandle, timeout }, index) => ({
         Id: String(index),
         ReceiptHandle: receiptHandle,
-        VisibilityTimeout: Math.ceil(timeout / 1_000),
+        VisibilityTimeout: toSeconds(timeout),
       }));
       const { sdk, client, resolveUrl } = await getSqs();
       const QueueUrl = await resolveUrl(queueArn);

@@ -7,6 +7,7 @@ import {
   errorsIndex,
   groupIndex,
   listIndex,
+  parseJobName,
   shards,
   tables,
 } from '../../core/resources/resources.ts';
@@ -76,7 +77,7 @@ export async function* listJobs(
   let page: JobId[] = [];
   for await (const indexRow of queryIndex(backend.store, names, filter)) {
     const id = parseJobId(indexRow);
-    if (seen.has(id) || id.slice(0, -33) !== names.name) continue;
+    if (seen.has(id) || parseJobName(id) !== names.name) continue;
     seen.add(id);
     if (page.push(id) < pageSize) continue;
     yield* await readMatchingJobs(backend, page, filter);

@@ -4,6 +4,7 @@ import { forEachConcurrently } from '../../core/concurrency.ts';
 import type { Sender } from '../../core/ports/sender.ts';
 import type { Row } from '../../core/ports/store.ts';
 import { dueIndex, shards, tables, targets } from '../../core/resources/resources.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
 import {
   addDuration,
   type Duration,
@@ -42,8 +43,7 @@ const timePerMessage = seconds(30);
 /** The length of a queue for which SQS gives no number. */
 const assumedQueueLength = 100;
 
-/** A job that is due for this long, or can't be followed up for this long, raises an alarm. */
-const overdueAfter = minutes(5);
+/** A job that can't be followed up for this long raises an alarm. */
 const stuckAfter = minutes(10);
 
 /** What one run has found, in all shards together. */
@@ -242,5 +242,5 @@ function reportFindings({ observe, clock }: FollowUpRun, findings: Findings): vo
   const at = clock.now();
   if (missedByRelay > 0) observe({ kind: 'relay-missed', at, count: missedByRelay });
   if (resentCommands > 0) observe({ kind: 'job-messages-resent', at, count: resentCommands });
-  if (oldest >= overdueAfter) observe({ kind: 'engine-late', at, oldest });
+  if (oldest >= thresholds.overdue) observe({ kind: 'engine-late', at, oldest });
 }

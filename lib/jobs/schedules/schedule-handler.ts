@@ -45,7 +45,6 @@ export function scheduleHandler(
       backend,
       engine: { ...engine, scope },
       lambdaContext,
-      scope,
       until: addDuration(clock.now(), lookAhead),
     };
     await Promise.all(schedules.map((schedule) => submitTicks(run, schedule)));

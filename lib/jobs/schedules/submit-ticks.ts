@@ -25,7 +25,7 @@ import {
 import { commitWithSubmissions } from '../client/commit-submissions.ts';
 import { type CheckedRequest, checkRequest } from '../client/job-request.ts';
 import { createDraft } from '../client/submit.ts';
-import { type Engine, sendIfQueued } from '../engine.ts';
+import { type Engine, sendIfQueued, tryWrites } from '../engine.ts';
 import { buildSubmissions } from '../lines/advance-line.ts';
 import { createJobId, hasEnded, type JobRow } from '../row/job-row.ts';
 import { readJobOrThrow } from '../row/malformed-rows.ts';
@@ -36,9 +36,8 @@ import { parseScheduleRow, type ScheduleRow, scheduleRowKey } from './schedule-r
 /** One invocation of the function for schedules. */
 export interface ScheduleRun {
   readonly backend: Backend;
-  readonly engine: Engine;
+  readonly engine: Engine & { readonly scope: InvocationScope };
   readonly lambdaContext: Context;
-  readonly scope: InvocationScope;
   /** The run handles all that is due up to this time. */
   readonly until: Instant;
 }
@@ -123,11 +122,9 @@ async function performStep(position: Position, step: ScheduleStep): Promise<void
   if (step.kind === 'skip') return skipTicks(position, step.ticks, step.reason);
   if (step.kind === 'start') {
     const { cron, timeZone } = schedule;
-    await tryCommit(
-      run.engine,
-      [buildMove(position, { set: { cron, timeZone, handledUntil: time } })],
-      run.scope,
-    );
+    await tryWrites(run.engine, [
+      buildMove(position, { set: { cron, timeZone, handledUntil: time } }),
+    ]);
     return;
   }
   const openJob = schedule.overlap === 'skip' ? await findOpenJob(position) : undefined;
@@ -150,7 +147,7 @@ async function skipTicks(
   const { observe, clock } = run.engine;
   const count = ticks.length;
   const change = { set: { handledUntil: ticks.at(-1) }, add: { skippedTicks: count } };
-  const result = await tryCommit(run.engine, [buildMove(position, change)], run.scope);
+  const result = await tryCommit(run.engine, [buildMove(position, change)], run.engine.scope);
   // After a lost response, the write may have been refused because its first send succeeded.
   if (result.kind === 'committed' || result.wasResent)
     observe({
@@ -188,7 +185,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
   const { run, schedule } = position;
   const { engine } = run;
   const move = buildMove(position, { set: { handledUntil: tick, lastTick: tick } });
-  const draft = await createDraft(run.backend, request, { scope: run.scope });
+  const draft = await createDraft(run.backend, request, { scope: engine.scope });
   const submissions = await buildSubmissions(engine, [draft]);
   let isNew = true;
   try {
@@ -196,7 +193,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     // differ, for example in a timestamp.
     const { kind } = await commitWithSubmissions(
       [move, ...submissions.flatMap(({ writes }) => writes)],
-      (writes) => tryCommit(run.engine, writes, run.scope),
+      (writes) => tryCommit(engine, writes, engine.scope),
       () => {
         isNew = false;
       },
@@ -204,8 +201,7 @@ async function submitTick(position: Position, tick: Instant, request: CheckedReq
     if (kind !== 'committed' || !isNew) return;
   } catch (error) {
     if (!isFailure(error) || error.code !== 'job-key-conflict') throw error;
-    if ((await tryCommit(run.engine, [move], run.scope)).kind === 'committed')
-      reportFailedTimerWork(engine, schedule.id, error);
+    if (await tryWrites(engine, [move])) reportFailedTimerWork(engine, schedule.id, error);
     return;
   }
   for (const { job } of submissions) {

@@ -3,7 +3,7 @@ import type { Failure } from '../../core/failures/failure.ts';
 import type { JobId } from '../../core/ids.ts';
 import type { Backend } from '../../core/ports/backend.ts';
 import type { Store } from '../../core/ports/store.ts';
-import { dueIndex } from '../../core/resources/resources.ts';
+import { dueIndex, parseJobName } from '../../core/resources/resources.ts';
 import type { TelemetryEvent } from '../../core/telemetry/telemetry-event.ts';
 import { elapsed, type Instant } from '../../core/time.ts';
 import { readDeployedJobs } from '../../jobs/define/deployed-jobs.ts';
@@ -19,7 +19,6 @@ import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
 import { itemsPerShard, queryRows } from './jobs/indexes.ts';
 import { linkJob } from './jobs/phrases.ts';
-import { getJobName } from './jobs/rows.ts';
 import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';
 import { code, joinSentences, say, type Text } from './text.ts';
@@ -100,7 +99,7 @@ export async function readBacklog(
 
 /** A job that was retried before its event went out is in `check`, and all others are in `send`. */
 async function listDueJobs(store: Store, limit: number, names?: readonly string[]) {
-  const isWanted = (id: JobId) => names?.includes(getJobName(id)) ?? true;
+  const isWanted = (id: JobId) => names?.includes(parseJobName(id)) ?? true;
   // A job that changes while we read can turn up twice.
   const ids = new Set<JobId>();
   for (const pk of [...listDueKeys('send'), ...listDueKeys('check')]) {

@@ -2,6 +2,7 @@
 
 import { parseErrorName } from '../../core/failures/error-ids.ts';
 import type { JobId } from '../../core/ids.ts';
+import { parseJobName } from '../../core/resources/resources.ts';
 import { days, type Instant, subtractDuration } from '../../core/time.ts';
 import type { ErrorPartition } from '../../jobs/row/errors.ts';
 import { narrowCatalog } from './catalog.ts';
@@ -13,7 +14,7 @@ import {
   readDue,
   readErrors,
 } from './jobs/indexes.ts';
-import { getJobName, readRows } from './jobs/rows.ts';
+import { readRows } from './jobs/rows.ts';
 import { listFailingMessages } from './queues/failing-messages.ts';
 import type { FailingMessageView } from './queues/views.ts';
 import { found, joinSections, listItems, type Section } from './section.ts';
@@ -93,7 +94,7 @@ export function countByError(
   const blockers = new Set(blocked.map(({ id }) => id));
   const counts = new Map<string, ErrorCount>();
   for (const { id, errorId, errorAt, isExpected } of items) {
-    const name = getJobName(id);
+    const name = parseJobName(id);
     const key = `${name} ${errorId}`;
     const before = counts.get(key);
     counts.set(key, {

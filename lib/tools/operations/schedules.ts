@@ -1,6 +1,7 @@
 import type { JobId } from '../../core/ids.ts';
 import { tables } from '../../core/resources/resources.ts';
-import { elapsed, type Instant, minutes } from '../../core/time.ts';
+import { thresholds } from '../../core/telemetry/metric-names.ts';
+import { elapsed, type Instant } from '../../core/time.ts';
 import { jobDurations } from '../../jobs/limits.ts';
 import { createJobId, hasEnded, type JobRow } from '../../jobs/row/job-row.ts';
 import { readWellFormedJob } from '../../jobs/row/malformed-rows.ts';
@@ -39,9 +40,6 @@ export interface ScheduleView {
   readonly isSkipping: boolean;
 }
 
-/** Skipped runs are normal for a job that takes longer than its interval. They need attention once that job is this old. */
-const longestSkipping = minutes(90);
-
 /** Takes one query for each job that may have schedules, and one read for each schedule's last job. */
 export function readSchedules(source: JobSource): Promise<Section<readonly ScheduleView[]>> {
   const jobs = source.catalog.jobs.filter(({ schedules }) => schedules?.length !== 0);
@@ -65,7 +63,8 @@ export async function checkSchedules(source: JobSource): Promise<readonly Alert[
         link: { label: 'Open schedules', to: { kind: 'schedules' } },
         command: formatCommand(source, 'doctor'),
       };
-    if (!isSkipping || !lastJob || elapsed(lastTick, now) < longestSkipping) return [];
+    // Skipped runs are normal for a job that takes longer than its interval. They need attention only once it is old.
+    if (!isSkipping || !lastJob || elapsed(lastTick, now) < thresholds.overlap) return [];
     return {
       kind: 'schedule',
       name,

@@ -27,6 +27,7 @@ import {
 import type { FunctionLimits } from '../../../core/resources/queue-limits.ts';
 import { jobIndexes, tables } from '../../../core/resources/resources.ts';
 import { formatKeys } from '../../../core/resources/table-rules.ts';
+import { toSeconds } from '../../../core/time.ts';
 import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';
 
 interface ResourcePlan {
@@ -200,8 +201,8 @@ async function createPlannedQueue(
 ): Promise<QueueAddress> {
   const { visibility, retention, maxReceiveCount } = limits;
   const attributes = {
-    VisibilityTimeout: String(Math.ceil(visibility / 1_000)),
-    MessageRetentionPeriod: String(Math.ceil(retention / 1_000)),
+    VisibilityTimeout: String(toSeconds(visibility)),
+    MessageRetentionPeriod: String(toSeconds(retention)),
   };
   if (!hasDeadLetters) return createQueue(sqs, `${prefix}-${name}`, attributes);
   const deadLetterName = name.replace(/(\.fifo)?$/, '-dead$1');

@@ -1,5 +1,7 @@
 // Finds the jobs and groups that need attention, for the overview.
 
+import { parseJobName } from '../../../core/resources/resources.ts';
+import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { elapsed, type Instant, seconds } from '../../../core/time.ts';
 import type { JobRow } from '../../../jobs/row/job-row.ts';
 import { formatCommand } from '../action.ts';
@@ -14,8 +16,8 @@ import { code, joinSentences, say, time } from '../text.ts';
 import { findCancelOffer, listOffersToContinue } from './actions/offers.ts';
 import { type DueItem, type ErrorItem, itemsPerShard, readDue } from './indexes.ts';
 import { findGroup, linkJob, nameFailure } from './phrases.ts';
-import { getJobName, readRows } from './rows.ts';
-import { describeOutage, failingAfter, overdueAfter } from './state.ts';
+import { readRows } from './rows.ts';
+import { describeOutage } from './state.ts';
 
 /** The first items of each index, for the jobs with one name. */
 export interface NameIndexes {
@@ -108,12 +110,12 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
   const jobs = found(listItems(retrying), retrying.kind === 'cut-off');
   const [oldest] = jobs.value;
   const [top] = countByError(jobs.value);
-  if (!oldest || !top || elapsed(oldest.errorAt, clock.now()) < failingAfter) return [];
+  if (!oldest || !top || elapsed(oldest.errorAt, clock.now()) < thresholds.failing) return [];
   const [job] = (await readRows(store, [oldest.id])).jobs;
   const age = formatAge(elapsed(oldest.errorAt, clock.now()));
   const isOne = jobs.value.length === 1;
   const all = isOne ? 'It gets' : 'They get';
-  const some = `${formatNumber(top.count)} of them ${top.count === 1 ? 'gets' : 'get'}`;
+  const some = `${formatNumber(top.count)} of them ${pickVerb(top.count, 'gets', 'get')}`;
   const alert: Alert = {
     kind: 'retrying',
     name,
@@ -146,7 +148,7 @@ function checkWorkers({ backend }: JobSource, { name, active }: NameIndexes): re
 }
 
 const listOverdue = (items: readonly DueItem[], now: Instant) =>
-  items.filter(({ dueAt }) => elapsed(dueAt, now) >= overdueAfter);
+  items.filter(({ dueAt }) => elapsed(dueAt, now) >= thresholds.overdue);
 
 async function checkBlocked(
   source: JobSource,
@@ -154,9 +156,9 @@ async function checkBlocked(
   isWanted: (name: string) => boolean,
 ): Promise<readonly Alert[]> {
   if (blocked.kind === 'failed') return [reportUnreadable('the blocked groups', blocked.reason)];
-  const ids = blocked.value.map(({ id }) => id).filter((id) => isWanted(getJobName(id)));
+  const ids = blocked.value.map(({ id }) => id).filter((id) => isWanted(parseJobName(id)));
   const { jobs, unreadable } = await readRows(source.backend.store, ids.slice(0, maxBlockedGroups));
-  const others = ids.slice(maxBlockedGroups).map(getJobName);
+  const others = ids.slice(maxBlockedGroups).map(parseJobName);
   const countOthers = (name: string): Alert => {
     const groups = found(
       others.filter((other) => other === name),
@@ -207,7 +209,7 @@ async function checkRelay(source: JobSource, unchecked: Section<readonly DueItem
   const { jobs } = await readRows(store, oldest);
   const ages = jobs.flatMap((job) => (job.needsRelay ? elapsed(job.changedAt, clock.now()) : []));
   // An even older change means that the timer isn't doing that work either, which `checkTimer` reports.
-  const age = ages.find((each) => each >= relayLateAfter && each < overdueAfter);
+  const age = ages.find((each) => each >= relayLateAfter && each < thresholds.overdue);
   if (age === undefined) return [];
   const alert: Alert = {
     kind: 'relay',
@@ -227,7 +229,7 @@ function checkTimer(source: JobSource, waits: readonly DueItem[]): readonly Aler
     {
       kind: 'timer',
       title: say`The timer has stopped, or is far behind`,
-      detail: say`It should have continued a ${getJobName(oldest.id)} job ${formatDistance(oldest.dueAt, now)}. Check that its rule is enabled, and its log for errors.`,
+      detail: say`It should have continued a ${parseJobName(oldest.id)} job ${formatDistance(oldest.dueAt, now)}. Check that its rule is enabled, and its log for errors.`,
       link: { label: 'Open job', to: { kind: 'job', id: oldest.id } },
       command: formatCommand(source, 'doctor'),
     },

@@ -6,6 +6,7 @@ import {
   errorsIndex,
   groupIndex,
   listIndex,
+  parseJobName,
   shards,
 } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
@@ -19,7 +20,7 @@ import { found } from '../section.ts';
 import type { JobSource } from '../source.ts';
 import type { JobTab } from '../text.ts';
 import { itemsPerShard, queryRows } from './indexes.ts';
-import { getJobName, readRows } from './rows.ts';
+import { readRows } from './rows.ts';
 import { summarizeJob } from './state.ts';
 import type { JobsQuery, JobsView } from './views.ts';
 
@@ -95,7 +96,7 @@ async function readJobPage(
   );
   const ids = positions.map((position) => position.slice(position.indexOf('/') + 1) as JobId);
   // The partition `check` and those of groups have jobs of all names. A job that is changing can be in two partitions.
-  const wanted = new Set(ids.filter((id) => name === undefined || getJobName(id) === name));
+  const wanted = new Set(ids.filter((id) => name === undefined || parseJobName(id) === name));
   const { jobs, unreadable } = await readRows(store, [...wanted]);
   return {
     jobs: jobs

@@ -37,5 +37,3 @@ export async function requireJob(store: Store, id: JobId): Promise<JobRow> {
 
 export const isJobId = (text: string): text is JobId =>
   /^[A-Za-z0-9-]{1,64}-[0-9a-f]{32}$/.test(text);
-
-export const getJobName = (id: JobId): string => id.slice(0, id.lastIndexOf('-'));

@@ -1,7 +1,8 @@
 // Says in words what a job does or waits for. Each page and command takes its wording from here.
 
 import { assertNever } from '../../../core/assert-never.ts';
-import { addDuration, type Duration, elapsed, type Instant, minutes } from '../../../core/time.ts';
+import { thresholds } from '../../../core/telemetry/metric-names.ts';
+import { addDuration, elapsed, type Instant } from '../../../core/time.ts';
 import {
   getLeaseCutoff,
   hasEnded,
@@ -28,12 +29,6 @@ export interface State {
   /** A sentence on what happens if nobody acts. */
   readonly outlook?: Text | undefined;
 }
-
-/** The timer runs every minute, so it is not running if something has been due for this long. */
-export const overdueAfter: Duration = minutes(5);
-
-/** Work that has been failing for this long needs attention, and fires an alarm. */
-export const failingAfter: Duration = minutes(10);
 
 export function summarizeJob(job: JobRow, now: Instant): JobSummary {
   const { id, generation, status, reason, submittedAt, changedAt } = job;
@@ -109,7 +104,7 @@ function describeQueued({ changedAt }: JobRow, now: Instant): State {
     activity: say`No worker has taken it yet`,
     predicate: say`is queued, and waits for a worker`,
     outlook:
-      age < overdueAfter
+      age < thresholds.overdue
         ? say`If you do nothing, the next free worker runs it.`
         : say`No worker has taken it for ${formatAge(age)}, so look for a paused queue, or too few workers.`,
   };
@@ -232,13 +227,16 @@ function describeWakeUp(job: JobRow): string {
 function formatWakeUp({ wakeAt }: JobRow, now: Instant): string {
   if (wakeAt === undefined) return 'now';
   if (wakeAt - now >= 1_000) return formatDistance(wakeAt, now);
-  return elapsed(wakeAt, now) < overdueAfter ? 'now' : `${formatAge(elapsed(wakeAt, now))} late`;
+  return elapsed(wakeAt, now) < thresholds.overdue
+    ? 'now'
+    : `${formatAge(elapsed(wakeAt, now))} late`;
 }
 
 function describeOutlook(event: string, wakeAt: Instant, now: Instant): Text {
   if (wakeAt - now >= 1_000)
     return say`If you do nothing, ${event} ${formatDistance(wakeAt, now)}, at ${time(wakeAt)}.`;
-  if (elapsed(wakeAt, now) < overdueAfter) return say`If you do nothing, ${event} in a moment.`;
+  if (elapsed(wakeAt, now) < thresholds.overdue)
+    return say`If you do nothing, ${event} in a moment.`;
   return say`It should have continued ${formatDistance(wakeAt, now)}, so check that the timer runs.`;
 }
 

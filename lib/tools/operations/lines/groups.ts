@@ -1,7 +1,7 @@
+import { parseJobName } from '../../../core/resources/resources.ts';
 import { formatLine } from '../../../jobs/lines/settings.ts';
 import { narrowCatalog } from '../catalog.ts';
 import { readDue } from '../jobs/indexes.ts';
-import { getJobName } from '../jobs/rows.ts';
 import type { Cause, GroupsView, GroupView, LineName } from '../jobs/views.ts';
 import {
   describeFailingMessage,
@@ -35,7 +35,7 @@ export async function readGroups(source: JobSource, name?: string): Promise<Grou
   const items = joinSections([blocked, ...behind]);
   if (items.kind === 'failed') return items;
   const toRead = {
-    blocked: listItems(blocked).filter(({ id }) => !name || names.includes(getJobName(id))),
+    blocked: listItems(blocked).filter(({ id }) => !name || names.includes(parseJobName(id))),
     lines: listLines(behind.flatMap(listItems)),
   };
   return readSection(async () => {

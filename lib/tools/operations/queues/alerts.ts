@@ -1,11 +1,11 @@
 // Finds the queues and messages that need attention, for the overview.
 
 import type { QueueDescription } from '../../../core/ports/queue-admin.ts';
+import { thresholds } from '../../../core/telemetry/metric-names.ts';
 import { elapsed } from '../../../core/time.ts';
 import { formatCommand } from '../action.ts';
 import { type Alert, maxBlockedGroups, reportUnreadable } from '../alert.ts';
 import { formatAge, formatCount, pickVerb } from '../format.ts';
-import { failingAfter } from '../jobs/state.ts';
 import { countItems, found, mapSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { say } from '../text.ts';
@@ -112,7 +112,7 @@ function checkMessages(
     });
   const others = select(failing.value.filter(({ isBlocking }) => !isBlocking));
   const [oldest] = others.value;
-  if (oldest !== undefined && elapsed(oldest.since, now) >= failingAfter) {
+  if (oldest !== undefined && elapsed(oldest.since, now) >= thresholds.failing) {
     const isOne = others.value.length === 1;
     alerts.push({
       ...common,

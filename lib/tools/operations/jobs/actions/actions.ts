@@ -1,5 +1,6 @@
 import { assertNever } from '../../../../core/assert-never.ts';
 import { fatal } from '../../../../core/failures/failure.ts';
+import { parseJobName } from '../../../../core/resources/resources.ts';
 import { applyCorrection, createCorrection } from '../../../../jobs/client/correct-input.ts';
 import { changeJob } from '../../../../jobs/client/operator-actions.ts';
 import { createDraft, submitJob } from '../../../../jobs/client/submit.ts';
@@ -10,7 +11,6 @@ import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { notifyJob } from '../../../../jobs/steps/waits/notifications.ts';
 import type { Outcome } from '../../action.ts';
 import type { JobChecks, JobSource } from '../../source.ts';
-import { getJobName } from '../rows.ts';
 import {
   describeChange,
   describeNotification,
@@ -116,7 +116,7 @@ export function describeStale(seen: JobReference, job: JobRow | undefined): Outc
 }
 
 export function checkNotification(source: JobSource, { job, name, id, data }: ActionOf<'notify'>) {
-  return requireChecks(source).checkNotification(getJobName(job.id), { name, id, data });
+  return requireChecks(source).checkNotification(parseJobName(job.id), { name, id, data });
 }
 
 export async function checkCorrection(
@@ -127,7 +127,7 @@ export async function checkCorrection(
   // The key doesn't matter for the check, and a missing job is reported afterwards.
   const request = { key: job?.key ?? id, input };
   const { json, group, groupId, limit } = await requireChecks(source).checkRequest(
-    getJobName(id),
+    parseJobName(id),
     request,
   );
   const keys = { group: group && groupId, limit: limit?.key || undefined };

@@ -9,7 +9,7 @@ import { canRunAgain, hasEnded, type JobRow } from '../../../../jobs/row/job-row
 import { readJobOrThrow } from '../../../../jobs/row/malformed-rows.ts';
 import { listAwaitedChildren } from '../../../../jobs/steps/records.ts';
 import { formatCommand, type Outcome } from '../../action.ts';
-import { formatCount, formatError, formatNumber } from '../../format.ts';
+import { formatCount, formatError, formatNumber, pickVerb } from '../../format.ts';
 import type { JobSource } from '../../source.ts';
 import { code, joinSentences, say, type Text } from '../../text.ts';
 import { nameJob } from '../phrases.ts';
@@ -208,7 +208,7 @@ export async function applyBulkAction(
     say`${kind === 'retry' ? 'Retried' : 'Cancelled'} ${formatNumber(done)} of ${formatCount(seen.length, 'job')}.`,
     changed > 0 && say`${formatNumber(changed)} had changed meanwhile.`,
     first &&
-      say`${formatNumber(left.length)} ${left.length === 1 ? 'is' : 'are'} left, starting with ${nameJob(first.job)}: ${first.why}`,
+      say`${formatNumber(left.length)} ${pickVerb(left.length, 'is', 'are')} left, starting with ${nameJob(first.job)}: ${first.why}`,
   );
   const otherwise = first ? 'refused' : 'stale';
   return { kind: done > 0 ? 'done' : otherwise, message, done, left };
