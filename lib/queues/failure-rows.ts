@@ -11,8 +11,13 @@ import type { Failure } from '../core/failures/failure.ts';
 import { createFailureText, type FailureText } from '../core/failures/failure-text.ts';
 import { sha256 } from '../core/ids.ts';
 import { commitWithRetry } from '../core/ports/commit.ts';
-import type { Condition, Key, Row, Write } from '../core/ports/store.ts';
-import { absentOrAtMost } from '../core/ports/store.ts';
+import {
+  absentOrAtMost,
+  type Condition,
+  type Key,
+  type Row,
+  type Write,
+} from '../core/ports/store.ts';
 import { durations, shards, tables } from '../core/resources/resources.ts';
 import { addDuration, type Instant, timeToLive, zero } from '../core/time.ts';
 import type { DeliveryPolicy } from './options.ts';
@@ -88,7 +93,10 @@ export async function saveOutcome(
   return updateFailureRow(delivery, { crashes: row.crashes }, { remove });
 }
 
-/** It isn't if the invocation is over, or if our own requests fail. This write would then probably fail too. */
+/**
+ * A run also fails if the invocation is over, or if our own request to DynamoDB fails. That says nothing about the message,
+ * and a write to its row would probably fail too. So such a failure is not saved.
+ */
 function isMessageAtFault(failure: Failure): boolean {
   return failure.action !== 'retry-uncounted' && !isOwnOutage(failure);
 }
@@ -118,15 +126,18 @@ function saveFailure(
     crashes: row.crashes,
     ...(failure.action === 'wait' && { unavailableSince: row.unavailableSince ?? now }),
   };
-  // A worker that was frozen must not lower the count of those that have had the message since.
-  const guard = 'failures';
-  const when = [absentOrAtMost('failures', set.failures, { guard })];
-  // An outage that follows another error has its own `retry.maxUnavailable`.
+  // The count of failures must never go down. Without this condition:
+  // 1. Worker A begins the first attempt, and freezes.
+  // 2. SQS delivers the message to other workers, which save 3 failures.
+  // 3. A wakes up, fails, and saves 1. The message gets two attempts too many.
+  const when = [absentOrAtMost('failures', set.failures, { guard: 'failures' })];
+  // Say a partner is down on Monday, answers with an error on Tuesday, and is down again on Wednesday. The second outage
+  // gets a whole `retry.maxUnavailable` too, so Tuesday's failure removes the start of the first.
   const remove = attempt !== undefined && failure.action !== 'wait' ? ['unavailableSince'] : [];
   return updateFailureRow(delivery, set as unknown as Row, { when, remove });
 }
 
-/** It is an update and no put, so that an operator's `skipReason` stays. */
+/** An operator may save `skipReason` while the message runs. A put would erase that, so this sets only its own fields. */
 export function updateFailureRow(
   delivery: Delivery,
   fields: Row,

@@ -129,7 +129,8 @@ async function processMessage(delivery: Delivery): Promise<Outcome> {
 /** Returns the delivery with what the row knows of earlier attempts. `attempt` is the number that the handler sees. */
 function addPastFailures(delivery: Delivery, row: FailureRow, attempt: number): Delivery {
   const { backend, message } = delivery;
-  // Earlier receives may have been spent behind another message, so an outage that the row doesn't know begins now.
+  // Say a message was first received a day ago, but waited behind another one, and meets an outage only now. Counted from
+  // that receive, its `retry.maxUnavailable` would be over at once. So an outage that the row doesn't know begins now.
   const isFirstReceive = readReceiveCount(message.record) === 1;
   const { failures, unavailableSince = isFirstReceive ? undefined : backend.clock.now() } = row;
   return { ...delivery, message: { ...message, attempt }, failures, unavailableSince };

@@ -99,7 +99,10 @@ async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
   );
 }
 
-/** The row of an earlier message may have been left behind, so the one that is due last counts. */
+/**
+ * A group can have two rows: SQS moves a failing message to the dead-letter queue, its row stays, and then the next
+ * message fails. Only that one still gets attempts, so the row whose next attempt is latest counts.
+ */
 export function findFirstOfGroup<Message extends FailingMessageView>(
   messages: readonly Message[],
   key: string,
