@@ -26,7 +26,13 @@ const allowedPaths: Readonly<Record<string, readonly string[]>> = {
   functions: [],
   'lib/tools/starter': [],
   infra: ['functions'],
-  scripts: ['functions', 'lib/tools'],
+  scripts: [
+    'functions',
+    'lib/tools/cli/commands.ts',
+    'lib/tools/cli/progress.ts',
+    'lib/tools/cli/project/dev-files.ts',
+    'lib/tools/console/bundle-page.ts',
+  ],
   bench: [
     'bench/peers',
     'scripts',
@@ -40,7 +46,7 @@ const allowedPaths: Readonly<Record<string, readonly string[]>> = {
 
 /** The parts of `lib/` that may import each package. A name that ends in `:` or `/` is a prefix. */
 const allowedPackages: Readonly<Record<string, readonly string[]>> = {
-  'node:crypto': ['core', 'aws', 'local'],
+  'node:crypto': ['core/ids.ts', 'tools/constant-time.ts', 'aws', 'local'],
   'node:events': ['worker'],
   'node:http': ['aws'],
   'node:stream': ['aws'],
@@ -48,15 +54,31 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'node:async_hooks': ['core/telemetry', 'jobs', 'local'],
   'node:worker_threads': ['local'],
   'node:v8': ['jobs'],
-  'node:': ['aws/dev-client', 'plan', 'infra', 'tools'],
-  // It has only types.
-  'aws-lambda': Object.keys(layers),
-  '@aws-sdk/': ['aws', 'tools/doctor', 'tools/dev/emulator', 'tools/operations/aws'],
+  'node:': ['aws/dev-client', 'plan', 'infra', 'tools/cli', 'tools/console', 'tools/dev'],
+  'aws-lambda': [
+    'core/invocation',
+    'core/ports',
+    'batch',
+    'jobs',
+    'queues',
+    'aws',
+    'worker',
+    'local',
+    'tools/dev',
+    'tools/operations',
+  ],
+  '@aws-sdk/': [
+    'aws',
+    'tools/doctor',
+    'tools/dev/emulator/create-resources.ts',
+    'tools/dev/emulator/stream-source.ts',
+    'tools/operations/aws',
+  ],
   '@smithy/': ['aws'],
   '@opentelemetry/api': ['core/opentelemetry'],
   'aws-cdk-lib': ['infra'],
   constructs: ['infra'],
-  esbuild: ['plan', 'tools'],
+  esbuild: ['plan', 'tools/console'],
   croner: ['jobs/schedules'],
   canonicalize: ['core'],
   ulid: ['aws', 'local'],
@@ -65,22 +87,16 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   preact: ['tools/console'],
   'preact-iso': ['tools/console'],
   'lucide-preact': ['tools/console'],
-  hono: ['tools'],
-  '@hono/': ['tools'],
-  valibot: ['tools'],
-  'p-limit': ['tools'],
-  chokidar: ['tools'],
+  hono: ['tools/console', 'tools/dev'],
+  '@hono/': ['tools/console', 'tools/dev'],
+  valibot: ['tools/console', 'tools/dev'],
+  'p-limit': ['tools/dev'],
+  chokidar: ['tools/dev'],
 };
 
 /** Imports that these folders must not have: the sample runs on AWS, and benchmark peers run without lanekeeper. */
 const forbiddenPackages: Readonly<Record<string, readonly string[]>> = {
-  functions: [
-    'lanekeeper/local',
-    'lanekeeper/infra',
-    '@aws-sdk/client-dynamodb',
-    '@aws-sdk/client-s3',
-    '@aws-sdk/client-sqs',
-  ],
+  functions: ['lanekeeper/local', 'lanekeeper/infra', '@aws-sdk/'],
   'bench/peers': ['lanekeeper'],
 };
 
@@ -198,6 +214,8 @@ function mayImportFile(folder: string, file: string): boolean {
 }
 
 function mayImportPackage(folder: string, path: string, name: string): boolean {
+  // The order service fetches the password of its database itself.
+  if (path === 'functions/orders/db.ts' && name === '@aws-sdk/client-secrets-manager') return true;
   if (folder in allowedPaths)
     return !forbiddenPackages[folder]?.some((parent) => isInside(name, parent));
   return Object.entries(allowedPackages).some(

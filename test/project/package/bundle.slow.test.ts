@@ -7,6 +7,8 @@ import { describe, expect, it } from 'vitest';
 interface Bundle {
   /** The folders of `lib/` from which it has files, such as `core` and `core/failures`. */
   readonly folders: readonly string[];
+  /** The names of its files from `lib/jobs/row`. */
+  readonly rowFiles: readonly string[];
   readonly packages: readonly string[];
   /** The modules that it imports at run time. */
   readonly imports: readonly string[];
@@ -40,6 +42,7 @@ async function createBundle(code: string): Promise<Bundle> {
     [...new Set(modules.flatMap((id) => pattern.exec(id)?.[1] ?? []))].sort();
   return {
     folders: findInPaths(/\/lib\/([a-z/-]+)\/[^/]+\.ts$/),
+    rowFiles: findInPaths(/\/lib\/jobs\/row\/([^/]+)\.ts$/),
     packages: findInPaths(/.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//),
     imports: [...new Set(chunks.flatMap(({ imports }) => imports))].sort(),
   };
@@ -53,6 +56,16 @@ const listLayers = (folders: readonly string[]) => [
   ...new Set(folders.map((folder) => folder.split('/')[0])),
 ];
 
+/** Neither the ports nor the commits to DynamoDB are among them. */
+const foldersOfCore = [
+  'core',
+  'core/failures',
+  'core/invocation',
+  'core/resources',
+  'core/telemetry',
+  'core/values',
+];
+
 const exportFifoHandler = "export { fifoHandler } from 'lanekeeper';";
 const exportBackoff = "export { exponentialBackoff } from 'lanekeeper/aws';";
 
@@ -60,7 +73,7 @@ describe('the bundle', () => {
   it('of a fifoHandler contains nothing of jobs, tables or the AWS SDK, and no package', async () => {
     const { folders, packages, imports } = await createBundle(exportFifoHandler);
 
-    expect(listLayers(folders)).toEqual(['batch', 'core']);
+    expect(folders).toEqual(['batch', ...foldersOfCore]);
     expect(packages).toEqual([]);
     expect(imports).toEqual([]);
   });
@@ -68,7 +81,7 @@ describe('the bundle', () => {
   it('of a fifoHandler with a backoff loads no package before the first failure', async () => {
     const { folders, packages, imports } = await createBundle(exportFifoHandler + exportBackoff);
 
-    expect(listLayers(folders)).toEqual(['aws', 'batch', 'core']);
+    expect(folders).toEqual(['aws/sqs', 'batch', ...foldersOfCore]);
     expect(packages).toEqual([]);
     expect(imports).toEqual([]);
   });
@@ -103,7 +116,7 @@ describe('the bundle', () => {
       "export { streamHandler } from 'lanekeeper';",
     );
 
-    expect(listLayers(folders)).toEqual(['batch', 'core']);
+    expect(folders).toEqual(['batch', 'batch/streams', ...foldersOfCore]);
     expect(packages).toEqual(['canonicalize']);
     // Aggregated records have an MD5 checksum. The bundler adds the second import for a CommonJS package.
     expect(imports).toEqual(['node:crypto', 'node:module']);
@@ -141,6 +154,14 @@ describe('the bundle', () => {
     expect(folders.filter((folder) => foreignFolders.includes(folder))).toEqual([]);
   });
 
+  it('of a queue has the keys of waiting jobs, but no other code for the row of a job', async () => {
+    const { rowFiles } = await createBundle(
+      "export { defineQueue } from 'lanekeeper'; export { createHandler } from 'lanekeeper/aws';",
+    );
+
+    expect(rowFiles).toEqual(['entry-keys']);
+  });
+
   it.each([
     ['lambda', 'default'],
     ['export/api', 'handler'],
@@ -162,6 +183,7 @@ describe('the bundle', () => {
     expect(bundle.packages).toEqual(packages);
     expect(bundle.imports).toEqual(imports);
     expect(listLayers(bundle.folders)).toEqual(['core']);
+    expect(bundle.folders.join()).not.toMatch(/invocation|ports/);
   });
 
   it('of startLocal contains lib/local, which shows that the other tests would detect it', async () => {

@@ -17,11 +17,11 @@ async function measure(page: Page, url: string, route: string): Promise<number> 
   return ((await (await response).json()) as Answer<unknown>).readUnits ?? NaN;
 }
 
-describe('with 5,000 jobs in one line, and 100,000 children', () => {
+describe('with 100,000 jobs in one line, and 100,000 children', () => {
   it('each page keeps its budget until a click, and none scans', async () => {
     const { source } = startProject();
     const group = { name: 'seller', key: 'ada' };
-    const holder = await plantLine(source.backend, { name: 'payout', count: 5_000, group });
+    const holder = await plantLine(source.backend, { name: 'payout', count: 100_000, group });
     const parent = await plantParent(source.backend, { name: 'payout', count: 100_000 });
     // This store refuses a scan, so the page would say that it could not read something.
     const url = await serve({ getSource: () => wrapStore(source, {}), canWrite: false });
