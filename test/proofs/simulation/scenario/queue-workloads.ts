@@ -25,10 +25,13 @@ export function generateCrashingMessage(pick: Picker): Workload {
   };
 }
 
-/** The write that counts a failure arrives a second time, after the message has failed again. */
+/**
+ * The write that counts a failure arrives a second time, after the message has failed again. The first retry comes within
+ * 10 seconds. A much later write would find that the message has succeeded, and that its count is gone.
+ */
 export function generateRepeatedFailure(pick: Picker): Workload {
-  const send = { ...pick.sendAction(minutes(5)), body: { ...healthy, failures: 2 } };
-  return { actions: [send], faults: repeatCommits(zero, minutes(pick.oneOf([1, 3]))) };
+  const send = { ...pick.sendAction(minutes(5)), body: { ...healthy, failures: 3 } };
+  return { actions: [send], faults: repeatCommits(zero, seconds(11)) };
 }
 
 /** A worker loses so much time after the first message of its batch that it can't start the others. */
