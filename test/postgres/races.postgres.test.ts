@@ -218,6 +218,20 @@ describe('a relay', () => {
     expect(Math.max(unanalyzed, await countBlocksOfRead(pool))).toBeLessThan(20_000 * 8);
   });
 
+  it('does not step over the backlog of a target that is down', async () => {
+    const { pool, send } = await openShop();
+    await pool.query(`insert into lanekeeper.outbox (id, position, target, group_id, body)
+        select gen_random_uuid(), nextval('lanekeeper.positions'), 'mail', n % 100, repeat('x', 1000) from generate_series(1, 20000) as n;
+      insert into lanekeeper.blocks values ('mail', '', '2026-01-02', 1, '')`);
+    await send('notes', 'ada', 'a');
+
+    const unanalyzed = await countBlocksOfRead(pool);
+    await pool.query('analyze lanekeeper.outbox, lanekeeper.blocks');
+
+    // The backlog fills about 2,900 blocks.
+    expect(Math.max(unanalyzed, await countBlocksOfRead(pool))).toBeLessThan(1_000);
+  });
+
   it('neither waits for another that hangs, nor overtakes it', async () => {
     const { postgres, send } = await openShop();
     await send('notes', 'ada', ...range(10));

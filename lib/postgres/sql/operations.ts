@@ -4,8 +4,10 @@ export const operationsSql = `
 create or replace function lanekeeper.backlog(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
   with oldest as (
-    select position, id, target, group_id, committed_at from lanekeeper.outbox
-    where position is not null order by position limit 10000
+    select of_target.* from lanekeeper.targets, lateral (
+      select position, id, target, group_id, committed_at from lanekeeper.outbox
+      where target = targets.name and position is not null order by position limit 10000) as of_target
+    order by position limit 10000
   ), firsts as (
     select distinct on (target, group_id) *, count(*) over (partition by target, group_id) as row_count
     from oldest order by target, group_id, position

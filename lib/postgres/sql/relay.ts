@@ -29,6 +29,13 @@ begin
   return json_build_object('owner', (select queue from lanekeeper.owner where queue is distinct from caller));
 end $$;
 
+-- The targets that have rows, and then a null. It jumps from one to the next in the index, however many rows each has.
+create or replace recursive view lanekeeper.targets (name) as
+  select min(target) from lanekeeper.outbox where position is not null
+  union all
+  select (select min(target) from lanekeeper.outbox where position is not null and target > name)
+  from targets where name is not null;
+
 -- Looks at the oldest rows of the groups that are neither blocked nor skipped. It returns the first few of each group, and
 -- stops after a number of bytes. It locks nothing.
 create or replace function lanekeeper.read(request text) returns text
@@ -49,16 +56,19 @@ begin
   if claim->>'owner' is not null then return claim; end if;
   return (
     with oldest as (
-      select position, id, target, group_id, body, trace from lanekeeper.outbox
-      where position is not null
-        and target not in (select target from lanekeeper.blocks where group_id = '' and retry_at > relay_time)
-        and not exists (select from lanekeeper.blocks
-          where blocks.target = outbox.target and blocks.group_id = outbox.group_id and retry_at > relay_time)
-        -- The group of a notification or a cancellation is its job's id. It waits for an older row that submits the job.
-        -- "+ 0" keeps the planner from searching all older rows by their position instead.
-        and (target <> 'jobs' or job is not null or not exists (select from lanekeeper.outbox as submission
-          where submission.job = outbox.group_id and submission.position + 0 < outbox.position))
-        and target || ' ' || group_id not in (select unnest(skipped))
+      -- Each target is read by itself, so the backlog of one that is down doesn't slow the others.
+      select of_target.* from lanekeeper.targets, lateral (
+        select position, id, target, group_id, body, trace from lanekeeper.outbox
+        where target = targets.name and position is not null
+          and not exists (select from lanekeeper.blocks
+            where blocks.target = outbox.target and blocks.group_id = outbox.group_id and retry_at > relay_time)
+          -- The group of a notification or a cancellation is its job's id. It waits for an older row that submits the job.
+          -- "+ 0" keeps the planner from searching all older rows by their position instead.
+          and (target <> 'jobs' or job is not null or not exists (select from lanekeeper.outbox as submission
+            where submission.job = outbox.group_id and submission.position + 0 < outbox.position))
+          and target || ' ' || group_id not in (select unnest(skipped))
+        order by position limit max_rows) as of_target
+      where targets.name not in (select target from lanekeeper.blocks where group_id = '' and retry_at > relay_time)
       order by position limit max_rows
     ), ranked as (
       select *, row_number() over (partition by target, group_id order by position) as rank from oldest
@@ -111,8 +121,10 @@ create or replace function lanekeeper.measure(request text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
   select json_build_object(
     'oldest', coalesce((
-      select greatest(1, ceil(extract(epoch from clock_timestamp() - committed_at) * 1000))
-      from lanekeeper.outbox where position is not null order by position limit 1), 0),
+      select max(greatest(1, ceil(extract(epoch from clock_timestamp() - committed_at) * 1000)))
+      from lanekeeper.targets, lateral (
+        select committed_at from lanekeeper.outbox
+        where target = targets.name and position is not null order by position limit 1) as first_row), 0),
     'blocks', (select count(*) from lanekeeper.blocks))::text
 $$;
 `;

@@ -70,7 +70,7 @@ end $$;
 -- again, that could end in a deadlock with a handler. So they run only if something is missing.
 do $$ begin
   if to_regclass('lanekeeper.outbox_position') is null then
-    create index outbox_position on lanekeeper.outbox (position) where position is not null;
+    create index outbox_position on lanekeeper.outbox (target, position) where position is not null;
   end if;
   if to_regclass('lanekeeper.outbox_job') is null then
     create index outbox_job on lanekeeper.outbox (job) where job is not null;
