@@ -1,4 +1,4 @@
-// The fixed times and counts of jobs. Those that queues need too are in core/resources/resources.ts.
+// The fixed times, counts and sizes of jobs. Those that queues need too are in core/resources/resources.ts.
 
 import { days, hours, minutes, seconds } from '../core/time.ts';
 
@@ -24,4 +24,23 @@ export const jobLimits = {
   crashes: 5,
   /** How often `run` may stop at its abort signal. */
   interruptions: 100,
+} as const;
+
+/** In bytes. They ensure that the write that ends a job always fits into DynamoDB's 400 KB. */
+export const jobSizes = {
+  input: 6 * 1024 * 1024,
+  /** A larger input is stored in S3 instead of the job's row. */
+  inlineInput: 16 * 1024,
+  progress: 4 * 1024,
+  event: 64 * 1024,
+  /** All events of one job together. */
+  events: 192 * 1024,
+  stepValue: 6 * 1024 * 1024,
+  /** All values of steps in a job's row together, since each later write pays for them. A value that doesn't fit goes to S3. */
+  inlineStepValues: 4 * 1024,
+  /** All steps and waits in the row of one job together. */
+  steps: 64 * 1024,
+  notification: 4 * 1024,
+  /** All notifications of one job together. */
+  notifications: 32 * 1024,
 } as const;

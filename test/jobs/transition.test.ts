@@ -1,8 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { maxFailureBytes } from '../../lib/core/failures/failure-text.ts';
 import type { Row } from '../../lib/core/ports/store.ts';
-import { shards, sizeLimits } from '../../lib/core/resources/resources.ts';
+import { shards } from '../../lib/core/resources/resources.ts';
 import type { Json } from '../../lib/core/values/json.ts';
+import { jobSizes } from '../../lib/jobs/limits.ts';
 import { dueIn, listDueKeys } from '../../lib/jobs/row/due.ts';
 import { createJobId, type JobRow } from '../../lib/jobs/row/job-row.ts';
 import { buildTransition, fitsInEvent, hasSpaceForEvent } from '../../lib/jobs/row/job-writes.ts';
@@ -19,9 +21,9 @@ function addEvent(row: JobRow, data: Json): JobRow {
 
 describe('an event', () => {
   it('has at most 64 KB of data as JSON, counted in bytes', () => {
-    expect(fitsInEvent(createData(sizeLimits.event))).toBe(true);
-    expect(fitsInEvent(createData(sizeLimits.event + 1))).toBe(false);
-    expect(fitsInEvent('ä'.repeat(sizeLimits.event / 2))).toBe(false);
+    expect(fitsInEvent(createData(jobSizes.event))).toBe(true);
+    expect(fitsInEvent(createData(jobSizes.event + 1))).toBe(false);
+    expect(fitsInEvent('ä'.repeat(jobSizes.event / 2))).toBe(false);
     expect(fitsInEvent(undefined)).toBe(true);
   });
 });
@@ -30,21 +32,21 @@ describe('a job’s row', () => {
   it('accepts another event only while 64 KB remain for its last one', () => {
     const withData = (size: number) => addEvent(queuedJob(), createData(size));
     const overhead = JSON.stringify(withData(2).events).length - 2;
-    const maxSize = sizeLimits.events - sizeLimits.event - overhead;
+    const maxSize = jobSizes.events - jobSizes.event - overhead;
 
     expect(hasSpaceForEvent(withData(maxSize))).toBe(true);
     expect(hasSpaceForEvent(withData(maxSize + 1))).toBe(false);
   });
 
   it('stays below DynamoDB’s 400 KB, whichever events are added', () => {
-    const size = fc.integer({ min: 2, max: sizeLimits.event });
+    const size = fc.integer({ min: 2, max: jobSizes.event });
     fc.assert(
       fc.property(fc.array(size, { maxLength: 12 }), (sizes) => {
-        let row: JobRow = queuedJob({ input: 'x'.repeat(sizeLimits.inlineInput) });
-        for (const bytes of [...sizes, sizeLimits.event])
+        let row: JobRow = queuedJob({ input: 'x'.repeat(jobSizes.inlineInput) });
+        for (const bytes of [...sizes, jobSizes.event])
           if (hasSpaceForEvent(row)) row = addEvent(row, createData(bytes));
 
-        const otherFields = 2 * sizeLimits.failure + sizeLimits.progress;
+        const otherFields = 2 * maxFailureBytes + jobSizes.progress;
         expect(JSON.stringify(row).length + otherFields).toBeLessThan(400 * 1024);
       }),
     );

@@ -1,4 +1,3 @@
-import { sizeLimits } from '../resources/resources.ts';
 import { rowFormat } from '../values/dynamodb-json.ts';
 import { countBytes, type Json, toWellFormed } from '../values/json.ts';
 import { formatIssues, type Issue } from '../values/schema.ts';
@@ -14,6 +13,8 @@ export interface FailureText {
   readonly expected?: true;
 }
 
+export const maxFailureBytes = 4_096;
+
 /**
  * Truncates the failure's message at 2 KB, and drops its facts if the result is still above 4 KB.
  *
@@ -22,13 +23,13 @@ export interface FailureText {
 export function createFailureText(failure: Failure): FailureText {
   const text = {
     code: truncate(toWellFormed(failure.code), 128),
-    message: truncate(toWellFormed(failure.message), sizeLimits.failure / 2),
+    message: truncate(toWellFormed(failure.message), maxFailureBytes / 2),
     facts: readFacts(failure),
     ...(failure.expected && { expected: failure.expected }),
   };
   const size = countBytes(JSON.stringify(text));
-  if (size <= sizeLimits.failure) return text;
-  const note = `a failure may have ${sizeLimits.failure} bytes with its facts, got ${size}`;
+  if (size <= maxFailureBytes) return text;
+  const note = `a failure may have ${maxFailureBytes} bytes with its facts, got ${size}`;
   return { ...text, facts: { notStored: note } };
 }
 
@@ -64,9 +65,6 @@ function toStorableFacts(facts: FailureFacts): FailureFacts {
   );
 }
 
-/** The facts are nested inside a job's row, which uses up four of DynamoDB's levels. */
-const factFormat = { ...rowFormat, maxDepth: rowFormat.maxDepth - 4 };
-
 function toStorableFact(facts: FailureFacts, name: string): Json | undefined {
   // The field is copied without being read, because a getter may throw.
   const field = Object.getOwnPropertyDescriptor(facts, name) ?? {};
@@ -74,6 +72,8 @@ function toStorableFact(facts: FailureFacts, name: string): Json | undefined {
   const problem = findFactProblem(Object.defineProperty({}, name, field));
   if (problem !== undefined) return problem;
   const json = JSON.stringify(facts[name]);
+  // The facts are nested inside a job's row, which uses up four of DynamoDB's levels.
+  const factFormat = { ...rowFormat, maxDepth: rowFormat.maxDepth - 4 };
   // JSON that DynamoDB's own types can't hold, such as 1e-200, is kept as text.
   return findFactProblem(facts[name], factFormat) === undefined ? JSON.parse(json) : json;
 }

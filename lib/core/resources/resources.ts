@@ -178,24 +178,8 @@ export const durations = {
   minRetention: days(1),
 } as const;
 
-/** Limits in bytes. Those for a job ensure that the write that ends it always fits into DynamoDB's 400 KB. */
+/** Limits in bytes. */
 export const sizeLimits = {
-  input: (6 * 1024 * 1024) as number,
-  /** A larger input is stored in S3 instead of the job's row. */
-  inlineInput: (16 * 1024) as number,
-  progress: (4 * 1024) as number,
-  failure: (4 * 1024) as number,
-  event: (64 * 1024) as number,
-  /** All events of one job together. */
-  events: (192 * 1024) as number,
-  stepValue: (6 * 1024 * 1024) as number,
-  /** All values of steps in a job's row together, since each later write pays for them. A value that doesn't fit goes to S3. */
-  inlineStepValues: (4 * 1024) as number,
-  /** All steps and waits in the row of one job together. */
-  steps: (64 * 1024) as number,
-  notification: (4 * 1024) as number,
-  /** All notifications of one job together. */
-  notifications: (32 * 1024) as number,
   deadLetterReason: (2 * 1024) as number,
   /** SQS's limit per message and per request since 2025 (API reference, SendMessageBatch). */
   sqsMessage: (1024 * 1024) as number,

@@ -15,7 +15,7 @@ export class LongDecimal {
 
   /** Makes `instanceof` work across two copies of this library. */
   static [Symbol.hasInstance](value: unknown): boolean {
-    return (value as LongDecimal | undefined)?.[Symbol.toStringTag] === 'LongDecimal';
+    return isLongDecimal(value);
   }
 
   /** Identifies the class in every copy. */
@@ -42,8 +42,11 @@ export class LongDecimal {
 export type Numeric = number | bigint | LongDecimal;
 
 export function isNumeric(value: unknown): value is Numeric {
-  return typeof value === 'number' || typeof value === 'bigint' || value instanceof LongDecimal;
+  return typeof value === 'number' || typeof value === 'bigint' || isLongDecimal(value);
 }
+
+const isLongDecimal = (value: unknown): boolean =>
+  (value as LongDecimal | undefined)?.[Symbol.toStringTag] === 'LongDecimal';
 
 /** Formats a number as DynamoDB does: an integer has all its digits and no exponent. */
 export function formatStoredNumber(value: Numeric): string {

@@ -1,6 +1,5 @@
 import { fatal, isFailure } from '../../core/failures/failure.ts';
 import { checkKeyText } from '../../core/ids.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
 import { checkRequestFields } from '../../core/setting-names.ts';
 import { fromDate, type Instant } from '../../core/time.ts';
 import { canonicalJson } from '../../core/values/canonical-json.ts';
@@ -8,6 +7,7 @@ import { countBytes } from '../../core/values/json.ts';
 import { formatForeignIssues } from '../../core/values/schema.ts';
 import { checkValue } from '../../core/values/values.ts';
 import type { JobDefinition, JobRequest } from '../define/define-job.ts';
+import { jobSizes } from '../limits.ts';
 import { chooseLines } from '../lines/settings.ts';
 import { createJobId, type JobRow, type JobState } from '../row/job-row.ts';
 import { requireSameJob } from './commit-submissions.ts';
@@ -105,10 +105,10 @@ export async function checkInput(
   const subject = `the input of job "${job.name}"`;
   const json = canonicalJson(checkValue(input, { code: 'input-invalid', subject, name: 'input' }));
   const size = countBytes(json);
-  if (size > sizeLimits.input)
+  if (size > jobSizes.input)
     throw fatal(
       'input-too-large',
-      `a job's input may have at most ${sizeLimits.input} bytes of JSON, got ${size}: store the data in S3 and put its key into the input`,
+      `a job's input may have at most ${jobSizes.input} bytes of JSON, got ${size}: store the data in S3 and put its key into the input`,
       { facts: { job: job.name, size } },
     );
   const checked = await job.input['~standard'].validate(JSON.parse(json));

@@ -1,7 +1,8 @@
 import type { Condition, Key, Row, Write } from '../../core/ports/store.ts';
-import { sizeLimits, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { countJsonBytes, type Json } from '../../core/values/json.ts';
+import { jobSizes } from '../limits.ts';
 import type { Change, ChangedFields, NewEvent } from '../transitions.ts';
 import { type FollowUpFacts, findDueAfterChange, findDueAfterFollowUp } from './due.ts';
 import type { EntryKey } from './entry-keys.ts';
@@ -135,12 +136,12 @@ export const formatListKey = (name: string, shard: number): string => `${name}#$
 
 /** Whether an event can carry this data: at most 64 KB as JSON. */
 export function fitsInEvent(data: Json | undefined): boolean {
-  return countJsonBytes(data) <= sizeLimits.event;
+  return countJsonBytes(data) <= jobSizes.event;
 }
 
 /** Whether a job's row has space for the event that would end it once more. A failure and its cancel together need less. */
 export function hasSpaceForEvent({ events }: JobRow): boolean {
-  return countJsonBytes(events as unknown as Json) + sizeLimits.event <= sizeLimits.events;
+  return countJsonBytes(events as unknown as Json) + jobSizes.event <= jobSizes.events;
 }
 
 function addCounters(job: JobState, amounts: Readonly<Record<string, number>>) {

@@ -7,11 +7,11 @@ import type { Backend } from '../../core/ports/backend.ts';
 import { type Bucket, readText } from '../../core/ports/bucket.ts';
 import { tryCommit } from '../../core/ports/commit.ts';
 import type { Row, Write } from '../../core/ports/store.ts';
-import { sizeLimits, tables } from '../../core/resources/resources.ts';
+import { tables } from '../../core/resources/resources.ts';
 import { addDuration } from '../../core/time.ts';
 import { countBytes } from '../../core/values/json.ts';
 import { encodeChunks } from '../attempt/result-objects.ts';
-import { jobDurations } from '../limits.ts';
+import { jobDurations, jobSizes } from '../limits.ts';
 import { dueIn } from './due.ts';
 import { type JobRow, jobRowKey } from './job-row.ts';
 
@@ -40,7 +40,7 @@ export async function storeInput(
   json: string,
   scope: InvocationScope | undefined,
 ): Promise<InputFields> {
-  if (countBytes(json) <= sizeLimits.inlineInput) return { input: json };
+  if (countBytes(json) <= jobSizes.inlineInput) return { input: json };
   const { bucket, clock, random } = backend;
   const inputKey = `${inputPrefix(job)}${random.ulid()}-${sha256(json)}`;
   const key = { pk: jobRowKey(job.id).pk, sk: uploadPrefix + inputKey };

@@ -4,9 +4,9 @@
  * text that begins with this character gets a second one.
  */
 import { fatal } from '../../core/failures/failure.ts';
-import { sizeLimits } from '../../core/resources/resources.ts';
 import { countBytes } from '../../core/values/json.ts';
 import { checkValue, jsonFormat, type ValueFormat } from '../../core/values/values.ts';
+import { jobSizes } from '../limits.ts';
 
 const mark = '\0';
 
@@ -23,10 +23,10 @@ export function formatStepValue(name: string, value: unknown): string {
     if (field === undefined && Array.isArray(this)) return mark;
     return isMarked(field) ? mark + field : field;
   });
-  if (countBytes(json) <= sizeLimits.stepValue) return json;
+  if (countBytes(json) <= jobSizes.stepValue) return json;
   throw fatal(
     'step-too-large',
-    `step "${name}" may return at most ${sizeLimits.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
+    `step "${name}" may return at most ${jobSizes.stepValue} bytes of JSON, got ${countBytes(json)}: write a file with job.writeFile(…) and return that`,
   );
 }
 

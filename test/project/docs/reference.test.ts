@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { durations, sizeLimits } from '../../../lib/core/resources/resources.ts';
 import { days, minutes } from '../../../lib/core/time.ts';
+import { jobSizes } from '../../../lib/jobs/limits.ts';
 import { commands } from '../../../lib/tools/cli/commands.ts';
 import { pages } from './pages.ts';
 
@@ -9,13 +10,13 @@ describe('docs/reference/limits.md', () => {
   const page = readFileSync('docs/reference/limits.md', 'utf8');
 
   it.each([
-    ["A job's input", `${sizeLimits.input / 2 ** 20} MiB`],
-    ['The output of a job', `${sizeLimits.event / 1_024} KiB`],
+    ["A job's input", `${jobSizes.input / 2 ** 20} MiB`],
+    ['The output of a job', `${jobSizes.event / 1_024} KiB`],
     ['An SQS message', `${sizeLimits.sqsMessage / 2 ** 20} MiB`],
-    ['All steps and waits of a job', `${sizeLimits.steps / 1_024} KiB`],
-    ['The value of a step', `${sizeLimits.stepValue / 2 ** 20} MiB`],
-    ['A notification', `${sizeLimits.notification / 1_024} KiB`],
-    ['All notifications of a job', `${sizeLimits.notifications / 1_024} KiB`],
+    ['All steps and waits of a job', `${jobSizes.steps / 1_024} KiB`],
+    ['The value of a step', `${jobSizes.stepValue / 2 ** 20} MiB`],
+    ['A notification', `${jobSizes.notification / 1_024} KiB`],
+    ['All notifications of a job', `${jobSizes.notifications / 1_024} KiB`],
     ['One attempt in a container', `up to ${durations.maxAttemptTimeout / minutes(60)} hours`],
     ['One attempt on Lambda', `up to ${durations.maxFunctionTimeout / minutes(1)} minutes`],
     ['The inbox recognizes a duplicate', `${durations.recordRetention / days(1)} days`],

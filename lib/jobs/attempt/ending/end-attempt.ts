@@ -12,12 +12,11 @@ import {
 import type { ObjectInfo } from '../../../core/ports/bucket.ts';
 import { commitWithRetry } from '../../../core/ports/commit.ts';
 import type { Write } from '../../../core/ports/store.ts';
-import { sizeLimits } from '../../../core/resources/resources.ts';
 import { elapsed } from '../../../core/time.ts';
 import { countJsonBytes, type Json } from '../../../core/values/json.ts';
 import { checkValue } from '../../../core/values/values.ts';
 import { commitWithSubmissions } from '../../client/commit-submissions.ts';
-import { jobLimits } from '../../limits.ts';
+import { jobLimits, jobSizes } from '../../limits.ts';
 import type { JobLimit, JobRow, RunningJob } from '../../row/job-row.ts';
 import { fitsInEvent } from '../../row/job-writes.ts';
 import { interpretCommit, type Superseded, type WriteResult } from '../../row/write-results.ts';
@@ -169,7 +168,7 @@ function decideCompletion(
   if (!fitsInEvent(json))
     return failPermanently(
       'event-too-large',
-      `a job's output may have at most ${sizeLimits.event} bytes of JSON, got ${countJsonBytes(json)}: write it to a file with job.writeFile(…)`,
+      `a job's output may have at most ${jobSizes.event} bytes of JSON, got ${countJsonBytes(json)}: write it to a file with job.writeFile(…)`,
     );
   return { kind: 'succeeded', data: json, result: object, writes };
 }

@@ -2,7 +2,6 @@ import { fatal, unavailable } from '../../../core/failures/failure.ts';
 import { checkKeyText, encodeKey, type JobId } from '../../../core/ids.ts';
 import type { Condition } from '../../../core/ports/store.ts';
 import { absentOrAtMost } from '../../../core/ports/store.ts';
-import { sizeLimits } from '../../../core/resources/resources.ts';
 import { checkRequestFields } from '../../../core/setting-names.ts';
 import type { Instant } from '../../../core/time.ts';
 import { countRowBytes } from '../../../core/values/dynamodb-json.ts';
@@ -11,6 +10,7 @@ import { formatForeignIssues, formatIssues, type Schema } from '../../../core/va
 import { checkValue } from '../../../core/values/values.ts';
 import type { JobDefinition } from '../../define/define-job.ts';
 import { type Decision, type Engine, type JobCheck, updateJob } from '../../engine.ts';
+import { jobSizes } from '../../limits.ts';
 import { hasEnded, type JobRow, unchangedConditions } from '../../row/job-row.ts';
 import { buildTransition, buildUpdate, extendChange } from '../../row/job-writes.ts';
 import { emitForJob } from '../../telemetry.ts';
@@ -62,10 +62,10 @@ function serializeData(name: string, data: unknown): string {
   const json = JSON.stringify(
     checkValue(data, { code: 'notification-invalid', subject, name: 'data' }),
   );
-  if (countBytes(json) <= sizeLimits.notification) return json;
+  if (countBytes(json) <= jobSizes.notification) return json;
   throw fatal(
     'notification-too-large',
-    `notification "${name}" may have at most ${sizeLimits.notification} bytes of JSON, got ${countBytes(json)}: store the data elsewhere and send its key`,
+    `notification "${name}" may have at most ${jobSizes.notification} bytes of JSON, got ${countBytes(json)}: store the data elsewhere and send its key`,
   );
 }
 
@@ -112,13 +112,13 @@ export function decideNotification(
   const record = { name, json, time: now, position: receivedBytes };
   const fields = { [field]: recordId === id ? record : { ...record, id } };
   const size = countRowBytes(fields);
-  if (receivedBytes + size > sizeLimits.notifications)
+  if (receivedBytes + size > jobSizes.notifications)
     throw fatal(
       'notifications-full',
-      `job ${job.id} has ${receivedBytes} of at most ${sizeLimits.notifications} bytes of notifications, which leaves no room for ${size} more: store the data elsewhere and send its key`,
+      `job ${job.id} has ${receivedBytes} of at most ${jobSizes.notifications} bytes of notifications, which leaves no room for ${size} more: store the data elsewhere and send its key`,
     );
 
-  const room = sizeLimits.notifications - size;
+  const room = jobSizes.notifications - size;
   const when: Condition[] = [
     { kind: 'absent', field, guard: 'new-notification' },
     absentOrAtMost('receivedBytes', room, { guard: 'notification-room' }),

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { sizeLimits } from '../../../../lib/core/resources/resources.ts';
 import { maxTime } from '../../../../lib/core/time.ts';
+import { jobSizes } from '../../../../lib/jobs/limits.ts';
 import { hasEnded, type JobRow } from '../../../../lib/jobs/row/job-row.ts';
 import {
   findRecord,
@@ -76,7 +76,7 @@ export const stepRules: RowRules = {
   },
 
   'notifications stay within their limit': ({ after }) =>
-    (after.receivedBytes ?? 0) <= sizeLimits.notifications,
+    (after.receivedBytes ?? 0) <= jobSizes.notifications,
 
   'a job keeps the code version with which it began': ({ before, after }) =>
     before.generation === 0 || before.codeVersion === after.codeVersion,
