@@ -122,7 +122,7 @@ function formatDetails({ failures, groups, schedules }: Status, now: Instant) {
       error: errorId,
       jobs: `${formatNumber(count)} ${status}${isExpected ? ', expected' : ''}`,
       first: formatDistance(first, now),
-      last: formatDistance(last, now),
+      last: status === 'failed' ? formatDistance(last, now) : undefined,
       message,
     })),
   );

@@ -52,7 +52,7 @@ const expectations: Readonly<Record<keyof typeof incidents, Expectation>> = {
   },
   'two groups deadlock': {
     alarms: { 'credit/Failing': 64 },
-    says: /^1 credit job has failed .*"deadlock".* in each other.s groups/,
+    says: /^1 credit job has failed .*"deadlock".* in each other.s groups. Open the failed job/,
   },
   'an hourly job never ends': {
     alarms: { 'report/Failing': 124 },

@@ -284,7 +284,7 @@ describe('the waterfall of a job', () => {
       'reserve (step): done',
       'pay (step): open',
       '  Attempt 1 (bank-busy): failed',
-      '  Next attempt (in 9 min): open',
+      '  Wait for a retry (in 9 min): open',
     ]);
   });
 

@@ -221,6 +221,16 @@ describe('lanekeeper jobs list', () => {
 });
 
 describe('wrong arguments', () => {
+  it('takes an id in place of a key, but not the id of a job with another name', async () => {
+    const { source, submit } = startProject();
+    await submit('a');
+    const show = (name: string) =>
+      createCli(source)(`jobs show ${name} ${createJobId('payout', 'a')}`);
+
+    expect((await show('payout')).stdout).toMatch(/\njob +payout a\n/);
+    expect((await show('transfer')).stderr).toMatch(/^job-missing: .* each job's key or id\n$/);
+  });
+
   it.each([
     ['jobs list payuot', 2, /^name-unknown: .*"payuot". Use one of payout, transfer\n$/],
     ['jobs show payuot a', 2, /Use one of payout, transfer/],

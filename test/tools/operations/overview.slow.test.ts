@@ -81,7 +81,7 @@ describe('the overview', () => {
 
     expect(listAlerts(await readOverview(source))).toEqual([
       'Group ada of payout has been blocked for 15 min: blocked failed with "iban-rejected". 1 job waits until you retry or cancel it.',
-      expect.stringMatching(/^1 payout job has been retrying for 15 min: It gets "bank-busy"/),
+      expect.stringMatching(/^1 payout job has been retrying for 15 min: It last got "bank-busy"/),
       expect.stringMatching(/^The queue webhooks has 1 dead letter/),
     ]);
     expect(listAlerts(await readStatus(source, 'webhooks'))).toHaveLength(1);
@@ -152,7 +152,7 @@ describe('the overview', () => {
     expect(jobs).toMatchObject([{ id: createJobId('order', 'true') }]);
   });
 
-  it('says which host has been down since when, and when its jobs give up', async () => {
+  it('says when a job first found which host down, and when it gives up', async () => {
     const response = { status: 503, url: 'https://crm.example/ada', headers: new Headers() };
     const run = () => Promise.reject(httpFailure(response));
     const sync = defineJob({ name: 'sync', input: v.null(), run });
@@ -161,7 +161,7 @@ describe('the overview', () => {
     await local.clock.advance(minutes(11));
 
     expect(formatText((await readOverview(source)).alerts[0]?.detail ?? [])).toMatch(
-      /"crm.example" has been unavailable since 2026-05-01T12:00.* beyond 2026-05-02T12:00/,
+      /^It last got "http-503". It first found the host "crm.example" unavailable at 2026-05-01T12:00.* after 2026-05-02T12:00/,
     );
   });
 

@@ -43,6 +43,16 @@ describe('lanekeeper status', () => {
     expect([calm.code, blind.code]).toEqual([0, 1]);
   });
 
+  it('does not give the first error of a retrying job as its last', async () => {
+    const { local, source, submit } = startProject();
+    await submit('busy', 'retry');
+    await local.clock.advance(minutes(15));
+
+    const { stdout } = await createCli(source)('status payout');
+
+    expect(stdout).toMatch(/\nERROR +JOBS +FIRST +MESSAGE\nbank-busy +1 retrying +15 min ago /);
+  });
+
   it('says what the overview says, and exits with 1', async () => {
     const { source, lanekeeper } = await blockGroups();
 

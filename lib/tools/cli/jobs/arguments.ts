@@ -1,7 +1,7 @@
 // How a command selects jobs: by `NAME KEY`, by an id, or by `NAME` and filters.
 
 import { fatal } from '../../../core/failures/failure.ts';
-import { tables } from '../../../core/resources/resources.ts';
+import { parseJobName, tables } from '../../../core/resources/resources.ts';
 import { createJobId, type JobRow } from '../../../jobs/row/job-row.ts';
 import { readJobOrThrow } from '../../../jobs/row/malformed-rows.ts';
 import {
@@ -32,10 +32,11 @@ export async function findJob(
   const { store } = source.backend;
   if (key === undefined && isJobId(name)) return requireJob(store, name);
   await checkJobName(source, name);
-  const advice = `"lanekeeper jobs list ${name}" shows the keys`;
+  const advice = `"lanekeeper jobs list ${name}" shows each job's key or id`;
   if (key === undefined) throw usageError(`expected a KEY after "${name}". ${advice}`);
   const job = await readJobOrThrow(store, createJobId(name, key));
   if (job !== undefined) return job;
+  if (isJobId(key) && parseJobName(key) === name) return requireJob(store, key);
   throw fatal('job-missing', `there is no ${name} with the key "${key}". ${advice}`);
 }
 

@@ -91,7 +91,7 @@ function checkFailed(source: JobSource, { name, failed }: NameIndexes): readonly
   const isOnlyParents = jobs.value.every((job) => job.errorId === 'child-failed');
   const advice = {
     'child-failed': say`Retry a parent once its children have succeeded.`,
-    deadlock: say`Jobs were waiting for children in each other's groups. The error's message says what to do.`,
+    deadlock: say`Jobs were waiting for children in each other's groups. Open the failed job, whose error says what to retry.`,
   }[errorId];
   return [
     {
@@ -114,15 +114,15 @@ async function checkRetrying(source: JobSource, { name, retrying }: NameIndexes)
   const [job] = (await readRows(store, [oldest.id])).jobs;
   const age = formatAge(elapsed(oldest.errorAt, clock.now()));
   const isOne = jobs.value.length === 1;
-  const all = isOne ? 'It gets' : 'They get';
-  const some = `${formatNumber(top.count)} of them ${pickVerb(top.count, 'gets', 'get')}`;
+  const all = isOne ? 'It' : 'They';
+  const who = top.count === jobs.value.length ? all : `${formatNumber(top.count)} of them`;
   const alert: Alert = {
     kind: 'retrying',
     name,
     title: say`${formatCount(jobs, `${name} job`)} ${pickVerb(jobs, 'has', 'have')} been retrying for ${!isOne && 'up to '}${age}`,
     detail: joinSentences(
-      say`${top.count === jobs.value.length ? all : some} ${code(top.error)}.`,
-      (job && describeOutage(source, job, isOne ? 'it' : 'the oldest')) ??
+      say`${who} last got ${code(top.error)}.`,
+      (job && describeOutage(source, job, isOne ? 'It' : 'The oldest')) ??
         say`If you do nothing, ${isOne ? 'it keeps' : 'they keep'} retrying until no attempt is left.`,
     ),
     link: { label: 'Show failures', to: { kind: 'failures', name } },

@@ -84,17 +84,16 @@ export function describeRemoval({ catalog }: JobSource, job: JobRow): Text | und
   return say`The config no longer has the job ${job.name}, so nothing will run it. Add it again, or cancel this job.`;
 }
 
-/** Says since when which service has been down for a job, and when the job stops waiting for it. */
-export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'it') {
+/** A row only knows what its own attempts have met. The service may have gone down earlier, and may be back. */
+export function describeOutage({ catalog }: JobSource, job: JobRow, subject = 'It') {
   const { unavailableSince: since, failure } = job;
   if (hasEnded(job) || since === undefined || failure === undefined) return undefined;
   // An error of the network has the host as a fact, and the message of `httpFailure` begins with it.
   const host = failure.facts['host'] ?? /^https?:\/\/(\S+) answered/.exec(failure.message)?.[1];
-  const service =
-    typeof host === 'string' ? say`The host ${code(host)}` : 'A service that it calls';
+  const service = typeof host === 'string' ? say`the host ${code(host)}` : 'a service';
   const limit = catalog.jobs.find(({ name }) => name === job.name)?.maxUnavailable;
   const end = limit === undefined ? code('retry.maxUnavailable') : time(addDuration(since, limit));
-  return say`${service} has been unavailable since ${time(since)}. If that lasts beyond ${end}, ${subject} uses up its attempts and fails.`;
+  return say`${subject} first found ${service} unavailable at ${time(since)}. If it still does after ${end}, it uses up its attempts and fails.`;
 }
 
 function describeQueued({ changedAt }: JobRow, now: Instant): State {

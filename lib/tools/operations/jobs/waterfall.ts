@@ -227,7 +227,7 @@ function listCurrentWait(job: JobRow, now: Instant): readonly Span[] {
   const names: Partial<Record<Span['kind'], string>> = {
     ...nameLineWaits(job),
     queued: 'Queued',
-    retry: 'Next attempt',
+    retry: 'Wait for a retry',
     ...(generation === 0 && { time: 'Its start time' }),
   };
   const kind = job.status === 'queued' ? 'queued' : job.reason;
