@@ -1,5 +1,5 @@
 import type { DeployedJobs } from '../../core/ports/backend.ts';
-import type { KeyAttribute } from '../../core/ports/table.ts';
+import type { ResolvedTable } from '../../core/ports/table.ts';
 import type { Duration } from '../../core/time.ts';
 import type { CatalogJob } from '../catalog.ts';
 
@@ -66,11 +66,7 @@ export interface JobDescription {
   readonly hasSchedules: boolean;
 }
 
-export interface TableDescription {
-  readonly name: string;
-  readonly partitionKey: KeyAttribute;
-  readonly sortKey?: KeyAttribute;
-  readonly timeToLiveAttribute: string;
+export interface TableDescription extends ResolvedTable {
   /** Whether a projection keeps rows in it that must expire. */
   readonly hasExpiringRows: boolean;
 }

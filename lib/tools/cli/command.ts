@@ -53,6 +53,10 @@ export interface Shell {
   readonly cwd: string;
   /** Writes one line of the result to standard output. Control characters are escaped, including line breaks. */
   print(line: string): void;
+  /** Prints `lines`, or with `--json` the result as one line. */
+  printResult(result: object, lines: readonly string[]): void;
+  /** Prints `lines`, or with `--json` one line for each item. */
+  printList(items: readonly object[], lines: readonly string[]): void;
   /** Writes an error, a cost or a status to standard error, in the same way. */
   log(line: string): void;
   readonly progress: Pick<Progress, 'setDetail' | 'end'>;

@@ -92,8 +92,10 @@ const loaders: Readonly<Record<string, () => Promise<Command>>> = {
 
 export const commands = Object.entries(loaders).map(([name, load]) => ({ name, load }));
 
+type Host = Omit<Shell, 'printResult' | 'printList'>;
+
 /** Runs the command that `argv` starts with. Returns the exit code: 0 for success, 1 for failure, 2 for wrong usage. */
-export async function runCommand(argv: readonly string[], rawShell: Shell): Promise<number> {
+export async function runCommand(argv: readonly string[], rawShell: Host): Promise<number> {
   const shell = escapeOutput(rawShell);
   if (argv[0] === '--version') {
     const packageJson = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
@@ -116,7 +118,11 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
     }
     const { values, positionals } = parseOptions(command, args);
     checkArgumentCount(command, positionals);
-    const result = await command.run(shell, values, positionals);
+    const result = await command.run(
+      addPrinters(shell, values['json'] === true),
+      values,
+      positionals,
+    );
     return result === 'succeeded' ? 0 : 1;
   } catch (error) {
     return reportError(shell, match.name, error, flags.includes('--json'));
@@ -124,7 +130,7 @@ export async function runCommand(argv: readonly string[], rawShell: Shell): Prom
 }
 
 /** Keys, reasons and bodies come from outside, and their control characters could erase or forge lines. */
-function escapeOutput(shell: Shell): Shell {
+function escapeOutput(shell: Host): Host {
   return {
     ...shell,
     print: (line) => shell.print(escapeControlCharacters(line)),
@@ -132,8 +138,15 @@ function escapeOutput(shell: Shell): Shell {
   };
 }
 
+function addPrinters(host: Host, asJson: boolean): Shell {
+  const printList: Shell['printList'] = (items, lines) => {
+    for (const line of asJson ? items.map((item) => JSON.stringify(item)) : lines) host.print(line);
+  };
+  return { ...host, printList, printResult: (result, lines) => printList([result], lines) };
+}
+
 /** Lists the subcommands of a word such as `jobs`, or else all commands. Returns the exit code. */
-function listCommands(argv: readonly string[], shell: Shell, wantsHelp: boolean): number {
+function listCommands(argv: readonly string[], shell: Host, wantsHelp: boolean): number {
   const words = argv.filter((arg) => !arg.startsWith('-'));
   const [first = 'help'] = words;
   const subcommands = findUsageLines(first);

@@ -49,10 +49,6 @@ type DeploymentOptions = Partial<OptionValues<typeof deploymentOptions>>;
 /** A {@link Shell} that also has access to the tables, bucket and queues of a deployment. */
 export interface Deployment extends Shell {
   readonly source: Source;
-  /** Prints `lines`, or with `--json` the result as one line. */
-  printResult(result: object, lines: readonly string[]): void;
-  /** Prints `lines`, or with `--json` one line for each item. */
-  printList(items: readonly object[], lines: readonly string[]): void;
 }
 
 /** Connects to the resources of `--stack`, or else to those in the variables, or else to this folder's `lanekeeper dev`. */
@@ -60,16 +56,7 @@ export async function connect(shell: Shell, options: DeploymentOptions): Promise
   const devUrl = selectDev(shell, options);
   const source =
     shell.source ?? (await (devUrl ? connectToDev(devUrl) : connectToAws(shell, options)));
-  const printList: Deployment['printList'] = (items, lines) => {
-    if (options.json) for (const item of items) shell.print(JSON.stringify(item));
-    else for (const line of lines) shell.print(line);
-  };
-  return {
-    ...shell,
-    source,
-    printResult: (result, lines) => printList([result], lines),
-    printList,
-  };
+  return { ...shell, source };
 }
 
 /** Returns a source that shows the number of rows that it has read as progress. */

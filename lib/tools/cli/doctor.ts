@@ -44,8 +44,7 @@ The exit code is 0 if it finds no error, 1 if it finds one, and 2 for wrong usag
       ...checked.map((subject) => `checked  ${subject}`),
       `errors: ${errors}, warnings: ${warnings}`,
     ];
-    for (const line of options.json ? items.map((item) => JSON.stringify(item)) : lines)
-      shell.print(line);
+    shell.printList(items, lines);
     return errors === 0 ? 'succeeded' : 'failed';
   },
 });

@@ -1,5 +1,5 @@
 import { fatal } from '../../core/failures/failure.ts';
-import { listGroupNames } from '../operations/catalog.ts';
+import { isQueueOrConsumer, listGroupNames } from '../operations/catalog.ts';
 import { readGroup } from '../operations/lines/groups.ts';
 import { listItems } from '../operations/section.ts';
 import type { Source } from '../operations/source.ts';
@@ -88,12 +88,8 @@ function defineGroupCommand(verb: 'retry' | 'skip', notes: string): Command {
 
 function readKnownGroup(source: Source, name: string, key: string) {
   const { jobs, queues } = source.catalog;
-  const known = [
-    ...jobs.filter(({ group }) => group !== undefined).map((job) => job.name),
-    ...queues
-      .filter(({ kind }) => kind === 'queue' || kind === 'consumer')
-      .map((each) => each.name),
-  ];
+  const withGroups = jobs.filter(({ group }) => group !== undefined);
+  const known = [...withGroups, ...queues.filter(isQueueOrConsumer)].map((each) => each.name);
   if ([...known, ...listGroupNames(source.catalog)].includes(name))
     return readGroup(source, { name, key }, true);
   throw unknownNameError('job with groups or queue', name, known);

@@ -23,7 +23,6 @@ export const postgresSql = defineCommand({
 
 interface DatabaseOptions {
   readonly config?: string | undefined;
-  readonly json: boolean;
 }
 
 export async function listOutboxRows(
@@ -35,10 +34,10 @@ export async function listOutboxRows(
   const { kind, value } = await readPostgresBacklog(postgres['~database'], limit).catch(
     explainFailure('was not read'),
   );
-  const items = value.groups.map(({ target: name, block, ...group }) =>
-    JSON.stringify({ name, ...group, nextTry: block?.retryAt, error: block?.reason }),
-  );
-  for (const line of options.json ? items : formatBacklog(value)) shell.print(line);
+  const items = value.groups.map(({ target: name, block, ...group }) => {
+    return { name, ...group, nextTry: block?.retryAt, error: block?.reason };
+  });
+  shell.printList(items, formatBacklog(value));
   shell.log(`read the database "${value.database}"`);
   if (kind === 'cut-off')
     shell.log(`more rows wait. These are up to ${limit} groups of the oldest 10,000`);
@@ -74,8 +73,7 @@ export async function dropRow(
     );
   const { target: name, group, body } = row;
   const title = `${dryRun ? 'would drop' : 'dropped'} ${id} for ${name} and the group ${group} from the database "${database}":`;
-  const json = JSON.stringify({ name, group, id, body, dryRun });
-  for (const line of options.json ? [json] : [title, body]) shell.print(line);
+  shell.printResult({ name, group, id, body, dryRun }, [title, body]);
   return 'succeeded';
 }
 

@@ -7,6 +7,7 @@ import { environmentVariables } from '../../core/resources/resources.ts';
 import type { Instant } from '../../core/time.ts';
 import { createCatalog } from '../../plan/catalog.ts';
 import type { Topology } from '../../plan/topology.ts';
+import { isQueueOrConsumer } from '../operations/catalog.ts';
 import { formatError } from '../operations/format.ts';
 import type { Source } from '../operations/source.ts';
 import { runBuiltInFunctions } from './built-in-functions.ts';
@@ -243,6 +244,5 @@ export class DevServer implements AsyncDisposable {
 
 /** Lists the names of the jobs, queues and consumers. */
 function listWorkNames({ jobs, queues }: Topology): readonly string[] {
-  const handlers = queues.filter(({ kind }) => kind === 'queue' || kind === 'consumer');
-  return [...jobs, ...handlers].map(({ name }) => name);
+  return [...jobs, ...queues.filter(isQueueOrConsumer)].map(({ name }) => name);
 }

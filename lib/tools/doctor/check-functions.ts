@@ -6,10 +6,9 @@ import {
   GetFunctionRecursionConfigCommand,
   type LambdaClient,
 } from '@aws-sdk/client-lambda';
-import { importOptional } from '../../aws/clients.ts';
 import type { NameMap } from '../../aws/settings.ts';
 import { targets } from '../../core/resources/resources.ts';
-import type { DoctorContext } from './context.ts';
+import { type DoctorContext, importEventBridge } from './context.ts';
 import {
   createFinding,
   type Finding,
@@ -102,10 +101,7 @@ export async function checkTimerRule(
   { config, access }: DoctorContext,
   timer: Resource,
 ): Promise<readonly Finding[]> {
-  const sdk = await importOptional(
-    '@aws-sdk/client-eventbridge',
-    () => import('@aws-sdk/client-eventbridge'),
-  );
+  const sdk = await importEventBridge();
   const consequence =
     'so jobs never continue after long waits, and what the relay misses is not repeated';
   const client = new sdk.EventBridgeClient(config);

@@ -1,8 +1,7 @@
-import { importOptional } from '../../aws/clients.ts';
 import { findDeadLetterArn } from '../../aws/sqs/queues.ts';
 import { targets } from '../../core/resources/resources.ts';
 import { listSubscriptions } from './check-targets.ts';
-import type { DoctorContext } from './context.ts';
+import { type DoctorContext, importSns } from './context.ts';
 import { collectFindings, createFinding, type Finding, type Resource } from './finding.ts';
 import { checkSubscribedQueue } from './queue-rules.ts';
 
@@ -15,7 +14,7 @@ export async function checkSubscriptions(
   if (queues.length === 0 || id.split(':')[2] !== 'sns') return [];
   const topic: Resource = { kind: 'topic', id, names: [targets.events] };
   const subscriptions = await listSubscriptions(context, topic);
-  const sdk = await importOptional('@aws-sdk/client-sns', () => import('@aws-sdk/client-sns'));
+  const sdk = await importSns();
   const sns = new sdk.SNSClient(context.config);
 
   async function checkConsumer(queue: Resource): Promise<readonly Finding[]> {

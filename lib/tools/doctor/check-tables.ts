@@ -1,6 +1,7 @@
 import {
   DescribeTableCommand,
   DescribeTimeToLiveCommand,
+  type GlobalSecondaryIndex,
   type TableDescription,
 } from '@aws-sdk/client-dynamodb';
 import { assertNever } from '../../core/assert-never.ts';
@@ -67,22 +68,12 @@ function describeStreamFix({ TableName = '', StreamSpecification }: TableDescrip
   return `Replace the stream, and give all its readers the new ARN: ${setStream({ StreamEnabled: false })} && aws dynamodb wait table-exists --table-name ${TableName} && ${enable}`;
 }
 
-function formatCreateIndex(
-  description: TableDescription,
-  { index, key, sortKeyType, projects }: IndexDefinition,
-): string {
+function formatCreateIndex(description: TableDescription, index: IndexDefinition): string {
+  const { key, sortKeyType } = index;
   // An on-demand table reports a capacity of 0. The index of any other table needs its own.
   const { ReadCapacityUnits, WriteCapacityUnits } = description.ProvisionedThroughput ?? {};
   const Create = {
-    IndexName: index,
-    KeySchema: [
-      { AttributeName: key.pk, KeyType: 'HASH' },
-      { AttributeName: key.sk, KeyType: 'RANGE' },
-    ],
-    Projection:
-      projects.length === 0
-        ? { ProjectionType: 'KEYS_ONLY' }
-        : { ProjectionType: 'INCLUDE', NonKeyAttributes: projects },
+    ...buildIndexInput(index),
     ...(WriteCapacityUnits
       ? { ProvisionedThroughput: { ReadCapacityUnits, WriteCapacityUnits } }
       : {}),
@@ -95,6 +86,20 @@ function formatCreateIndex(
     ],
     'global-secondary-index-updates': [{ Create }],
   });
+}
+
+export function buildIndexInput({ index, key, projects }: IndexDefinition): GlobalSecondaryIndex {
+  return {
+    IndexName: index,
+    KeySchema: [
+      { AttributeName: key.pk, KeyType: 'HASH' },
+      { AttributeName: key.sk, KeyType: 'RANGE' },
+    ],
+    Projection:
+      projects.length === 0
+        ? { ProjectionType: 'KEYS_ONLY' }
+        : { ProjectionType: 'INCLUDE', NonKeyAttributes: [...projects] },
+  };
 }
 
 /** Jobs and messages are processed even if DynamoDB deletes no expired rows, so this only warns. */

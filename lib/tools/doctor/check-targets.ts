@@ -1,8 +1,7 @@
-import { importOptional } from '../../aws/clients.ts';
 import { parseTarget } from '../../aws/targets/targets.ts';
 import { assertNever } from '../../core/assert-never.ts';
 import { environmentVariables, needsFifo } from '../../core/resources/resources.ts';
-import { type DoctorContext, groupById } from './context.ts';
+import { type DoctorContext, groupById, importEventBridge, importSns } from './context.ts';
 import { collectFindings, createFinding, type Finding, type Resource } from './finding.ts';
 
 /** Checks that each queue, topic and bus exists, and keeps messages in order if it has to. */
@@ -38,7 +37,7 @@ function checkFifo(target: Resource): Finding[] {
 
 /** Returns the topic's attributes. */
 export async function readTopic({ config, access }: DoctorContext, topic: Resource) {
-  const sdk = await importOptional('@aws-sdk/client-sns', () => import('@aws-sdk/client-sns'));
+  const sdk = await importSns();
   const { Attributes = {} } = await access(topic, 'sns:GetTopicAttributes', () =>
     new sdk.SNSClient(config).send(new sdk.GetTopicAttributesCommand({ TopicArn: topic.id })),
   );
@@ -46,7 +45,7 @@ export async function readTopic({ config, access }: DoctorContext, topic: Resour
 }
 
 export async function listSubscriptions({ config, access }: DoctorContext, topic: Resource) {
-  const sdk = await importOptional('@aws-sdk/client-sns', () => import('@aws-sdk/client-sns'));
+  const sdk = await importSns();
   const pages = sdk.paginateListSubscriptionsByTopic(
     { client: new sdk.SNSClient(config) },
     { TopicArn: topic.id },
@@ -60,10 +59,7 @@ export async function listSubscriptions({ config, access }: DoctorContext, topic
 }
 
 async function readBus({ config, access }: DoctorContext, bus: Resource) {
-  const sdk = await importOptional(
-    '@aws-sdk/client-eventbridge',
-    () => import('@aws-sdk/client-eventbridge'),
-  );
+  const sdk = await importEventBridge();
   return access(bus, 'events:DescribeEventBus', () =>
     new sdk.EventBridgeClient(config).send(new sdk.DescribeEventBusCommand({ Name: bus.id })),
   );

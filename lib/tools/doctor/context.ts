@@ -1,6 +1,6 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { SQSClient } from '@aws-sdk/client-sqs';
-import type { ClientConfig } from '../../aws/clients.ts';
+import { type ClientConfig, importOptional } from '../../aws/clients.ts';
 import { S3Bucket } from '../../aws/s3/s3-bucket.ts';
 import {
   type DoctorSettings,
@@ -58,6 +58,12 @@ export async function createDoctorContext(
       ),
   };
 }
+
+export const importSns = () =>
+  importOptional('@aws-sdk/client-sns', () => import('@aws-sdk/client-sns'));
+
+export const importEventBridge = () =>
+  importOptional('@aws-sdk/client-eventbridge', () => import('@aws-sdk/client-eventbridge'));
 
 /** Several names can stand for the same resource, which is then checked only once. */
 export function groupById(ids: NameMap): readonly Omit<Resource, 'kind'>[] {

@@ -1,7 +1,7 @@
 import { formatCommand } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
-import { found, readSection } from './section.ts';
+import { found, readSection, type Section } from './section.ts';
 import type { FiringAlarm, Source } from './source.ts';
 import { say, time } from './text.ts';
 
@@ -15,17 +15,20 @@ const explanations: Readonly<Record<string, readonly Alert['kind'][]>> = {
   EngineLate: ['relay', 'timer'],
 };
 
+export const readFiringAlarms = (source: Source) =>
+  readSection(async () => found((await source.readAlarms?.()) ?? []));
+
 /**
  * Reports each firing alarm that none of the `alerts` explains, so that the overview is never calm while somebody is paged.
  *
  * @param name - leaves out the alarms of other jobs and queues
  */
-export async function checkFiringAlarms(
+export function checkFiringAlarms(
   source: Source,
+  firing: Section<readonly FiringAlarm[]>,
   alerts: readonly Alert[],
   name: string | undefined,
-): Promise<readonly Alert[]> {
-  const firing = await readSection(async () => found((await source.readAlarms?.()) ?? []));
+): readonly Alert[] {
   if (firing.kind === 'failed') return [reportUnreadable('the alarms', firing.reason)];
   return firing.value.flatMap((alarm) => {
     // An alarm's name ends in what it watches and its kind, as in `shop/Lanekeeper/invoice/Failing`.

@@ -2,21 +2,25 @@ import type { Offer } from './jobs/actions/requests.ts';
 import type { FailingMessageView } from './queues/views.ts';
 import { type LinkTarget, say, type Text } from './text.ts';
 
+/** The most urgent one comes first. */
+export const alertKinds = [
+  'timer',
+  'failed',
+  'child-failed',
+  'blocked',
+  'waiting',
+  'alarm',
+  'schedule',
+  'retrying',
+  'dead-letters',
+  'events',
+  'relay',
+  'unreadable',
+] as const;
+
 /** Something that needs attention. */
 export interface Alert {
-  readonly kind:
-    | 'failed'
-    | 'child-failed'
-    | 'retrying'
-    | 'blocked'
-    | 'dead-letters'
-    | 'waiting'
-    | 'schedule'
-    | 'events'
-    | 'relay'
-    | 'timer'
-    | 'alarm'
-    | 'unreadable';
+  readonly kind: (typeof alertKinds)[number];
   /** The job or queue. @default it is about the whole project */
   readonly name?: string | undefined;
   readonly title: Text;

@@ -18,6 +18,9 @@ export function isRemoved({ jobs }: Catalog, jobName: string): boolean {
   return jobs.length > 0 && !jobs.some(({ name }) => name === jobName);
 }
 
+export const isQueueOrConsumer = ({ kind }: { readonly kind: string }): boolean =>
+  kind === 'queue' || kind === 'consumer';
+
 export function hasPostgres({ queues }: Catalog): boolean {
   return queues.some(({ kind }) => kind === 'postgres');
 }

@@ -17,7 +17,7 @@ import { formatCommand, type Outcome, type Preview } from './action.ts';
 import { type Alert, reportUnreadable } from './alert.ts';
 import { selectJobNames } from './catalog.ts';
 import { formatAge, formatCount, formatNumber } from './format.ts';
-import { itemsPerShard, queryRows } from './jobs/indexes.ts';
+import { itemsPerShard, readShards } from './jobs/indexes.ts';
 import { linkJob } from './jobs/phrases.ts';
 import { cutOff, type Found, found, readSection } from './section.ts';
 import type { JobSource } from './source.ts';
@@ -100,19 +100,11 @@ export async function readBacklog(
 /** A job that was retried before its event went out is in `check`, and all others are in `send`. */
 async function listDueJobs(store: Store, limit: number, names?: readonly string[]) {
   const isWanted = (id: JobId) => names?.includes(parseJobName(id)) ?? true;
+  // These partitions have the jobs of all names, so we must read more to find those of a few.
+  const query = { index: dueIndex.index, limit: names ? itemsPerShard.overview : limit };
+  const rows = await readShards(store, [...listDueKeys('send'), ...listDueKeys('check')], query);
   // A job that changes while we read can turn up twice.
-  const ids = new Set<JobId>();
-  for (const pk of [...listDueKeys('send'), ...listDueKeys('check')]) {
-    // These partitions have the jobs of all names, so we must read more to find those of a few.
-    const query = {
-      index: dueIndex.index,
-      pk,
-      limit: names ? itemsPerShard.overview : limit - ids.size,
-    };
-    for (const id of (await queryRows(store, query)).map(parseJobId).filter(isWanted)) ids.add(id);
-    if (ids.size >= limit) break;
-  }
-  return [...ids];
+  return [...new Set(rows.value.map(parseJobId).filter(isWanted))];
 }
 
 /** Returns the event for which a job's group waits, if its target has refused it or was down. */

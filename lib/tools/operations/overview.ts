@@ -1,6 +1,6 @@
 import { days, subtractDuration } from '../../core/time.ts';
-import { checkFiringAlarms } from './alarms.ts';
-import { type Alert, reportUnreadable } from './alert.ts';
+import { checkFiringAlarms, readFiringAlarms } from './alarms.ts';
+import { type Alert, alertKinds, reportUnreadable } from './alert.ts';
 import { narrowCatalog } from './catalog.ts';
 import { checkEvents } from './events.ts';
 import { type Failures, readFailures } from './failures.ts';
@@ -31,26 +31,12 @@ export interface Status extends Overview {
   readonly schedules: Section<readonly ScheduleView[]>;
 }
 
-const urgency: readonly Alert['kind'][] = [
-  'timer',
-  'failed',
-  'child-failed',
-  'blocked',
-  'waiting',
-  'alarm',
-  'schedule',
-  'retrying',
-  'dead-letters',
-  'events',
-  'relay',
-  'unreadable',
-];
-
 /** Says what needs attention, and counts the jobs and messages. It reads only the first items of each index. */
 export async function readOverview(source: Source, name?: string): Promise<Overview> {
   const part = { ...source, catalog: narrowCatalog(source.catalog, name) };
   const indexes = Promise.all(part.catalog.jobs.map((job) => readIndexes(part, job.name)));
-  const [ofQueues, ...others] = await Promise.all([
+  const [alarms, ofQueues, ...others] = await Promise.all([
+    readFiringAlarms(source),
     checkQueues(part),
     indexes.then((all) => checkJobs(part, all, name)),
     checkEvents(part, name),
@@ -69,9 +55,9 @@ export async function readOverview(source: Source, name?: string): Promise<Overv
     ...others.flat().filter((alert) => !isPaused(alert)),
     ...checkCatalog(source),
   ];
-  const alerts = [...found, ...(await checkFiringAlarms(source, found, name))];
+  const alerts = [...found, ...checkFiringAlarms(source, alarms, found, name)];
   return {
-    alerts: urgency.flatMap((kind) => alerts.filter((alert) => alert.kind === kind)),
+    alerts: alertKinds.flatMap((kind) => alerts.filter((alert) => alert.kind === kind)),
     jobs: (await indexes).map(countJobs),
     queues: ofQueues.totals,
   };

@@ -4,7 +4,6 @@ import {
   DescribeTableCommand,
   DescribeTimeToLiveCommand,
   DynamoDBClient,
-  type KeySchemaElement,
   UpdateTimeToLiveCommand,
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
@@ -24,11 +23,12 @@ import {
   resolveTable,
   type TableReference,
 } from '../../../core/ports/table.ts';
-import type { FunctionLimits } from '../../../core/resources/queue-limits.ts';
 import { jobIndexes, tables } from '../../../core/resources/resources.ts';
 import { formatKeys } from '../../../core/resources/table-rules.ts';
 import { toSeconds } from '../../../core/time.ts';
+import type { PlannedQueue } from '../../../plan/topology.ts';
 import { DiagnosticHttpHandler } from '../../doctor/access-errors.ts';
+import { buildIndexInput } from '../../doctor/check-tables.ts';
 
 interface ResourcePlan {
   readonly endpoint: string;
@@ -40,14 +40,11 @@ interface ResourcePlan {
   readonly topics: readonly string[];
 }
 
-/** The fields of a `PlannedQueue` that SQS needs. */
-interface QueuePlan {
-  readonly localName: string;
-  readonly targetNames: readonly string[];
-  readonly limits: FunctionLimits;
-  readonly hasDeadLetters: boolean;
-  readonly topic?: string;
-}
+/** The fields that SQS needs. */
+type QueuePlan = Pick<
+  PlannedQueue,
+  'localName' | 'targetNames' | 'limits' | 'hasDeadLetters' | 'topic'
+>;
 
 export interface Resources {
   readonly tables: NameMap;
@@ -171,22 +168,8 @@ export function buildJobsTableInput(TableName: string): CreateTableCommandInput 
       })),
     ),
     StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
-    GlobalSecondaryIndexes: jobIndexes.map(({ index, key, projects }) => ({
-      IndexName: index,
-      KeySchema: toKeySchema(key),
-      Projection:
-        projects.length === 0
-          ? { ProjectionType: 'KEYS_ONLY' }
-          : { ProjectionType: 'INCLUDE', NonKeyAttributes: [...projects] },
-    })),
+    GlobalSecondaryIndexes: jobIndexes.map(buildIndexInput),
   };
-}
-
-function toKeySchema({ pk, sk }: { pk: string; sk: string }): KeySchemaElement[] {
-  return [
-    { AttributeName: pk, KeyType: 'HASH' },
-    { AttributeName: sk, KeyType: 'RANGE' },
-  ];
 }
 
 async function createTopic(sns: SNSClient, Name: string): Promise<string> {

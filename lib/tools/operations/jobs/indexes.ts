@@ -7,7 +7,7 @@ import type { Instant } from '../../../core/time.ts';
 import { type DuePartition, listDueKeys } from '../../../jobs/row/due.ts';
 import { type ErrorPartition, listErrorKeys } from '../../../jobs/row/errors.ts';
 import { parseJobId } from '../../../jobs/row/job-row.ts';
-import { found, mapSection, readSection, type Section } from '../section.ts';
+import { type Found, found, mapSection, readSection, type Section } from '../section.ts';
 
 export interface DueItem {
   readonly id: JobId;
@@ -47,7 +47,8 @@ export async function readDue(
     line: Object(row['entry']).pk,
     isRetrying: row['errorAt'] !== undefined,
   });
-  const rows = await readShards(store, listDueKeys(partition), { index: dueIndex.index, limit });
+  const query = { index: dueIndex.index, limit };
+  const rows = await readSection(() => readShards(store, listDueKeys(partition), query));
   return mapSection(rows, (all) => all.map(toItem).sort((a, b) => a.dueAt - b.dueAt));
 }
 
@@ -64,25 +65,22 @@ export async function readErrors(
     errorId: String(Object(row['error']).id),
     isExpected: Object(row['error']).expected === true,
   });
-  const rows = await readShards(store, listErrorKeys(name, partition), {
-    index: errorsIndex.index,
-    limit: perShard,
-    startAt: since,
-    descending: partition === 'failed',
-  });
+  const descending = partition === 'failed';
+  const query = { index: errorsIndex.index, limit: perShard, startAt: since, descending };
+  const rows = await readSection(() => readShards(store, listErrorKeys(name, partition), query));
   return mapSection(rows, (all) => all.map(toItem).sort((a, b) => a.errorAt - b.errorAt));
 }
 
-function readShards(
+/** Reads up to `limit` rows of each partition. The result is cut off if one of them may have more. */
+export async function readShards(
   store: Store,
   keys: readonly string[],
   query: Omit<RowQuery, 'pk'> & { readonly limit: number },
-): Promise<Section<readonly Row[]>> {
-  return readSection(async () => {
-    const pages = await Promise.all(keys.map((pk) => queryRows(store, { ...query, pk })));
-    const isCutOff = pages.some(({ length }) => length === query.limit);
-    return found(pages.flat(), isCutOff);
-  });
+  table?: string,
+): Promise<Found<readonly Row[]>> {
+  const pages = await Promise.all(keys.map((pk) => queryRows(store, { ...query, pk }, table)));
+  const isCutOff = pages.some(({ length }) => length === query.limit);
+  return found(pages.flat(), isCutOff);
 }
 
 /** The query must have a limit, so that no page reads more as the table grows. */

@@ -15,9 +15,9 @@ import {
   parseFailureRow,
 } from '../../../queues/failure-rows.ts';
 import { formatCommand, type Outcome, type Preview } from '../action.ts';
-import { narrowCatalog } from '../catalog.ts';
+import { isQueueOrConsumer, narrowCatalog } from '../catalog.ts';
 import { formatAge, formatDistance, shortenMessage } from '../format.ts';
-import { itemsPerShard, queryRows } from '../jobs/indexes.ts';
+import { itemsPerShard, readShards } from '../jobs/indexes.ts';
 import { found, joinSections, mapSection, readSection, type Section } from '../section.ts';
 import type { Source } from '../source.ts';
 import { code, say, type Text } from '../text.ts';
@@ -66,14 +66,11 @@ export async function readFailingMessages(
 
 async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
   // Jobs record their failures in their own rows. A `fifoHandler` has no table, and records none.
-  const hasRows =
-    ['queue', 'consumer'].includes(queue.kind) && backend.store.knows(tables.messages);
+  const hasRows = isQueueOrConsumer(queue) && backend.store.knows(tables.messages);
   const partitions = hasRows ? listFailurePartitions(getSqsName(queue)) : [];
   const limit = itemsPerShard.overview;
-  const pages = await Promise.all(
-    partitions.map((pk) => queryRows(backend.store, { pk, limit }, tables.messages)),
-  );
-  const messages = pages.flat().flatMap((row) => {
+  const rows = await readShards(backend.store, partitions, { limit }, tables.messages);
+  const messages = rows.value.flatMap((row) => {
     const { failing, skipReason } = parseFailureRow(row);
     if (failing === undefined || elapsed(failing.nextAttemptAt, backend.clock.now()) > days(1))
       return [];
@@ -93,10 +90,7 @@ async function readMessages({ backend, queues }: Source, queue: CatalogQueue) {
   const { waiting, inFlight } = await queues.describe(queue.address);
   if (waiting + inFlight === 0) return found([]);
   messages.sort((a, b) => Number(b.isBlocking) - Number(a.isBlocking) || a.since - b.since);
-  return found(
-    messages,
-    pages.some(({ length }) => length === limit),
-  );
+  return found(messages, rows.kind === 'cut-off');
 }
 
 /**

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { isQueueOrConsumer } from '../../../operations/catalog.ts';
 import type { ErrorCount } from '../../../operations/failures.ts';
 import { formatCount, formatNumber } from '../../../operations/format.ts';
 import type { Section } from '../../../operations/section.ts';
@@ -31,7 +32,7 @@ export function FailuresPage() {
   const [hasMessages, setHasMessages] = useState(!isDataHidden);
   const query = hasMessages ? ({ ...filters, hasMessages: 'true' } as const) : filters;
   const poll = usePoll(JSON.stringify(query), () => readBody(api.failures.$get({ query })));
-  const queues = catalog.queues.filter(({ kind }) => kind === 'queue' || kind === 'consumer');
+  const queues = catalog.queues.filter(isQueueOrConsumer);
   const names = [...catalog.jobs, ...queues].map(({ name }) => [name, name] as const);
   return (
     <>
